@@ -6,7 +6,6 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from gossip.engine.detect.confidence import Evidence, confidence
-from gossip.engine.detect.validators.private_key import as_saved
 from gossip.engine.identity import (
     TenantKey,
     finding_id,
@@ -18,6 +17,7 @@ from gossip.engine.identity import (
     tenant_id,
 )
 from gossip.engine.redact import preview
+from gossip.engine.validators.private_key import as_saved
 from gossip.schemas.finding import Finding, Part, level_of
 from gossip.schemas.units import Place, Sighting
 

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from gossip.engine.identity import scan_policy
-from gossip.engine.rules.delta import sheet_of
+from gossip.engine.memory.rule_changes import sheet_of
 from gossip.flows.mirrors import is_waiting
 from gossip.flows.urls import is_elsewhere
 from gossip.schemas.config import parsed_key
@@ -65,8 +65,8 @@ class Session:
     def begin(self, config: ScanConfig, detector: Detector) -> None:
         """Say what will run."""
         from gossip.connectors.lake.memory import LakeMemory
-        from gossip.connectors.lake.standing import Running
         from gossip.connectors.state.pending import Pending
+        from gossip.engine.memory.policies import Running
 
         rules = detector.rule_set
         self._config = config

@@ -23,8 +23,8 @@ from gossip.operators.attribute import Incoming, attribute
 from gossip.operators.commit import commit
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
 from gossip.operators.follow import FollowSource
-from gossip.operators.lanes import LaneSource
 from gossip.operators.novelty import new_secrets
+from gossip.operators.planners import LaneSource
 from gossip.operators.scan import scan
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import MisuseError

@@ -18,7 +18,7 @@ from itertools import islice
 
 from bytewax.inputs import FixedPartitionedSource, StatefulSourcePartition
 
-from gossip.operators.lanes import BATCH_UNITS, LANES_MAX, Planned, planned, reason_of
+from gossip.operators.planners import BATCH_UNITS, LANES_MAX, Planned, planned, reason_of
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError

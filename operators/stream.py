@@ -21,7 +21,7 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.inputs import FixedPartitionedSource, StatefulSourcePartition
 
-from gossip.operators.judge import PartitionJudge
+from gossip.operators.messages import PartitionJudge
 from gossip.operators.rounds import Rounds
 from gossip.schemas.stream import Channel, Judged, Polled
 from gossip.schemas.units import UnitResult

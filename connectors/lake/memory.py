@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake import news
 from gossip.connectors.lake.lane import CommitLane, half_committed, ledger_rows
-from gossip.connectors.lake.standing import LedgerRow, Running, Standing, standing
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.engine.identity import match_id, tenant_id, unit_id
+from gossip.engine.memory.policies import LedgerRow, Running, Standing, standing
 from gossip.schemas.ledger import (
     KIND_CHANGE,
     KIND_COVERED,

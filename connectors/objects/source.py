@@ -22,7 +22,7 @@ from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from gossip.connectors.objects.asking import RetryPolicy
+    from gossip.connectors.objects.requests import RetryPolicy
     from gossip.schemas.protocols import Head, Opened
 
 UNIT_BYTES = 4 * 1024 * 1024

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 from gossip.connectors.objects.access import endpoint_of, storage_options
-from gossip.connectors.objects.asking import REQUESTS_AT_ONCE, Asking, RetryPolicy
 from gossip.connectors.objects.entries import Entry, size_of, version_of
 from gossip.connectors.objects.failures import ChangedError, NotThereError
 from gossip.connectors.objects.names import Place
+from gossip.connectors.objects.requests import REQUESTS_AT_ONCE, Asking, RetryPolicy
 from gossip.schemas.errors import PermanentError, RetryableError
 
 FOLDERS_DEEP_MAX = 64

@@ -13,11 +13,11 @@ from io import BytesIO
 from typing import BinaryIO, NamedTuple
 
 from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, archive_kind, expand
+from gossip.engine.decode.binary import is_binary
 from gossip.engine.decode.documents import Part, extract, extractor_for
 from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
-from gossip.engine.decode.policy import is_binary
+from gossip.engine.decode.segment import Segment, Spot
 from gossip.engine.decode.transforms.utf import WideText, utf_encoding
-from gossip.engine.detect.segment import Segment, Spot
 from gossip.engine.limits import BINARY_SNIFF_BYTES
 
 Span = tuple[int, int]

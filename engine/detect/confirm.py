@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from collections import Counter
     from collections.abc import Iterable, Iterator, Sequence
 
+    from gossip.engine.decode.segment import Segment
     from gossip.engine.detect.buffer import Buffer
-    from gossip.engine.detect.segment import Segment
     from gossip.engine.rules.compiler import Program, RulePlan
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.patterns import Found

@@ -17,6 +17,7 @@ from array import array
 from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from gossip.engine.decode.segment import Segment, segments
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.confirm import Confirmer
 from gossip.engine.detect.gates.allowlist import Parts
@@ -25,7 +26,6 @@ from gossip.engine.detect.nested import REFUSALS, Budget, children
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more, text_key
 from gossip.engine.detect.parts import Joiner
 from gossip.engine.detect.prefilter import Prefilter, neighbourhoods
-from gossip.engine.detect.segment import Segment, segments
 from gossip.engine.detect.windows import windows_of
 from gossip.engine.limits import (
     DECODE_DEPTH_MAX,

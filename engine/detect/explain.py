@@ -14,10 +14,10 @@ from gossip.engine.detect.confidence import least_confidence
 from gossip.engine.detect.gates.entropy import min_entropy_bits, shannon_bits
 from gossip.engine.detect.gates.window import window
 from gossip.engine.detect.judge import secret_span
-from gossip.engine.detect.scorer.model import load_scorer
-from gossip.engine.detect.scorer.reasons import Reasons, reasons
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, WINDOW_RADIUS_BYTES
 from gossip.engine.redact import preview
+from gossip.engine.scorer.model import load_scorer
+from gossip.engine.scorer.reasons import Reasons, reasons
 
 if TYPE_CHECKING:
     from gossip.engine.detect.buffer import Buffer

@@ -14,17 +14,17 @@ from gossip.engine.detect.gates.inline import allowed_inline, line_around
 from gossip.engine.detect.gates.keyword import keyword_evidence, keyword_near
 from gossip.engine.detect.gates.safelist import documented, is_uuid, placeholder
 from gossip.engine.detect.gates.window import assignment_shape, too_much_prose, window
-from gossip.engine.detect.scorer.model import load_scorer
-from gossip.engine.detect.validators import make_validator
+from gossip.engine.scorer.model import load_scorer
+from gossip.engine.validators import make_validator
 
 if TYPE_CHECKING:
     from collections import Counter
 
     from gossip.engine.detect.buffer import Buffer
-    from gossip.engine.detect.scorer.model import Scorer
-    from gossip.engine.detect.validators import Validator
     from gossip.engine.rules.model import Rule, RuleSet
     from gossip.engine.rules.patterns import Found
+    from gossip.engine.scorer.model import Scorer
+    from gossip.engine.validators import Validator
     from gossip.schemas.finding import Validation
 
 

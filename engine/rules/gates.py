@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import re
 
-from gossip.engine.detect.validators import make_validator
 from gossip.engine.limits import LINE_CONTEXT_BYTES
 from gossip.engine.rules.formats import betterleaks
 from gossip.engine.rules.formats.loading import Loading
 from gossip.engine.rules.model import CharClass, Component, EntropyGate, LocalContext
 from gossip.engine.rules.table import Reader
+from gossip.engine.validators import make_validator
 
 _UUID_SHAPE = re.compile(r"\{8\}.{0,40}-.{0,60}\{12\}|\[(?:\^?-[^]]*|[^]]*(?:\\-[^]]*|-))\]\{36\}")
 """Groups of 8, 4, 4, 4 and 12, or 36 characters of which some may be hyphens."""

@@ -7,8 +7,8 @@ from dataclasses import asdict, dataclass, field
 from functools import cache, cached_property
 from typing import Any, Literal
 
-from gossip.engine.detect.scorer.model import scorer_version
 from gossip.engine.identity import TAG_RULE, derive, policy_hash, rules_digest, var
+from gossip.engine.scorer.model import scorer_version
 
 GENERIC_TAG = "generic"
 """A rule with this tag gives way where another rule finds overlapping bytes."""

@@ -71,8 +71,8 @@ def test(file: str, path: str | None) -> None:
     from pathlib import Path
 
     from gossip.connectors.report.display import visible
+    from gossip.engine.detect.trial import try_rules
     from gossip.engine.rules.cache import cached_program
-    from gossip.engine.rules.trial import try_rules
     from gossip.flows.run import default_cache_folder
     from gossip.schemas.errors import MisuseError
 
@@ -98,7 +98,7 @@ def check(path: str | None) -> None:
     from pathlib import Path
 
     from gossip.connectors.report.display import visible
-    from gossip.engine.rules.check import check_examples, without_broken
+    from gossip.engine.detect.check import check_examples, without_broken
     from gossip.engine.rules.compiler import compile_rules
     from gossip.engine.rules.formats.loading import Loading
     from gossip.engine.rules.loader import load_builtin, load_file

@@ -23,7 +23,7 @@ from gossip.flows.watching.journal import Journal, Lasting, log
 from gossip.flows.watching.metrics import CommitClock, Metrics
 from gossip.flows.watching.restarts import in_a_row, is_hopeless, wait_for_restart
 from gossip.operators.emit import PARTITION, ResultSink
-from gossip.operators.judge import Judging, PartitionJudge, read_version
+from gossip.operators.messages import Judging, PartitionJudge, read_version
 from gossip.operators.rounds import Rounds
 from gossip.operators.stream import Streaming, StreamSource, stream
 from gossip.schemas.errors import GossipError, RetryableError

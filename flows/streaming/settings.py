@@ -9,7 +9,7 @@ from gossip.connectors.kafka.address import Address, parse_address
 from gossip.connectors.kafka.channel import RECORD_OVERHEAD_BYTES, Outputs, Route, Start
 from gossip.connectors.kafka.client import Client
 from gossip.engine.findings import item_of
-from gossip.operators.judge import Judging
+from gossip.operators.messages import Judging
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:

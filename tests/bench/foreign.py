@@ -23,8 +23,8 @@ from typing import TYPE_CHECKING
 
 import yaml
 
+from gossip.engine.detect.check import without_broken
 from gossip.engine.detect.detector import Detector
-from gossip.engine.rules.check import without_broken
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.formats.loading import Loading

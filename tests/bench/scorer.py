@@ -12,9 +12,9 @@ import time
 from pathlib import Path
 
 from gossip.engine.detect.detector import Detector
-from gossip.engine.detect.scorer.model import load_scorer
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_builtin
+from gossip.engine.scorer.model import load_scorer
 
 FILES_MAX = 2000
 ROUNDS = 5

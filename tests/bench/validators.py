@@ -9,7 +9,7 @@ import statistics
 import time
 from random import Random
 
-from gossip.engine.detect.validators import Validator, make_validator
+from gossip.engine.validators import Validator, make_validator
 from tests.support import key_files, tokens
 
 SECRETS: list[tuple[str | dict[str, object], bytes]] = [

@@ -24,14 +24,15 @@ from gossip.connectors.files.reading import open_file
 from gossip.connectors.git.source import GitSource
 from gossip.connectors.lake.lane import CommitLane
 from gossip.flows.cli.main import main
-from gossip.operators import commit, follow, lanes
-from gossip.operators.lanes import planned
+from gossip.operators import commit, follow
+from gossip.operators import planners as lanes
+from gossip.operators.planners import planned
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.operators.lanes import Planned
+    from gossip.operators.planners import Planned
     from gossip.operators.worker import Worker
     from gossip.schemas.protocols import Opened
     from gossip.schemas.units import ScanUnit

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from gossip.engine.detect.detector import Detector
-from gossip.engine.detect.scorer.features import features
 from gossip.engine.evaluation.corpora import read_creddata
 from gossip.engine.evaluation.model import SET_ASIDE, Label
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_builtin
+from gossip.engine.scorer.features import features
 from tests.eval.triples import triples
 
 

@@ -16,11 +16,11 @@ from sklearn.feature_extraction.text import CountVectorizer
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GroupKFold
 
-from gossip.engine.detect.scorer.features import GRAM, RULED_OUT
 from gossip.engine.evaluation.corpora import read_creddata
 from gossip.engine.evaluation.matching import compare
 from gossip.engine.evaluation.metrics import score
 from gossip.engine.evaluation.model import Hit, Label, repository_of
+from gossip.engine.scorer.features import GRAM, RULED_OUT
 
 FOLDS = 5
 REPOSITORIES_MIN = 3

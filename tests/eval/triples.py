@@ -9,7 +9,7 @@ from importlib.util import find_spec
 from math import log2
 from pathlib import Path
 
-from gossip.engine.detect.scorer.features import _WORD
+from gossip.engine.scorer.features import _WORD
 
 TRIPLE_MIN = 3
 _TRANSLATED = re.compile(r'^(?:msgstr(?:\[\d\])? )?"(.*)"$', re.MULTILINE)

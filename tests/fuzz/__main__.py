@@ -26,7 +26,7 @@ _HANGS_SECONDS = 300
 _LATE = (
     "gossip.engine.decode.archives",
     "gossip.engine.decode.documents",
-    "gossip.engine.detect.validators",
+    "gossip.engine.validators",
     "gossip.engine.rules.formats",
 )
 """Packages of which modules are imported when they are needed."""

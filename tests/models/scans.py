@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.lake import memory as lake_memory
-from gossip.connectors.lake.standing import Running
-from gossip.engine.rules.delta import sheet_of
+from gossip.engine.memory.policies import Running
+from gossip.engine.memory.rule_changes import sheet_of
 from gossip.engine.rules.loader import load_file
 from gossip.flows.scan import _plan_results
 from gossip.operators import attribute, commit, remember

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip.engine.detect.validators import INPUT_BYTES_MAX, Validator, Verdict, make_validator, validator_names
+from gossip.engine.validators import INPUT_BYTES_MAX, Validator, Verdict, make_validator, validator_names
 from tests.support import key_files, tokens
 
 OPTIONS: dict[str, dict[str, object]] = {

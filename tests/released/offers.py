@@ -154,9 +154,9 @@ def _lake() -> Iterator[str]:
 
 def _rules() -> Iterator[str]:
     """Keys of each table of a rule file; the built-in rules by what people name in allowlists and options; validators."""
-    from gossip.engine.detect.validators import validator_names
     from gossip.engine.rules.loader import load_file
     from gossip.engine.rules.table import Reader
+    from gossip.engine.validators import validator_names
 
     facts, read = [f"validator {name}" for name in validator_names()], Reader.__init__
 

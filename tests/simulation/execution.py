@@ -16,7 +16,7 @@ from gossip.flows.remember import Session, SessionMemory
 from gossip.flows.scan import build_flow
 from gossip.flows.totals import RunReport
 from gossip.operators.follow import FollowPartition, FollowSource
-from gossip.operators.lanes import LaneSource
+from gossip.operators.planners import LaneSource
 from gossip.operators.rounds import Rounds
 from gossip.operators.spread import Board
 from gossip.operators.worker import Worker

@@ -14,7 +14,7 @@ from gossip.connectors.lake import lane
 from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.memory import LakeMemory, RememberedLane
 from gossip.operators import commit, remember
-from gossip.operators.lanes import LanePartition
+from gossip.operators.planners import LanePartition
 from gossip.schemas.tables import LEDGER
 from tests.simulation import observer, world
 from tests.simulation.__main__ import broken

@@ -9,9 +9,9 @@ from __future__ import annotations
 import re
 from functools import cache
 
-from gossip.engine.detect.gates.tokens import WORDS_RATIO, token_ratio
-from gossip.engine.detect.validators.codec import base64
 from gossip.engine.rules.patterns import Pattern
+from gossip.engine.scorer.tokens import WORDS_RATIO, token_ratio
+from gossip.engine.validators.codec import base64
 
 _MATCH = (
     r"(?i)\b(?:insert|enter|paste|put|add|type)[_ -](?:your|the|my)[_ -]",

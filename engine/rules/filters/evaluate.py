@@ -8,9 +8,9 @@ from functools import cache
 from typing import Any
 
 from gossip.engine.detect.gates.entropy import shannon_bits
-from gossip.engine.detect.gates.tokens import token_ratio
 from gossip.engine.rules.filters.syntax import Node
 from gossip.engine.rules.patterns import Pattern, byte_form, compile_bytes
+from gossip.engine.scorer.tokens import token_ratio
 
 Scope = Mapping[str, Any]
 Test = Callable[[Scope], Any]

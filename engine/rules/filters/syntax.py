@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from gossip.engine.detect.gates.tokens import WORDS_RATIO
-from gossip.engine.detect.scorer.model import scorer_version
 from gossip.engine.rules.filters.tokens import NUMBER_MAX, FilterError, tokens, value_of
+from gossip.engine.scorer.model import scorer_version
+from gossip.engine.scorer.tokens import WORDS_RATIO
 
 Node = tuple[Any, ...]
 

@@ -10,7 +10,7 @@ from random import Random
 import pytest
 
 from gossip.engine.baseline.book import Baseline
-from gossip.engine.detect.validators.private_key import as_saved
+from gossip.engine.validators.private_key import as_saved
 from gossip.flows.baselines import KnownSecrets, entries_of
 from tests.support.changes import collected
 from tests.support.key_files import pem, pgp

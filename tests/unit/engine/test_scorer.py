@@ -6,11 +6,11 @@ from base64 import b64encode
 from pathlib import Path
 
 from gossip.engine.detect.detector import Detector
-from gossip.engine.detect.scorer.features import RULED_OUT, features
-from gossip.engine.detect.scorer.model import Scorer, load_scorer, scorer_version
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_file
 from gossip.engine.rules.model import Rule, RuleSet
+from gossip.engine.scorer.features import RULED_OUT, features
+from gossip.engine.scorer.model import Scorer, load_scorer, scorer_version
 
 LINE = b"# x\nlet user = 1; dbToken = 'ab-C1'; end"
 FULL, VALUE = (LINE.index(b"Token"), LINE.index(b"'; end")), (LINE.index(b"ab-C1"), LINE.index(b"'; end"))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip.engine.detect.segment import Spot, segments
+from gossip.engine.decode.segment import Spot, segments
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

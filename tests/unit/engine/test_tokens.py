@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from gossip.engine.detect.gates.safelist import placeholder
-from gossip.engine.detect.gates.tokens import token_ratio
+from gossip.engine.scorer.tokens import token_ratio
 
 
 def test_random_text_and_words() -> None:

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from gossip.engine.detect.check import check_examples
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.cache import cached_program
-from gossip.engine.rules.check import check_examples
 from gossip.engine.rules.compiler import Program, compile_rules
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin

@@ -8,8 +8,8 @@ import zlib
 
 import pytest
 
-from gossip.engine.detect.validators import make_validator
 from gossip.engine.rules.examples import CLASSES, expand
+from gossip.engine.validators import make_validator
 
 KIND_PATTERNS = (r"[a-z]", r"[A-Z]", r"[0-9]", r"[^A-Za-z0-9]")
 DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"

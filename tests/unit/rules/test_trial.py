@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from gossip.engine.detect.trial import Trial, try_rules
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
-from gossip.engine.rules.trial import Trial, try_rules
 
 
 def test_each_match_has_a_verdict() -> None:

@@ -9,7 +9,7 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import FindingMaker
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Component, Rule, RuleSet
-from gossip.operators.judge import Judging, PartitionJudge
+from gossip.operators.messages import Judging, PartitionJudge
 from gossip.schemas.stream import Judged, Polled
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from gossip.engine.detect.validators import Verdict, make_validator
+from gossip.engine.validators import Verdict, make_validator
 from tests.support import key_files, tokens
 from tests.support.tokens import Maker
 

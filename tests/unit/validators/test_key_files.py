@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from gossip.engine.detect.validators import Verdict, make_validator
+from gossip.engine.validators import Verdict, make_validator
 from tests.support import key_files, tokens
 
 validate = make_validator("private-key")

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from gossip.engine.detect.validators import INPUT_BYTES_MAX, Verdict, make_validator, validator_names
+from gossip.engine.validators import INPUT_BYTES_MAX, Verdict, make_validator, validator_names
 
 
 def test_names_are_sorted_and_each_makes_a_validator() -> None:
@@ -75,7 +75,7 @@ def test_longer_input_is_not_looked_at() -> None:
 def test_the_key_library_is_loaded_only_when_a_key_is_read() -> None:
     """Importing it takes longer than everything else that a scan of a few files does."""
     code = (
-        "import sys; from gossip.engine.detect.validators import make_validator; "
+        "import sys; from gossip.engine.validators import make_validator; "
         "[make_validator('jwt')(b'x'), make_validator('private-key')(b'x')]; "
         "sys.exit('cryptography' in sys.modules)"
     )

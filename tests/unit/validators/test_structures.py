@@ -9,8 +9,8 @@ from random import Random
 
 import pytest
 
-from gossip.engine.detect.validators import Verdict, make_validator
-from gossip.engine.detect.validators.azure import marvin32
+from gossip.engine.validators import Verdict, make_validator
+from gossip.engine.validators.azure import marvin32
 from tests.support import tokens
 from tests.support.tokens import Maker, url64
 

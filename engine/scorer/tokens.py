@@ -11,7 +11,7 @@ import re
 from functools import cache
 from typing import TYPE_CHECKING
 
-from gossip.engine.detect.scorer.model import load_scorer
+from gossip.engine.scorer.model import load_scorer
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Facts, Verdict
-from gossip.engine.detect.validators.codec import base64, json_object
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.engine.validators.codec import base64, json_object
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
 
 _ID: Final = rb"[0-9]{10,13}"
 _USER: Final = rb"(?:" + _ID + rb"-){3}[A-Za-z0-9-]{28,34}"

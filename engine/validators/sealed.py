@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Facts, Verdict
-from gossip.engine.detect.validators.codec import base64, json_object, utc
-from gossip.engine.detect.validators.jwt import host
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.engine.validators.codec import base64, json_object, utc
+from gossip.engine.validators.jwt import host
 
 _SIGNATURE_CHARS: Final = 43
 _SIGNATURE: Final = re.compile(rb"[A-Za-z0-9+/_-]{43,}")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, Verdict
-from gossip.engine.detect.validators.codec import base64, utc
+from gossip.engine.validators.base import INDETERMINATE, Verdict
+from gossip.engine.validators.codec import base64, utc
 
 _TELEGRAM: Final = re.compile(rb"([0-9]{6,12}):[A-Za-z0-9_-]{35}")
 _DISCORD: Final = re.compile(rb"([A-Za-z0-9_-]{22,28})\.[A-Za-z0-9_-]{6}\.[A-Za-z0-9_-]{27,38}")

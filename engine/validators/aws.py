@@ -11,7 +11,7 @@ import base64
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Verdict
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Verdict
 
 _PREFIX: Final = re.compile(rb"(?:AKIA|ASIA|ABIA|ACCA|A3T[A-Z0-9])")
 _BODY: Final = re.compile(rb"[A-Z2-7]{16}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Verdict
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Verdict
 
 _STRIPE: Final = re.compile(rb"([rs]k)_(?:org_)?(live|test)_[A-Za-z0-9]{16,}")
 _STRIPE_KINDS: Final = {b"sk": "secret", b"rk": "restricted"}

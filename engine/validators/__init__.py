@@ -4,7 +4,7 @@ Pure functions of bytes, one file a family. A validator never raises, looks at n
 look at more than `INPUT_BYTES_MAX` bytes. `registry.VALIDATORS` is the table.
 """
 
-from gossip.engine.detect.validators.base import INPUT_BYTES_MAX, Validator, Verdict
-from gossip.engine.detect.validators.registry import make_validator, validator_names
+from gossip.engine.validators.base import INPUT_BYTES_MAX, Validator, Verdict
+from gossip.engine.validators.registry import make_validator, validator_names
 
 __all__ = ["INPUT_BYTES_MAX", "Validator", "Verdict", "make_validator", "validator_names"]

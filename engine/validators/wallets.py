@@ -8,8 +8,8 @@ import json
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, VALID, Verdict, judged
-from gossip.engine.detect.validators.codec import base58check, bech32_holds
+from gossip.engine.validators.base import INDETERMINATE, INVALID, VALID, Verdict, judged
+from gossip.engine.validators.codec import base58check, bech32_holds
 
 _AGE: Final = re.compile(rb"AGE-SECRET-KEY-(PQ-)?1[02-9A-Z]{50,200}")
 _NOSTR: Final = re.compile(rb"nsec1[02-9a-z]{58}")

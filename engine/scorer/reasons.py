@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.engine.detect.scorer.features import features
+from gossip.engine.scorer.features import features
 
 if TYPE_CHECKING:
-    from gossip.engine.detect.scorer.model import Scorer
+    from gossip.engine.scorer.model import Scorer
 
 REASONS_MAX = 6
 _OF_VALUE = ("v:", "=", "^", "$", "sh:")

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Facts, Verdict
-from gossip.engine.detect.validators.codec import json_object
-from gossip.engine.detect.validators.private_key import armoured
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.engine.validators.codec import json_object
+from gossip.engine.validators.private_key import armoured
 
 _PROJECT: Final = re.compile(r"[a-z0-9.:-]{1,63}")
 _KEY_ID: Final = re.compile(r"[0-9a-f]{40}")

@@ -6,8 +6,8 @@ import re
 from typing import Final
 from urllib.parse import unquote_to_bytes, urlsplit
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, VALID, Verdict
-from gossip.engine.detect.validators.codec import base64
+from gossip.engine.validators.base import INDETERMINATE, INVALID, VALID, Verdict
+from gossip.engine.validators.codec import base64
 
 _CONTROL: Final = re.compile(rb"[\x00-\x1f\x7f]")
 _TEMPLATE: Final = re.compile(

@@ -8,7 +8,7 @@ import re
 import zlib
 from typing import Final
 
-from gossip.engine.detect.validators.base import (
+from gossip.engine.validators.base import (
     INDETERMINATE,
     VALID,
     Options,
@@ -18,7 +18,7 @@ from gossip.engine.detect.validators.base import (
     known_only,
     whole,
 )
-from gossip.engine.detect.validators.codec import base62, base64
+from gossip.engine.validators.codec import base62, base64
 
 _GEOMETRY: Final = ("prefix_skip", "payload_len", "checksum_len")
 _PAYLOAD_LEN_MAX: Final = 4096

@@ -6,8 +6,8 @@ import re
 from typing import Final
 from urllib.parse import unquote_to_bytes
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Facts, Verdict
-from gossip.engine.detect.validators.codec import base64, utc
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.engine.validators.codec import base64, utc
 
 _MASK: Final = 0xFFFFFFFF
 _MARK_CHARS: Final = 4

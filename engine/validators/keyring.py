@@ -8,8 +8,8 @@ import re
 from functools import cache
 from typing import Final
 
-from gossip.engine.detect.validators.base import INDETERMINATE, INVALID, Facts, Verdict
-from gossip.engine.detect.validators.codec import base64
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.engine.validators.codec import base64
 
 _PGP_BEGIN: Final = b"-----BEGIN PGP PRIVATE KEY BLOCK-----"
 _PGP_END: Final = b"-----END PGP PRIVATE KEY BLOCK-----"

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
-from gossip.engine.detect.validators import (
+from gossip.engine.validators import (
     aws,
     azure,
     chat,
@@ -21,7 +21,7 @@ from gossip.engine.detect.validators import (
     slack,
     wallets,
 )
-from gossip.engine.detect.validators.base import INDETERMINATE, Factory, Validator, Verdict, guarded, plain
+from gossip.engine.validators.base import INDETERMINATE, Factory, Validator, Verdict, guarded, plain
 
 VALIDATORS: Final[Mapping[str, Factory]] = MappingProxyType(
     {

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip.connectors.objects.asking import REQUESTS_AT_ONCE, Asking, RetryPolicy
 from gossip.connectors.objects.failures import judged
+from gossip.connectors.objects.requests import REQUESTS_AT_ONCE, Asking, RetryPolicy
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 
 

@@ -10,7 +10,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.engine.detect.scorer.features import (
+from gossip.engine.scorer.features import (
     VALUE_CHARS_MAX,
     grams,
     line_facts,

@@ -6,7 +6,7 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from gossip.engine.detect.validators.base import (
+from gossip.engine.validators.base import (
     INDETERMINATE,
     INVALID,
     Facts,
@@ -16,7 +16,7 @@ from gossip.engine.detect.validators.base import (
     known_only,
     text,
 )
-from gossip.engine.detect.validators.codec import base64, json_object, utc
+from gossip.engine.validators.codec import base64, json_object, utc
 
 _FACT_CHARS_MAX: Final = 100
 _NAME: Final = re.compile(r"[A-Za-z0-9._:/@+-]{1,100}")

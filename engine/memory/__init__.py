@@ -1,0 +1,1 @@
+"""What a remembered scan decides and records. Pure: the lake reads and writes, operators carry."""
