@@ -15,16 +15,16 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.lost import REASON
-from gossip.connectors.git.selection import RefSelection
-from gossip.connectors.git.urls import Remote, is_remote, parse_remote
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.remote.lost import REASON
+from gossip.connectors.git.remote.urls import Remote, is_remote, parse_remote
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.units import Target
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from gossip.connectors.git.remote import Progress
+    from gossip.connectors.git.remote.client import Progress
     from gossip.schemas.config import ScanConfig
 
 REMOTE = "remote"
@@ -120,7 +120,7 @@ def _fetch(
     show: Callable[[str, Progress | None], None],
     stop: threading.Event,
 ) -> Target:
-    from gossip.connectors.git.mirror import Mirror
+    from gossip.connectors.git.remote.mirror import Mirror
 
     options = {key: value for key, value in target.options if key != REMOTE}
     mirror = Mirror(

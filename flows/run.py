@@ -113,7 +113,7 @@ def distinct(paths: Iterable[str]) -> list[str]:
 
 def _place(path: str) -> str:
     """What two spellings of a target have in common."""
-    from gossip.connectors.git.urls import is_remote, normal_url
+    from gossip.connectors.git.remote.urls import is_remote, normal_url
     from gossip.flows.urls import is_url
 
     if path == STDIN:
@@ -124,7 +124,7 @@ def _place(path: str) -> str:
 
 
 def _ref_options(refs: Iterable[str], excluded: Iterable[str], mode: str) -> dict[str, str]:
-    from gossip.connectors.git.selection import RefSelection
+    from gossip.connectors.git.refs.selection import RefSelection
 
     selection = RefSelection(tuple(refs), tuple(excluded))
     selection.check()
@@ -146,8 +146,8 @@ def _targets(paths: Iterable[str], mode: str, options: dict[str, str]) -> tuple[
 
 def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target:
     from gossip.connectors.git.detect import is_repository
-    from gossip.connectors.git.selection import OPTION, OPTION_EXCLUDED
-    from gossip.connectors.git.urls import is_remote
+    from gossip.connectors.git.refs.selection import OPTION, OPTION_EXCLUDED
+    from gossip.connectors.git.remote.urls import is_remote
     from gossip.flows.mirrors import remote_target
     from gossip.flows.urls import is_url, url_target
 

@@ -20,9 +20,9 @@ SOURCES = MappingProxyType(
         "files": "gossip.connectors.files.source:FileSource",
         "git": "gossip.connectors.git.source:GitSource",
         "kafka": "gossip.connectors.kafka.source:TopicSource",
-        "lost": "gossip.connectors.git.lost:LostSource",
+        "lost": "gossip.connectors.git.remote.lost:LostSource",
         "objects": "gossip.connectors.objects.source:ObjectSource",
-        "pushed": "gossip.connectors.git.pushed:PushedSource",
+        "pushed": "gossip.connectors.git.modes.push:PushedSource",
         "stdin": "gossip.connectors.files.stdin:StdinSource",
     }
 )

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.history import commits_at, read_graph
+from gossip.connectors.git.history.graph import commits_at, read_graph
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.objects.store import ObjectStore
 
 
 def outdated(

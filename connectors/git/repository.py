@@ -7,21 +7,21 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.connectors.git.checkout.libgit2 import File, LibGit2, UnknownFormatError
+from gossip.connectors.git.checkout.worktree import Worktree
 from gossip.connectors.git.detect import common_folder, is_repository, small_text
-from gossip.connectors.git.history import parse_commit
-from gossip.connectors.git.libgit2 import File, LibGit2, UnknownFormatError
+from gossip.connectors.git.history.graph import parse_commit
+from gossip.connectors.git.history.trees import TreeReader, files_of
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.formats import is_hex_id
-from gossip.connectors.git.refs import Refs, read_refs
-from gossip.connectors.git.selection import RefSelection
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.trees import TreeReader, files_of
-from gossip.connectors.git.urls import normal_url
-from gossip.connectors.git.worktree import Worktree
+from gossip.connectors.git.refs.files import Refs, read_refs
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.remote.urls import normal_url
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
-    from gossip.connectors.git.unassisted import Unassisted
+    from gossip.connectors.git.checkout.unassisted import Unassisted
     from gossip.schemas.units import Target
 
 
@@ -180,6 +180,6 @@ def _opened(location: str, name: str, root: str) -> LibGit2 | Unassisted:
     try:
         return LibGit2(location, name, root)
     except UnknownFormatError:
-        from gossip.connectors.git.unassisted import Unassisted
+        from gossip.connectors.git.checkout.unassisted import Unassisted
 
         return Unassisted(location, name, root)

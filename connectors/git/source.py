@@ -24,19 +24,10 @@ from blake3 import blake3
 
 from gossip.connectors.files.reading import open_file, weak_version
 from gossip.connectors.files.source import batched
-from gossip.connectors.git.changes import INDEX, BlobAt, CommittedChange, StagedChange
 from gossip.connectors.git.continuing import outdated
-from gossip.connectors.git.head import RepositoryHead
-from gossip.connectors.git.history import Graph, commits_at, read_graph, reading
-from gossip.connectors.git.opening import open_object, open_pack, place_of
-from gossip.connectors.git.packs.plan import PackUnit
-from gossip.connectors.git.planning import plan_packed
-from gossip.connectors.git.repository import Checkout, Repository, Surroundings
-from gossip.connectors.git.selection import RefSelection
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.trees import TreeReader, introduced
-from gossip.connectors.git.unreachable import places_beyond
-from gossip.connectors.git.walk import (
+from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, reading
+from gossip.connectors.git.history.trees import TreeReader, introduced
+from gossip.connectors.git.history.walk import (
     History,
     Introduced,
     Walker,
@@ -45,6 +36,15 @@ from gossip.connectors.git.walk import (
     planned_commits,
     walk_commits,
 )
+from gossip.connectors.git.modes.changes import INDEX, BlobAt, CommittedChange, StagedChange
+from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
+from gossip.connectors.git.modes.head import RepositoryHead
+from gossip.connectors.git.modes.plan import plan_packed
+from gossip.connectors.git.modes.unreachable import places_beyond
+from gossip.connectors.git.objects.store import ObjectStore
+from gossip.connectors.git.packs.plan import PackUnit
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.repository import Checkout, Repository, Surroundings
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
 from gossip.schemas.protocols import BEFORE, Before, Opened

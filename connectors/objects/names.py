@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from urllib.parse import quote, unquote
 
-from gossip.connectors.git.urls import is_remote
+from gossip.connectors.git.remote.urls import is_remote
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import MisuseError
 

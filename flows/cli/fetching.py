@@ -14,7 +14,7 @@ from gossip.flows.mirrors import fetched, is_waiting
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.connectors.git.remote import Progress
+    from gossip.connectors.git.remote.client import Progress
     from gossip.flows.cli.options import ScanOptions
     from gossip.schemas.config import ScanConfig
 

@@ -18,7 +18,7 @@ from gossip.schemas.finding import BLOB_SHORT_CHARS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from gossip.connectors.git.head import RepositoryHead
+    from gossip.connectors.git.modes.head import RepositoryHead
 
 _HEAD = {
     "open": "not known",

@@ -8,11 +8,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.git.calling import Called, calling, prefix
+from gossip.connectors.git.history.trees import TreeReader
+from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
 from gossip.connectors.git.packs.formats import is_hex_id
-from gossip.connectors.git.pushed import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
+from gossip.connectors.git.remote.urls import normal_url
 from gossip.connectors.git.repository import Repository
-from gossip.connectors.git.trees import TreeReader
-from gossip.connectors.git.urls import normal_url
 from gossip.schemas.errors import MisuseError, PermanentError
 from gossip.schemas.units import Target
 

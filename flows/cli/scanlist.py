@@ -99,7 +99,7 @@ def _in_files(target: Target, found: list[Finding]) -> list[Finding]:
 
 def _sees_head(target: Target) -> bool:
     """Whether a secret that the scan reports, and did not find in HEAD, is not there."""
-    from gossip.connectors.git.selection import RefSelection
+    from gossip.connectors.git.refs.selection import RefSelection
 
     return RefSelection.of(target).everything and not target.option("whole_files")
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from multiprocessing.process import BaseProcess
 
-    from gossip.connectors.git.urls import Remote
+    from gossip.connectors.git.remote.urls import Remote
     from gossip.operators.rounds import Rounds
     from gossip.schemas.units import Target
 
@@ -54,7 +54,7 @@ class Directory:
 
     def find(self, urls: tuple[str, ...], names: tuple[str, ...]) -> set[int]:
         """Indices of targets. URLs decide; names only where no URL is known."""
-        from gossip.connectors.git.urls import normal_url
+        from gossip.connectors.git.remote.urls import normal_url
 
         found = {index for url in urls for index in self._by_url.get(normal_url(url).lower(), ())}
         if found:

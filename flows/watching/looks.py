@@ -10,15 +10,15 @@ import os
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
-from gossip.connectors.git.mirror import Mirror
-from gossip.connectors.git.selection import RefSelection
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.remote.mirror import Mirror
 from gossip.flows.mirrors import MIRRORS_FOLDER, REMOTE
 from gossip.flows.sources import open_source
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from gossip.connectors.git.urls import Remote
+    from gossip.connectors.git.remote.urls import Remote
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import RememberedSource
     from gossip.schemas.units import Target

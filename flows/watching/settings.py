@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError, model_validator
 
-from gossip.connectors.git.selection import RefSelection
-from gossip.connectors.git.urls import is_remote, parse_remote
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.remote.urls import is_remote, parse_remote
 from gossip.engine.usertext import read_text
 from gossip.engine.yamltext import read_yaml
 from gossip.flows.baselines import known_secrets
@@ -25,7 +25,7 @@ from gossip.schemas.errors import MisuseError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from gossip.connectors.git.urls import Remote
+    from gossip.connectors.git.remote.urls import Remote
     from gossip.flows.baselines import KnownSecrets
 
 CONFIG_BYTES_MAX = 1 << 20

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from gossip.connectors.git import walk as walk_module
+from gossip.connectors.git.history import walk as walk_module
 from gossip.connectors.git.source import GitSource
 from gossip.schemas.units import HistoryUnit, Target, WalkUnit
 from tests.support.repos import Link, RepoWriter, Submodule, naive_attribution

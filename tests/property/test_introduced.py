@@ -6,13 +6,13 @@ from typing import cast
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from gossip.connectors.git.history import Commit, Graph
-from gossip.connectors.git.loose import MissingObjectError
+from gossip.connectors.git.history.graph import Commit, Graph
+from gossip.connectors.git.history.trees import TreeReader, _common_prefix, _common_suffix, introduced
+from gossip.connectors.git.objects.loose import MissingObjectError
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.entries import Tree, differing, entry_at, parse_entries, subtree_of
 from gossip.connectors.git.packs.formats import SHA1
 from gossip.connectors.git.packs.pack import TREE
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.trees import TreeReader, _common_prefix, _common_suffix, introduced
 from gossip.schemas.errors import PermanentError
 
 NAMES = [

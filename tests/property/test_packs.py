@@ -11,9 +11,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import plan, reader
 from gossip.connectors.git.packs.index import PackIndex
-from gossip.connectors.git.store import ObjectStore
 from gossip.schemas.errors import PermanentError
 from tests.unit.git.handmade import REF_DELTA, Item, blob, delta, encode, index_v1, index_v2, object_id, pack_bytes
 from tests.unit.git.reading import read_pack

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import plan, reader
 from gossip.connectors.git.packs.pack import BLOB
-from gossip.connectors.git.store import ObjectStore
 from tests.support.realgit import as_libgit2_reads, chained_history, git, needs_git, pack_some, packs_of
 from tests.unit.git.reading import read_pack
 

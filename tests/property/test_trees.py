@@ -9,12 +9,12 @@ import pygit2
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from gossip.connectors.git.history.trees import TreeReader, introduced
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import plan, reader
 from gossip.connectors.git.packs.entries import Tree, differing, parse_entries
 from gossip.connectors.git.packs.plan import PackPlan, plan_pack
 from gossip.connectors.git.packs.reader import UnitReader
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.trees import TreeReader, introduced
 
 NAMES = [b"a", b"a.b", b"a-b", b"a0", b"b", b"100644 x", b"40000 y", b"\xff", b"zz", b"long" * 30]
 MODES = [0o100644, 0o100755, 0o120000]

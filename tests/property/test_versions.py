@@ -11,10 +11,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from gossip.connectors.git.history.walk import Walker
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import versions
 from gossip.connectors.git.packs.entries import Added, Tree, differing, is_directory, parse_entries
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.walk import Walker
 
 IDS = [bytes([n]) * 20 for n in range(4)] + [b"100644 b\0" + b"\1" * 11, b"\0" * 10 + b"40000 c\0\0\0", b"1" * 20]
 """Some share bytes with others, some look like entries."""

@@ -8,9 +8,9 @@ from typing import cast
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from gossip.connectors.git.history import Commit, Graph
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.walk import History, Walker, planned_commits, walk_commits
+from gossip.connectors.git.history.graph import Commit, Graph
+from gossip.connectors.git.history.walk import History, Walker, planned_commits, walk_commits
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.schemas.units import Place
 from tests.property.test_introduced import Folder, MemoryStore, edited, folders, leaves, naive
 

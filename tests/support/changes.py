@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.pushed import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
+from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
 from gossip.flows.baselines import Collected
 from gossip.flows.direct import scan_target
 from gossip.flows.run import default_cache_folder

@@ -11,12 +11,12 @@ from dulwich.objects import Commit as OtherCommit
 from dulwich.objects import parse_tree
 from dulwich.refs import check_ref_format, read_packed_refs_with_peeled
 
-from gossip.connectors.git.history import author_of, parse_commit
-from gossip.connectors.git.loose import MissingObjectError
+from gossip.connectors.git.history.graph import author_of, parse_commit
+from gossip.connectors.git.history.trees import TreeReader, introduced, tree_entry
+from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.packs.pack import TREE
 from gossip.connectors.git.packs.versions import parse_entries
-from gossip.connectors.git.refs import read_refs
-from gossip.connectors.git.trees import TreeReader, introduced, tree_entry
+from gossip.connectors.git.refs.files import read_refs
 from gossip.schemas.errors import PermanentError
 from tests.fuzz.harness import target
 from tests.fuzz.targets.git import folder, put

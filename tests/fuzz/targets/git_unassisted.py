@@ -7,9 +7,9 @@ import struct
 from typing import TYPE_CHECKING
 from zlib import crc32
 
-from gossip.connectors.git.index import read_index
+from gossip.connectors.git.checkout.index import read_index
 from gossip.connectors.git.packs.formats import SHA256
-from gossip.connectors.git.reftable import read_tables
+from gossip.connectors.git.refs.reftable import read_tables
 from gossip.schemas.errors import PermanentError
 from tests.fuzz.harness import target
 from tests.fuzz.targets.git import folder, put

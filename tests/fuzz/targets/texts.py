@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-from gossip.connectors.git.urls import is_remote, normal_url, parse_remote
+from gossip.connectors.git.remote.urls import is_remote, normal_url, parse_remote
 from gossip.connectors.kafka.address import parse_address
 from gossip.connectors.kafka.channel import read_rewind
 from gossip.connectors.kafka.webhooks import repository_names

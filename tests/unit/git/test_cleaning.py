@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import pytest
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
+from gossip.connectors.git.history.trees import TreeReader
 from gossip.connectors.git.repository import Checkout, Repository
-from gossip.connectors.git.trees import TreeReader
 from tests.support.hooks import git, needs_git, output
 
 if TYPE_CHECKING:

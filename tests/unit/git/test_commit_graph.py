@@ -12,12 +12,12 @@ import pygit2
 import pytest
 from pygit2.enums import ObjectType
 
-from gossip.connectors.git.commit_graph import GraphCommit
-from gossip.connectors.git.commit_graph import read_commit_graph as open_commit_graph
-from gossip.connectors.git.history import Graph, parse_commit, read_graph
+from gossip.connectors.git.history.commit_graph import GraphCommit
+from gossip.connectors.git.history.commit_graph import read_commit_graph as open_commit_graph
+from gossip.connectors.git.history.graph import Graph, parse_commit, read_graph
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.formats import SHA1, SHA256, ObjectFormat
 from gossip.connectors.git.packs.pack import COMMIT
-from gossip.connectors.git.store import ObjectStore
 from tests.support.realgit import as_git_reads, chained_history, git
 from tests.support.repo_base import RepoWriter
 

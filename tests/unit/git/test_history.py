@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.git.history import Commit, Graph, author_of, parse_commit, read_graph
+from gossip.connectors.git.history.graph import Commit, Graph, author_of, parse_commit, read_graph
+from gossip.connectors.git.history.trees import TreeReader, files_of, introduced
+from gossip.connectors.git.objects.store import ObjectStore
+from gossip.connectors.git.remote.urls import normal_url
 from gossip.connectors.git.repository import Repository
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.trees import TreeReader, files_of, introduced
-from gossip.connectors.git.urls import normal_url
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 from tests.support.oracle import _peel, _Store, _tips, commit_order

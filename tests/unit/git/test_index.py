@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.git.index import Index, read_index, times_of
+from gossip.connectors.git.checkout.index import Index, read_index, times_of
 from gossip.connectors.git.packs.formats import FORMATS
 from gossip.schemas.errors import PermanentError
 from tests.support.hooks import git, needs_git, output, write

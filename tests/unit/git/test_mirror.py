@@ -10,14 +10,14 @@ from pathlib import Path
 import pygit2
 import pytest
 
-from gossip.connectors.git import consolidate
-from gossip.connectors.git import mirror as module
-from gossip.connectors.git.mirror import DETACHED, Mirror, mirror_name
-from gossip.connectors.git.refs import read_refs
-from gossip.connectors.git.remote import FetchLimits, remote_tips
-from gossip.connectors.git.selection import RefSelection
-from gossip.connectors.git.store import ObjectStore
-from gossip.connectors.git.urls import parse_remote
+from gossip.connectors.git.objects.store import ObjectStore
+from gossip.connectors.git.refs.files import read_refs
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.remote import consolidate
+from gossip.connectors.git.remote import mirror as module
+from gossip.connectors.git.remote.client import FetchLimits, remote_tips
+from gossip.connectors.git.remote.mirror import DETACHED, Mirror, mirror_name
+from gossip.connectors.git.remote.urls import parse_remote
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from tests.support.gitserver import GitServer, Trouble
 from tests.support.repo_base import RepoWriter

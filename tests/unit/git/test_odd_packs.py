@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import pack, reader
 from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.packs.pack import Pack, TooLargeError
 from gossip.connectors.git.source import GitSource
-from gossip.connectors.git.store import ObjectStore
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit, Target

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import plan, reader
 from gossip.connectors.git.packs.index import NOWHERE, PackIndex
 from gossip.connectors.git.packs.pack import Pack
 from gossip.connectors.git.source import GitSource
-from gossip.connectors.git.store import ObjectStore
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.protocols import Document
 from gossip.schemas.summary import Loss

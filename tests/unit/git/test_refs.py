@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.git.refs import read_refs
+from gossip.connectors.git.refs.files import read_refs
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 

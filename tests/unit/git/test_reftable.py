@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.git import reftable as module
-from gossip.connectors.git.refs import read_refs
-from gossip.connectors.git.reftable import read_tables
+from gossip.connectors.git.refs import reftable as module
+from gossip.connectors.git.refs.files import read_refs
+from gossip.connectors.git.refs.reftable import read_tables
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:

@@ -8,8 +8,8 @@ import pygit2
 import pytest
 from pygit2.enums import CredentialType
 
-from gossip.connectors.git.remote import Callbacks, FetchLimits, Refused, explained
-from gossip.connectors.git.urls import parse_remote
+from gossip.connectors.git.remote.client import Callbacks, FetchLimits, Refused, explained
+from gossip.connectors.git.remote.urls import parse_remote
 from gossip.schemas.errors import PermanentError, RetryableError
 
 SSH = parse_remote("me@example.org:t/a")

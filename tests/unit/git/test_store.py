@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.git import loose as loose_module
-from gossip.connectors.git import store as store_module
-from gossip.connectors.git.loose import MissingObjectError, read_loose
+from gossip.connectors.git.objects import loose as loose_module
+from gossip.connectors.git.objects import store as store_module
+from gossip.connectors.git.objects.loose import MissingObjectError, read_loose
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.pack import BLOB, TREE, TooLargeError
-from gossip.connectors.git.store import ObjectStore
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 from tests.support.repos import BUILDERS, open_any, plain_token

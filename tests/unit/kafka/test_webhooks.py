@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.git.urls import parse_remote
+from gossip.connectors.git.remote.urls import parse_remote
 from gossip.connectors.kafka.webhooks import repository_names
 from gossip.flows.watching.events import Directory
 from gossip.schemas.units import Target

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from gossip.connectors.git.store import ObjectStore
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.schemas.summary import Loss
 from tests.support.changes import every_way, pushed, since, staged
 from tests.support.cli import TOKEN_RULES

@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.documents import blob_document
-from gossip.connectors.git.history import author_of
-from gossip.connectors.git.loose import MissingObjectError
+from gossip.connectors.git.history.graph import author_of
+from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.packs.pack import BLOB, loss_kind
 from gossip.connectors.git.packs.reader import UnitReader
 from gossip.engine.findings import display_path
@@ -18,8 +18,8 @@ from gossip.schemas.units import Place
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.packs.plan import PackUnit
-    from gossip.connectors.git.store import ObjectStore
     from gossip.schemas.protocols import Opened
 
 

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 
 from dulwich.config import ConfigFile, StackedConfig
 
+from gossip.connectors.git.checkout.libgit2 import EXTENSIONS
 from gossip.connectors.git.detect import common_folder, small_text
-from gossip.connectors.git.libgit2 import EXTENSIONS
+from gossip.connectors.git.history.revisions import commit_of
 from gossip.connectors.git.packs.formats import FORMATS, ObjectFormat
-from gossip.connectors.git.refs import read_refs
-from gossip.connectors.git.revisions import commit_of
+from gossip.connectors.git.refs.files import read_refs
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.objects.store import ObjectStore
 
 _VERSION_MAX = 1
 """Of the layout of repositories; extensions count from 1 on."""

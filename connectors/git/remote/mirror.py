@@ -23,17 +23,17 @@ import pygit2
 from blake3 import blake3
 from pygit2.enums import Option
 
-from gossip.connectors.git.consolidate import consolidate
-from gossip.connectors.git.refs import read_refs
-from gossip.connectors.git.remote import Callbacks, FetchLimits, connect, heads, talking
-from gossip.connectors.git.selection import DETACHED, RefSelection
+from gossip.connectors.git.refs.files import read_refs
+from gossip.connectors.git.refs.selection import DETACHED, RefSelection
+from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, heads, talking
+from gossip.connectors.git.remote.consolidate import consolidate
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from gossip.connectors.git.remote import Progress
-    from gossip.connectors.git.urls import Remote
+    from gossip.connectors.git.remote.client import Progress
+    from gossip.connectors.git.remote.urls import Remote
 
 LOCK_WAIT_SECONDS = 30.0
 """How long another process may hold the mirror before a refresh gives up."""

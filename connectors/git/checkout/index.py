@@ -12,13 +12,13 @@ import struct
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.reftable import offset_number
+from gossip.connectors.git.refs.reftable import offset_number
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from gossip.connectors.git.libgit2 import File
+    from gossip.connectors.git.checkout.libgit2 import File
     from gossip.connectors.git.packs.formats import ObjectFormat
 
 _HEADER, _TIMES = struct.Struct(">4s2L"), struct.Struct(">4L")

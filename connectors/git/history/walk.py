@@ -11,10 +11,10 @@ from collections import Counter
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.history import parse_commit
+from gossip.connectors.git.history.graph import parse_commit
+from gossip.connectors.git.history.trees import DIRECTORY, FILE, TREE_DEPTH_MAX, TreeReader, kind_of
 from gossip.connectors.git.packs.entries import TREE_HEAD
 from gossip.connectors.git.packs.versions import read_versions
-from gossip.connectors.git.trees import DIRECTORY, FILE, TREE_DEPTH_MAX, TreeReader, kind_of
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import BlobPlace, Place, WalkResult
@@ -22,8 +22,8 @@ from gossip.schemas.units import BlobPlace, Place, WalkResult
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterator, Sequence
 
-    from gossip.connectors.git.history import Graph
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.history.graph import Graph
+    from gossip.connectors.git.objects.store import ObjectStore
 
 COMMITS_PER_UNIT = 512
 OBJECTS_PER_COMMIT, OBJECTS_MAX = 24, 500_000

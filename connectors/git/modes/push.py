@@ -9,13 +9,13 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.before import change_of_trees, trees_of
-from gossip.connectors.git.history import Graph, commits_at, read_frontier
-from gossip.connectors.git.opening import open_object
+from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier
+from gossip.connectors.git.history.trees import TreeReader, introduced
+from gossip.connectors.git.history.walk import planned_commits, tree_of
+from gossip.connectors.git.modes.before import change_of_trees, trees_of
+from gossip.connectors.git.modes.documents import open_object
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.repository import Repository, Surroundings
-from gossip.connectors.git.trees import TreeReader, introduced
-from gossip.connectors.git.walk import planned_commits, tree_of
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.protocols import BEFORE, Document
 from gossip.schemas.summary import Loss
@@ -24,7 +24,7 @@ from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.objects.store import ObjectStore
     from gossip.schemas.protocols import Before, Opened
 
 TIPS, HIDDEN, OBJECTS_MAX, BYTES_MAX = "tips", "hidden", "objects_max", "bytes_max"

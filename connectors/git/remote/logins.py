@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from gossip.connectors.git.urls import Login
+from gossip.connectors.git.remote.urls import Login
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from gossip.connectors.git.urls import Remote
+    from gossip.connectors.git.remote.urls import Remote
 
 TOKEN = "GOSSIP_GIT_TOKEN"  # noqa: S105 - the name of a variable, as the next one
 TOKEN_USER = "GOSSIP_GIT_USER"  # noqa: S105

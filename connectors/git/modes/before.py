@@ -6,9 +6,9 @@ from itertools import islice, product
 from typing import TYPE_CHECKING
 
 from gossip.connectors.files.presence import raw_paths
+from gossip.connectors.git.history.trees import files_of, introduced, tree_entry
+from gossip.connectors.git.history.walk import tree_of
 from gossip.connectors.git.packs.entries import parse_entries
-from gossip.connectors.git.trees import files_of, introduced, tree_entry
-from gossip.connectors.git.walk import tree_of
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.protocols import Before
@@ -16,9 +16,9 @@ from gossip.schemas.protocols import Before
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
 
-    from gossip.connectors.git.libgit2 import File
-    from gossip.connectors.git.store import ObjectStore
-    from gossip.connectors.git.trees import TreeReader
+    from gossip.connectors.git.checkout.libgit2 import File
+    from gossip.connectors.git.history.trees import TreeReader
+    from gossip.connectors.git.objects.store import ObjectStore
 
 PAIRS_MAX = 1024
 """Of a beginning and an end that are compared: between more, a move from one file to another is not recognised."""

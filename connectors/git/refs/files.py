@@ -10,7 +10,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.reftable import read_tables
+from gossip.connectors.git.refs.reftable import read_tables
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss

@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Any
 import pygit2
 from pygit2.enums import CredentialType, Option
 
-from gossip.connectors.git.logins import SSH_KEY, TOKEN, http_logins, key_files
-from gossip.connectors.git.urls import parse_remote
+from gossip.connectors.git.remote.logins import SSH_KEY, TOKEN, http_logins, key_files
+from gossip.connectors.git.remote.urls import parse_remote
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 
 if TYPE_CHECKING:
-    from gossip.connectors.git.urls import Login, Remote
+    from gossip.connectors.git.remote.urls import Login, Remote
 
 REASON_CHARS_MAX = 300
 _PERMANENT = re.compile(

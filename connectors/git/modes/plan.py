@@ -11,7 +11,7 @@ from gossip.schemas.summary import Loss
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.objects.store import ObjectStore
 
 
 def plan_packed(

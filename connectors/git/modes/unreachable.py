@@ -7,19 +7,19 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.history import Graph, parse_commit
-from gossip.connectors.git.opening import place_of
+from gossip.connectors.git.history.graph import Graph, parse_commit
+from gossip.connectors.git.history.walk import History, planned_commits, walk_commits
+from gossip.connectors.git.modes.documents import place_of
 from gossip.connectors.git.packs.pack import COMMIT, OFS_DELTA, REF_DELTA
-from gossip.connectors.git.walk import History, planned_commits, walk_commits
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.units import BlobPlace, Place
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
 
+    from gossip.connectors.git.history.walk import Walker
+    from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.packs.file import PackFile
-    from gossip.connectors.git.store import ObjectStore
-    from gossip.connectors.git.walk import Walker
 
 
 def places_beyond(walker: Walker, store: ObjectStore, reachable: Graph, wanted: frozenset[bytes]) -> list[BlobPlace]:

@@ -14,8 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.alternates import object_folders
-from gossip.connectors.git.loose import MissingObjectError, read_loose
+from gossip.connectors.git.objects.alternates import object_folders
+from gossip.connectors.git.objects.loose import MissingObjectError, read_loose
 from gossip.connectors.git.packs.file import PackFile
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat, is_hex_id
 from gossip.connectors.git.packs.multi import MultiPackIndex

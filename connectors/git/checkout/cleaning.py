@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
     from pathlib import Path
 
-    from gossip.connectors.git.attributes import Attributes
-    from gossip.connectors.git.index import Entry
+    from gossip.connectors.git.checkout.attributes import Attributes
+    from gossip.connectors.git.checkout.index import Entry
     from gossip.connectors.git.packs.formats import ObjectFormat
 
 FILTER, _ENCODING, _IDENT = b"filter", b"working-tree-encoding", b"ident"

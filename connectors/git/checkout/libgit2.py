@@ -18,7 +18,7 @@ from gossip.schemas.errors import MisuseError, PermanentError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.objects.store import ObjectStore
 
 File = tuple[bytes, bytes]
 """Path and blob id."""

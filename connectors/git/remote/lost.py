@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.urls import normal_url
+from gossip.connectors.git.remote.urls import normal_url
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit

@@ -15,11 +15,11 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta, timezone
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.commit_graph import read_commit_graph
-from gossip.connectors.git.loose import MissingObjectError
+from gossip.connectors.git.history.commit_graph import read_commit_graph
+from gossip.connectors.git.objects.loose import MissingObjectError
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.packs.pack import BLOB, COMMIT, TAG, TREE, loss_kind
-from gossip.connectors.git.store import ObjectStore
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 

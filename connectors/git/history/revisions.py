@@ -10,13 +10,13 @@ import os
 import re
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.history import commits_at, parse_commit
+from gossip.connectors.git.history.graph import commits_at, parse_commit
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
-    from gossip.connectors.git.refs import Refs
-    from gossip.connectors.git.store import ObjectStore
+    from gossip.connectors.git.objects.store import ObjectStore
+    from gossip.connectors.git.refs.files import Refs
 
 _REVISION = re.compile(r"([^~^]+)((?:~[0-9]*|\^\{(?:commit)?\}|\^[0-9]*)*)")
 _STEP = re.compile(r"(~|\^)(\{\w*\}|[0-9]*)")

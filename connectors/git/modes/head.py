@@ -6,15 +6,15 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from gossip.connectors.files.presence import DiskHead, raw_paths
-from gossip.connectors.git.history import author_of, parse_commit
+from gossip.connectors.git.history.graph import author_of, parse_commit
+from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, tree_entry
 from gossip.connectors.git.packs.entries import parse_entries
-from gossip.connectors.git.trees import TreeEntry, TreeReader, files_of, tree_entry
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
+    from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.repository import Repository
-    from gossip.connectors.git.store import ObjectStore
     from gossip.schemas.protocols import Seen
 
 

@@ -14,12 +14,12 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.attributes import Attributes
-from gossip.connectors.git.cleaning import Cleaning
-from gossip.connectors.git.index import Index, read_index, times_of
-from gossip.connectors.git.libgit2 import Changed, File, LibGit2
-from gossip.connectors.git.loose import MissingObjectError
-from gossip.connectors.git.trees import TreeReader, introduced
+from gossip.connectors.git.checkout.attributes import Attributes
+from gossip.connectors.git.checkout.cleaning import Cleaning
+from gossip.connectors.git.checkout.index import Index, read_index, times_of
+from gossip.connectors.git.checkout.libgit2 import Changed, File, LibGit2
+from gossip.connectors.git.history.trees import TreeReader, introduced
+from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
     from dulwich.ignore import IgnoreFilterManager
 
-    from gossip.connectors.git.index import Entry
-    from gossip.connectors.git.store import ObjectStore
-    from gossip.connectors.git.unassisted import Unassisted
+    from gossip.connectors.git.checkout.index import Entry
+    from gossip.connectors.git.checkout.unassisted import Unassisted
+    from gossip.connectors.git.objects.store import ObjectStore
 
 _KEPT = {stat.S_IFREG, stat.S_IFLNK, stat.S_IFDIR}
 _SYSTEM_ATTRIBUTES = "/etc/gitattributes"

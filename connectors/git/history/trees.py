@@ -13,11 +13,11 @@ from __future__ import annotations
 from collections import OrderedDict
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.loose import MissingObjectError
+from gossip.connectors.git.objects.loose import MissingObjectError
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.entries import Tree, differing, paired, parse_entries, without
 from gossip.connectors.git.packs.pack import TREE, loss_kind
 from gossip.connectors.git.packs.versions import SMALL_BYTES, Versions
-from gossip.connectors.git.store import ObjectStore
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 

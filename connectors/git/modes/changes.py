@@ -7,22 +7,22 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.before import change_of_index, change_of_trees, trees_of
 from gossip.connectors.git.detect import small_text
-from gossip.connectors.git.history import Graph, commits_at, read_graph
+from gossip.connectors.git.history.graph import Graph, commits_at, read_graph
+from gossip.connectors.git.history.trees import TreeReader, files_of, introduced
+from gossip.connectors.git.history.walk import planned_commits
+from gossip.connectors.git.modes.before import change_of_index, change_of_trees, trees_of
 from gossip.connectors.git.packs.formats import is_hex_id
-from gossip.connectors.git.selection import DETACHED
-from gossip.connectors.git.trees import TreeReader, files_of, introduced
-from gossip.connectors.git.walk import planned_commits
+from gossip.connectors.git.refs.selection import DETACHED
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.connectors.git.libgit2 import File
+    from gossip.connectors.git.checkout.libgit2 import File
+    from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.repository import Repository
-    from gossip.connectors.git.store import ObjectStore
     from gossip.schemas.protocols import Before
 
 INDEX = ".git/index"

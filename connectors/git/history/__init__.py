@@ -1,0 +1,1 @@
+"""Commits and trees: their graph, revisions, and the walk that places blobs."""

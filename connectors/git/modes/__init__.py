@@ -1,0 +1,1 @@
+"""What each mode of a Git scan plans and opens: a history, a change, a push."""

@@ -1,0 +1,1 @@
+"""Random access to a repository's objects, packed or loose."""

@@ -1,0 +1,1 @@
+"""Refs in both of their formats, and which of them are scanned."""

@@ -1,0 +1,1 @@
+"""Repositories on servers: URLs, logins, mirrors."""
