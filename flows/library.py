@@ -28,11 +28,11 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import display_path
 from gossip.engine.limits import DECODE_DEPTH_MAX
 from gossip.engine.rules.cache import cached_program
-from gossip.flows.baselines import Collected, known_secrets
-from gossip.flows.detecting import load_rules
-from gossip.flows.run import checked_key, default_cache_folder, scan_config
-from gossip.flows.sources import OpenedSources
-from gossip.flows.totals import DirectWriter, RunReport
+from gossip.flows.run.baseline import Collected, known_secrets
+from gossip.flows.run.config import checked_key, default_cache_folder, scan_config
+from gossip.flows.run.detector import load_rules
+from gossip.flows.run.report import DirectWriter, RunReport
+from gossip.flows.targets.sources import OpenedSources
 from gossip.operators.content import scan_unit
 from gossip.operators.novelty import new_secrets
 from gossip.operators.worker import Worker
@@ -187,8 +187,8 @@ class Scanner:
         """Run the dataflow in this thread. Signals, standard streams and the heap stay the program's."""
         from bytewax._bytewax import run_main
 
-        from gossip.flows.scan import build_flow
-        from gossip.flows.supervisor import root_cause
+        from gossip.flows.process.cluster import root_cause
+        from gossip.flows.scan.dataflow import build_flow
 
         name = os.fspath(path)
         if not os.path.isdir(name):

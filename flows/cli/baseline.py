@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from gossip.flows.cli.baselining import DEFAULT_NAME, BaselineOptions
+from gossip.flows.baseline import DEFAULT_NAME, BaselineOptions
 
 KINDS = ("auto", "betterleaks", "detect-secrets", "gitleaks", "gossip", "kingfisher", "sarif", "trufflehog")
 
@@ -51,7 +51,7 @@ def baseline() -> None:
 @click.option("--reason", default="", help="Why these secrets are left as they are.")
 def create(**values: Any) -> None:
     """Write a new baseline of all that a scan finds."""
-    from gossip.flows.cli import baselining
+    from gossip.flows import baseline as baselining
 
     sys.exit(baselining.create(BaselineOptions(**values)))
 
@@ -62,7 +62,7 @@ def create(**values: Any) -> None:
 @click.option("--prune", is_flag=True, help="Remove entries that match nothing any more.")
 def update(*, prune: bool, **values: Any) -> None:
     """Add what a scan finds; what is there stays, with its reasons."""
-    from gossip.flows.cli import baselining
+    from gossip.flows import baseline as baselining
 
     sys.exit(baselining.update(BaselineOptions(**values), prune=prune))
 
@@ -71,7 +71,7 @@ def update(*, prune: bool, **values: Any) -> None:
 @_scanning
 def check(**values: Any) -> None:
     """Name entries that match nothing any more; exit code 1 if there are."""
-    from gossip.flows.cli import baselining
+    from gossip.flows import baseline as baselining
 
     sys.exit(baselining.check(BaselineOptions(**values)))
 
@@ -89,6 +89,6 @@ def import_(source: str, kind: str, hmac_key_file: str | None, **values: Any) ->
     betterleaks, Kingfisher or trufflehog. TARGET is scanned; what SOURCE means among the findings is added to the
     baseline, which is made if it is not there. What matches nothing is listed.
     """
-    from gossip.flows.cli import baselining
+    from gossip.flows import baseline as baselining
 
     sys.exit(baselining.import_(BaselineOptions(**values), source, kind, hmac_key_file))

@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from gossip.flows.cli.evaluating import EvalOptions
+from gossip.flows.evaluation import EvalOptions
 
 KINDS = ("creddata", "manifest", "counts")
 
@@ -43,6 +43,6 @@ def evaluate(**values: object) -> None:
     Exit code 0: measured, and not worse than --baseline; 1: worse; 2: bad usage. Reports name places, never what stands
     there.
     """
-    from gossip.flows.cli.evaluating import run_eval
+    from gossip.flows.evaluation import run_eval
 
     sys.exit(run_eval(EvalOptions(**values)))  # type: ignore[arg-type]

@@ -24,6 +24,6 @@ def explain(places: tuple[str, ...], **values: str) -> None:
     Without a LINE, of all lines. A candidate ends at the gate that rejected it. Secrets are never shown, only their
     first characters and their length. Exit code 0, or 2 for what cannot be read.
     """
-    from gossip.flows.explaining import run_explain
+    from gossip.flows.explain import run_explain
 
     run_explain(places, **values)  # type: ignore[arg-type]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.statefolder import STATE_HELP
+from gossip.flows.run.lake_names import STATE_HELP
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def findings(ctx: click.Context, /, **values: Any) -> None:
     if ctx.invoked_subcommand is not None:
         _only_names_a_lake(ctx)
         return
-    from gossip.flows.cli.triaging import list_findings
+    from gossip.flows.findings.triage import list_findings
 
     sys.exit(list_findings(values))
 
@@ -86,7 +86,7 @@ def show(ctx: click.Context, /, finding: str, **values: Any) -> None:
 
     ID is a finding's id, or at least its first 8 digits.
     """
-    from gossip.flows.cli.triaging import show_finding
+    from gossip.flows.findings.triage import show_finding
 
     show_finding(finding, _with_parent(ctx, values))
 
@@ -134,7 +134,7 @@ def reopen(ctx: click.Context, /, **values: Any) -> None:
 
 
 def _judge(ctx: click.Context, values: dict[str, Any], status: VerdictStatus) -> None:
-    from gossip.flows.cli.triaging import judge
+    from gossip.flows.findings.triage import judge
 
     judge(_with_parent(ctx, values), status)
 

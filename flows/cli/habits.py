@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 
-from gossip.flows.cli.streams import say
+from gossip.flows.process.stdio import say
 from gossip.schemas.errors import MisuseError
 
 Pair = tuple[str, str | None]
@@ -191,7 +191,7 @@ def _words(pairs: list[Pair]) -> list[str]:
 
 def _shown(pairs: list[Pair]) -> str:
     """The command without what may be a login."""
-    from gossip.flows.cli.pasting import command
+    from gossip.flows.process.command_line import command
 
     words = _words([(option, "..." if option in _HIDDEN else value) for option, value in pairs])
     return command(*(word.partition("?")[0] if "://" in word else word for word in words))

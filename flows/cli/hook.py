@@ -62,7 +62,7 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     pre-commit scans what is staged, pre-push the commits that the remote has not, pre-receive what a push brings,
     before any ref moves. Everything is said on stderr. Exit codes are those of `gossip scan`; Git goes on with 0 only.
     """
-    from gossip.flows.cli.hooking import HookOptions, run_hook
+    from gossip.flows.hooks.run import HookOptions, run_hook
 
     sys.exit(run_hook(kind, arguments, HookOptions(**values), dict(os.environ)))
 
@@ -81,7 +81,7 @@ def install_hook(
 
     The other options are written into the hook. An existing hook is never overwritten: see --append and --force.
     """
-    from gossip.flows.cli.hookfile import Installer
+    from gossip.flows.hooks.install import Installer
     from gossip.schemas.errors import MisuseError
 
     if append + force + remove > 1:
@@ -95,6 +95,6 @@ def install_hook(
         for line in said:
             click.echo(line)
     if not remove:
-        from gossip.flows.cli.hooking import HookOptions, warm_up
+        from gossip.flows.hooks.run import HookOptions, warm_up
 
         warm_up(HookOptions(**values))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from gossip.flows.cli.statefolder import VARIABLE, lake_argument, usual_state
+from gossip.flows.run.lake_names import VARIABLE, lake_argument, usual_state
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
 
@@ -108,8 +108,8 @@ def storage_options(options: Iterable[str]) -> dict[str, str]:
 
 
 def _secret_test(rules: str | None) -> Callable[[str], bool]:
-    from gossip.flows.detecting import build_detector
-    from gossip.flows.run import default_cache_folder, open_tenant_key
+    from gossip.flows.run.config import default_cache_folder, open_tenant_key
+    from gossip.flows.run.detector import build_detector
     from gossip.schemas.config import ScanConfig
 
     detector = build_detector(ScanConfig((), open_tenant_key(), rules_path=rules, cache_folder=default_cache_folder()))

@@ -15,7 +15,7 @@ import click
 
 import gossip
 from gossip.flows.cli.habits import translated
-from gossip.flows.cli.streams import hold_streams, reader_may_leave, say, silence, tell
+from gossip.flows.process.stdio import hold_streams, reader_may_leave, say, silence, tell
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
 
@@ -67,7 +67,7 @@ class LazyGroup(click.Group):
         module, _, name = COMMANDS[cmd_name][0].partition(":")
         command: click.Command = getattr(import_module(module), name)
         if VARIABLE in os.environ:
-            from gossip.flows.cli.completing import complete_paths
+            from gossip.flows.cli.completion import complete_paths
 
             return complete_paths(command)
         return command

@@ -8,7 +8,7 @@ from inspect import cleandoc
 import click
 
 import gossip
-from gossip.flows.cli.completing import walk
+from gossip.flows.cli.completion import walk
 from gossip.flows.cli.main import cli
 
 EXIT_CODES = (

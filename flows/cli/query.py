@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.statefolder import STATE_HELP
+from gossip.flows.run.lake_names import STATE_HELP
 
 FORMATS = ("table", "jsonl", "csv", "parquet")
 
@@ -24,6 +24,6 @@ def query(
 
     SQL is DuckDB's. It can only read the lake: no files, no network, no settings. `DESCRIBE findings` lists columns.
     """
-    from gossip.flows.cli.answering import run_query
+    from gossip.flows.findings.query import run_query
 
     run_query(sql, state=state, uri=uri, fmt=fmt, output=output, options=options)

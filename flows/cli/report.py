@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.statefolder import STATE_HELP
+from gossip.flows.run.lake_names import STATE_HELP
 
 
 @click.command()
@@ -23,6 +23,6 @@ def report(**values: object) -> None:
     It has totals, charts, what was not scanned, and a table of all findings to search, filter and sort. Secrets are
     shown by at most their first four characters. Charts need the extra `report`.
     """
-    from gossip.flows.cli.reporting import write_report
+    from gossip.flows.findings.page import write_report
 
     write_report(values)

@@ -73,7 +73,7 @@ def test(file: str, path: str | None) -> None:
     from gossip.connectors.report.display import visible
     from gossip.engine.detect.trial import try_rules
     from gossip.engine.rules.cache import cached_program
-    from gossip.flows.run import default_cache_folder
+    from gossip.flows.run.config import default_cache_folder
     from gossip.schemas.errors import MisuseError
 
     try:

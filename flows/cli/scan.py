@@ -9,9 +9,9 @@ from dataclasses import replace
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.options import ScanOptions
-from gossip.flows.cli.statefolder import VARIABLE, usual_state
-from gossip.flows.cli.streams import is_pipe, is_terminal
+from gossip.flows.process.stdio import is_pipe, is_terminal
+from gossip.flows.run.lake_names import VARIABLE, usual_state
+from gossip.flows.scan.options import ScanOptions
 from gossip.schemas.errors import MisuseError
 
 
@@ -93,7 +93,7 @@ def scan(*, verbose: bool, as_json: bool, **values: object) -> None:
     With --state a scan can be stopped in any way and goes on when it is started again. It reports what this run found;
     `gossip findings --state DIR` shows what all runs found.
     """
-    from gossip.flows.cli.running import run_scan
+    from gossip.flows.scan.command import run_scan
 
     options = ScanOptions(**values)  # type: ignore[arg-type]
     if not options.targets:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.statefolder import STATE_HELP
+from gossip.flows.run.lake_names import STATE_HELP
 
 
 @click.command()
@@ -22,6 +22,6 @@ def serve(**values: object) -> None:
     It is made anew when the lake has changed, as by a `gossip watch` that runs. Nothing can be changed through it.
     SIGTERM and Ctrl-C end it. Charts need the extra `report`.
     """
-    from gossip.flows.cli.reporting import serve_page
+    from gossip.flows.findings.page import serve_page
 
     serve_page(values)

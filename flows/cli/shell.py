@@ -17,7 +17,7 @@ def completion(shell: str) -> None:
     zsh:   eval "$(gossip completion zsh)"                    in ~/.zshrc, after compinit
     fish:  gossip completion fish >~/.config/fish/completions/gossip.fish
     """
-    from gossip.flows.cli.completing import source
+    from gossip.flows.cli.completion import source
 
     click.echo(source(shell))
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP, storage_options
-from gossip.flows.cli.statefolder import lake_words, state_option
+from gossip.flows.run.lake_names import lake_words, state_option
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import ATTEMPTS_MAX, KIND_COVERED, UNITS_WITHOUT_CONTENT
 
@@ -70,7 +70,7 @@ def unpark(units: tuple[str, ...], state: str, options: tuple[str, ...]) -> None
     A unit is parked when it could not be scanned in full three times. `gossip status` lists parked units.
     """
     from gossip.connectors.state import folder
-    from gossip.flows.cli.pasting import command
+    from gossip.flows.process.command_line import command
 
     lake = folder.lake_of(state, storage_options(options))
     failed = _rows(lake, FAILED)
@@ -88,7 +88,7 @@ def unpark(units: tuple[str, ...], state: str, options: tuple[str, ...]) -> None
 def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
     """What `gossip status` shows, as JSON can hold it. Raises MisuseError and the lake's errors."""
     from gossip.connectors.state import folder
-    from gossip.flows.watching.metrics import label_of
+    from gossip.flows.service.metrics import label_of
 
     lake = folder.lake_of(state, storage_options(options))
     failed = _rows(lake, FAILED)
@@ -115,7 +115,7 @@ def _parked(failed: list[dict[str, Any]], forgiven: dict[str, int]) -> list[dict
 
 def _rows(lake: Location, sql: str) -> list[dict[str, Any]]:
     from gossip.connectors.lake.views import query
-    from gossip.flows.cli.answering import plain
+    from gossip.flows.findings.query import plain
 
     answer = query(lake, sql)
     try:

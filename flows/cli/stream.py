@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, cast
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.lasting import lasting_options, logged, served
+from gossip.flows.cli.service_options import lasting_options, logged, served
 from gossip.schemas.config import DecodeMode
 from gossip.schemas.errors import MisuseError
 
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.channel import Start
     from gossip.connectors.kafka.security import Security
-    from gossip.flows.remember import Session
-    from gossip.flows.streaming.settings import StreamSettings
+    from gossip.flows.run.session import Session
+    from gossip.flows.stream.settings import StreamSettings
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Reporter
 
@@ -109,10 +109,10 @@ class StreamOptions:
 
 def run_stream(options: StreamOptions) -> int:
     """Run a stream until a signal or the end; the exit code. Raises what `StreamRun.run` raises."""
-    from gossip.flows.cli.processes import usable_cpus
-    from gossip.flows.detecting import build_detector
-    from gossip.flows.streaming.run import StreamPlan, StreamRun
-    from gossip.flows.streaming.settings import route_of
+    from gossip.flows.run.detector import build_detector
+    from gossip.flows.scan.processes import usable_cpus
+    from gossip.flows.stream.service import StreamPlan, StreamRun
+    from gossip.flows.stream.settings import route_of
 
     security = _security(options)
     config = _config(options)
@@ -154,8 +154,8 @@ def _reporters(options: StreamOptions) -> list[Reporter]:
 
 
 def _config(options: StreamOptions) -> ScanConfig:
-    from gossip.flows.remember import given_key
-    from gossip.flows.run import default_cache_folder, open_tenant_key, tenant_key_of
+    from gossip.flows.run.config import default_cache_folder, open_tenant_key, tenant_key_of
+    from gossip.flows.run.session import given_key
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.units import Target
 
@@ -174,14 +174,14 @@ def _config(options: StreamOptions) -> ScanConfig:
 
 def _security(options: StreamOptions) -> Security:
     from gossip.connectors.kafka.security import security_of
-    from gossip.flows.publishing import pairs_of
+    from gossip.flows.run.topic import pairs_of
 
     return security_of(pairs_of(options.kafka_options), os.environ)
 
 
 def _settings(options: StreamOptions) -> StreamSettings:
-    from gossip.flows.streaming.settings import StreamSettings
-    from gossip.flows.watching.settings import seconds_of
+    from gossip.flows.stream.settings import StreamSettings
+    from gossip.flows.watch.settings import seconds_of
 
     try:
         window = float(cast("float", seconds_of(options.window)))
@@ -210,8 +210,8 @@ def _remembering(options: StreamOptions) -> Iterator[Session | None]:
             raise MisuseError("--lake and --storage-option are for a state: give --state DIR too")
         yield None
         return
-    from gossip.flows.remember import Session, held_state
-    from gossip.flows.run import tenant_key_of
+    from gossip.flows.run.config import tenant_key_of
+    from gossip.flows.run.session import Session, held_state
 
     key = tenant_key_of(options.tenant_key_file)
     with held_state(options.state, key, options.lake, options.storage_options) as state:

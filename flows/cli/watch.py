@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 import click
 
 from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.cli.lasting import lasting_options, logged, served
-from gossip.flows.cli.statefolder import state_option
+from gossip.flows.cli.service_options import lasting_options, logged, served
+from gossip.flows.run.lake_names import state_option
 
 if TYPE_CHECKING:
-    from gossip.flows.watching.serving import Board
+    from gossip.flows.service.endpoint import Board
     from gossip.schemas.protocols import Reporter
 
 
@@ -62,7 +62,7 @@ def run_watch(options: WatchOptions) -> int:
     """Run a watch until a signal ends it. Raises what `Watch.run` raises, and MisuseError before anything is made."""
     from gossip.connectors.objects.access import use_options
     from gossip.flows.cli.lake import storage_options
-    from gossip.flows.watching.settings import load_settings
+    from gossip.flows.watch.settings import load_settings
 
     use_options(storage_options(options.storage_options))
     load_settings(options.config)
@@ -73,10 +73,10 @@ def run_watch(options: WatchOptions) -> int:
 
 def _watch(options: WatchOptions, board: Board | None) -> None:
     from gossip.connectors.report import open_reporter
-    from gossip.flows.cli.processes import usable_cpus
-    from gossip.flows.remember import held_state
-    from gossip.flows.run import tenant_key_of
-    from gossip.flows.watching.run import Watch
+    from gossip.flows.run.config import tenant_key_of
+    from gossip.flows.run.session import held_state
+    from gossip.flows.scan.processes import usable_cpus
+    from gossip.flows.watch.service import Watch
     from gossip.schemas.summary import Summary
 
     key = tenant_key_of(options.tenant_key_file)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import psutil
 from prometheus_client.parser import text_string_to_metric_families
 
-from gossip.flows.watching.metrics import label_of
+from gossip.flows.service.metrics import label_of
 from tests.e2e.test_watch import World
 from tests.support.cli import gossip
 from tests.support.watching import Watching

@@ -170,6 +170,6 @@ def test_a_habit_of_gitleaks(demo: Path) -> None:
 
 def test_compiling_shows_that_it_lives(tmp_path: Path) -> None:
     """The line counts, and is gone afterwards."""
-    code = "import time; from gossip.flows.cli.streams import say_compiling\nwith say_compiling(): time.sleep(2)"
+    code = "import time; from gossip.flows.process.stdio import say_compiling\nwith say_compiling(): time.sleep(2)"
     seen = on_terminal('python -c "$CODE"', tmp_path, CODE=code)
     assert ("\rCompiling the rules, once for all later scans: " in seen.raw, seen.text) == (True, "")

@@ -17,7 +17,7 @@ from gossip.connectors.lake import memory as lake_memory
 from gossip.engine.memory.policies import Running
 from gossip.engine.memory.rule_changes import sheet_of
 from gossip.engine.rules.loader import load_file
-from gossip.flows.scan import _plan_results
+from gossip.flows.scan.dataflow import _plan_results
 from gossip.operators import attribute, commit, remember
 from gossip.schemas.ledger import LaneContext
 from gossip.schemas.summary import Loss

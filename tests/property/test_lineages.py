@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from gossip.connectors.git.packs import plan, reader
 from gossip.engine.detect.detector import Detector
-from gossip.flows.sources import open_source
+from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit
 from gossip.operators.worker import Tools
 from gossip.schemas.config import ScanConfig

@@ -116,8 +116,8 @@ def _option(param: Any) -> Iterator[str]:
 def _records() -> Iterator[str]:
     """Formats of output (`outputs.py` has what they hold), events of topics, and metrics."""
     from gossip.connectors.report.formats import FORMATS
-    from gossip.flows.watching.metrics import CommitClock, Metrics
-    from gossip.flows.watching.serving import Board, _metrics
+    from gossip.flows.service.endpoint import Board, _metrics
+    from gossip.flows.service.metrics import CommitClock, Metrics
     from gossip.operators.rounds import Rounds
     from gossip.schemas.stream import EVENT_HEADERS, EVENT_SCHEMA
 
@@ -178,7 +178,7 @@ def _rules() -> Iterator[str]:
 def _files() -> Iterator[str]:
     """Keys of the file of a watch, what they take, and what they are by default; keys of its `kafka`."""
     from gossip.connectors.kafka.security import OPTIONS
-    from gossip.flows.watching.settings import WatchFile
+    from gossip.flows.watch.settings import WatchFile
 
     found = {"WatchFile": WatchFile.model_json_schema(), **WatchFile.model_json_schema().get("$defs", {})}
     for name, schema in found.items():
@@ -199,7 +199,7 @@ def _kinds(value: Mapping[str, Any]) -> Iterator[str]:
 def _imports(root: Path) -> Iterator[str]:
     """What the package names, and README and docs show being imported; the options of a flow."""
     import gossip
-    from gossip.flows.run import scan_config
+    from gossip.flows.run.config import scan_config
 
     pages = "\n".join(page.read_text("utf-8") for page in (root / "README.md", *sorted((root / "docs").rglob("*.md"))))
     shown = {(module, name.strip()) for module, names in _IMPORT.findall(pages) for name in names.split(",")}
@@ -247,7 +247,7 @@ def _texts(root: Path) -> Iterator[str]:
         text = file.read_text("utf-8")
         yield from (f"variable {name}" for name in _VARIABLE.findall(text))
         yield from (f"reason {name}" for name in _REASON.findall(text))
-        if file.name in {"listening.py", "serving.py"}:
+        if file.name in {"endpoint.py", "http.py", "server.py"}:
             yield from (f"route {name}" for name in _ROUTE.findall(text))
 
 

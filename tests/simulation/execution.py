@@ -12,9 +12,9 @@ from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from gossip.connectors.kafka.events import Outbox, staged_lanes
-from gossip.flows.remember import Session, SessionMemory
-from gossip.flows.scan import build_flow
-from gossip.flows.totals import RunReport
+from gossip.flows.run.report import RunReport
+from gossip.flows.run.session import Session, SessionMemory
+from gossip.flows.scan.dataflow import build_flow
 from gossip.operators.follow import FollowPartition, FollowSource
 from gossip.operators.planners import LaneSource
 from gossip.operators.rounds import Rounds

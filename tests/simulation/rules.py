@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 
 from gossip.engine.detect.detector import Detector
-from gossip.flows.detecting import build_detector, build_first_look
+from gossip.flows.run.detector import build_detector, build_first_look
 from gossip.schemas.config import ScanConfig
 
 _RED = "[[rules]]\nid = 'red'\nregex = '''RED[0-9]{4}'''\n"

@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.flows.detecting import build_detector
-from gossip.flows.run import default_cache_folder
-from gossip.flows.sources import open_source
+from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.detector import build_detector
+from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit
 from gossip.operators.worker import Tools
 from gossip.schemas.config import ScanConfig

@@ -11,7 +11,7 @@ import pytest
 
 from gossip.engine.baseline.book import Baseline
 from gossip.engine.validators.private_key import as_saved
-from gossip.flows.baselines import KnownSecrets, entries_of
+from gossip.flows.run.baseline import KnownSecrets, entries_of
 from tests.support.changes import collected
 from tests.support.key_files import pem, pgp
 

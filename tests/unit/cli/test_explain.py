@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from gossip.flows.explaining import place_of
+from gossip.flows.explain import place_of
 from tests.support.archives import zipped
 from tests.support.cli import gossip
 from tests.support.tokens import chars, github

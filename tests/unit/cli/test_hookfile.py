@@ -12,8 +12,8 @@ import pygit2
 import pytest
 
 from gossip.connectors.git.calling import split_paths
-from gossip.flows.cli.hookfile import ASIDE, Installer, is_ours
-from gossip.flows.cli.hookscript import CHAINED, script, script_options
+from gossip.flows.hooks.install import ASIDE, Installer, is_ours
+from gossip.flows.hooks.script import CHAINED, script, script_options
 from gossip.schemas.errors import MisuseError
 from tests.support.cli import gossip
 

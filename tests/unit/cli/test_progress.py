@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 import pytest
 from rich.console import Console
 
-from gossip.flows.cli.progress import PRINT_SECONDS, Interleaved, ProgressBar, progress_text
+from gossip.flows.scan.progress import PRINT_SECONDS, Interleaved, ProgressBar, progress_text
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.summary import Summary
 from tests.unit.report.examples import finding

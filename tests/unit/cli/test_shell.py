@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import click
 import pytest
 
-from gossip.flows.cli.completing import source, walk
+from gossip.flows.cli.completion import source, walk
 from gossip.flows.cli.main import COMMANDS, cli
 from gossip.flows.cli.manual import page
 from tests.support.cli import environment, gossip

@@ -14,9 +14,9 @@ import kubernetes_validate
 import pytest
 import yaml
 
-from gossip.flows.listening import parse_place
-from gossip.flows.watching.serving import _PAGES
-from gossip.flows.watching.settings import WatchFile
+from gossip.flows.process.http import parse_place
+from gossip.flows.service.endpoint import _PAGES
+from gossip.flows.watch.settings import WatchFile
 from tests.support.cli import ROOT
 from tests.support.shells import accepts
 

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip.flows.watching.metrics import CommitClock, Metrics
-from gossip.flows.watching.serving import Board, _metrics
+from gossip.flows.service.endpoint import Board, _metrics
+from gossip.flows.service.metrics import CommitClock, Metrics
 from gossip.operators.rounds import Rounds
 from tests.support.cli import ROOT
 

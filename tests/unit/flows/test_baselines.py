@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.baseline.book import Baseline
-from gossip.flows.baselines import KnownSecrets, entries_of
+from gossip.flows.run.baseline import KnownSecrets, entries_of
 from tests.support.changes import collected
 
 LINES = """

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.flows.connections import check
+from gossip.flows.process.connections import check
 from gossip.schemas.errors import RetryableError
 from tests.support.cli import ROOT, TIMEOUT_SECONDS, TOKEN_RULES, environment
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 INTRUDED = """
 import os, socket, struct, sys
-from gossip.flows import supervisor
+from gossip.flows.process import cluster as supervisor
 from gossip.flows.cli.main import main
 
 held, wait = [], supervisor._await_listener
@@ -81,7 +81,7 @@ def test_a_stranger_in_the_place_of_a_worker(tmp_path: Path) -> None:
 
 LATE = """
 import time
-from gossip.flows import supervisor
+from gossip.flows.process import cluster as supervisor
 from gossip.flows.cli.main import main
 
 child, supervisor._LISTEN_SECONDS = supervisor._child_main, 0

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from gossip.flows.supervisor import _first_error
+from gossip.flows.process.cluster import _first_error
 
 
 @pytest.mark.parametrize(

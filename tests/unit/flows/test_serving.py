@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gossip.flows.serving import LOOK_SECONDS, REST, LivePage
+from gossip.flows.findings.server import LOOK_SECONDS, REST, LivePage
 
 
 def test_a_page_rests_after_it_was_made() -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pygit2
 
-from gossip.flows.watching.settings import load_settings
+from gossip.flows.watch.settings import load_settings
 
 if TYPE_CHECKING:
     from pathlib import Path

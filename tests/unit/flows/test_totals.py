@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from gossip.engine.rules.model import RuleSet
-from gossip.flows.baselines import Collected
-from gossip.flows.scan import _without_sightings
-from gossip.flows.totals import RunReport
+from gossip.flows.run.baseline import Collected
+from gossip.flows.run.report import RunReport
+from gossip.flows.scan.dataflow import _without_sightings
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.units import Sighting, Target, UnitResult
 from tests.unit.report.examples import finding

@@ -9,7 +9,7 @@ import pytest
 
 from gossip.connectors.git.remote.urls import parse_remote
 from gossip.connectors.kafka.webhooks import repository_names
-from gossip.flows.watching.events import Directory
+from gossip.flows.watch.push_events import Directory
 from gossip.schemas.units import Target
 from tests.support.repo_base import RepoWriter
 

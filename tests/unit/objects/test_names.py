@@ -6,7 +6,7 @@ import pytest
 
 from gossip.connectors.objects.access import remember_login, storage_options, use_options
 from gossip.connectors.objects.names import check_protocol, is_objects, parse_url
-from gossip.flows.run import scan_config
+from gossip.flows.run.config import scan_config
 from gossip.schemas.errors import MisuseError
 
 WORD = "some" + "-word"

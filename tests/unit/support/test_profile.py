@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.flows.profile import table
+from gossip.flows.scan.profile import table
 from gossip.operators.profile import CONFIRM, CONTENT, MATCH, READ, START, Profile, Spent, phase_of
 
 if TYPE_CHECKING:

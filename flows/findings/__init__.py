@@ -1,0 +1,1 @@
+"""Commands that read a lake: query, list, triage, page, status."""

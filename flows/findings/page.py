@@ -1,0 +1,92 @@
+"""What `gossip report` does once its options are read."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import gossip
+from gossip.connectors.report.display import shell_line
+from gossip.engine.usertext import read_text
+from gossip.flows.cli.lake import lake_named
+from gossip.flows.process.stdio import say
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gossip.connectors.lake.storage import Location
+
+
+def write_report(values: Mapping[str, Any]) -> None:
+    """Write the page. Raises MisuseError and the errors of lake and output."""
+    from gossip.connectors.report.base import Output
+    from gossip.connectors.report.display import size_of
+
+    place = lake_named(values["state"], values["uri"], values["options"])
+    out = Output(values["output"])
+    try:
+        page = make_page(place, values["targets"], rules_of(values["rules_file"]))
+        out.write(page)
+        out.commit()
+    except BaseException:
+        out.abort()
+        raise
+    if values["output"] != "-":
+        say(f"gossip: {values['output']}: {size_of(len(page))}\n")
+
+
+def serve_page(values: Mapping[str, Any]) -> None:
+    """Serve the page until a signal comes. Raises MisuseError, and the lake's errors at the start."""
+    from gossip.connectors.lake.views import state_of
+    from gossip.flows.findings.server import LivePage, PageServer
+    from gossip.flows.process.http import listen, url_of
+
+    place, rules = lake_named(values["state"], values["uri"], values["options"]), rules_of(values["rules_file"])
+    page = LivePage(lambda: state_of(place), lambda state: make_page(place, values["targets"], rules, state))
+    page.state()
+    stopped = []
+
+    def stop(number: int, _frame: object) -> None:
+        stopped.append(signal.Signals(number).name)
+        # Whoever serves must go on for this to return.
+        threading.Thread(target=server.shutdown).start()
+
+    with listen(values["listen"], "--listen") as listener:
+        server = PageServer(listener, page, _token(values["token_file"]))
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, stop)
+        say(f"gossip: findings at {url_of(listener)}/\n")
+        server.serve_forever()
+    say(f"gossip: stopped by {stopped[0]}\n")
+
+
+def _token(path: str | None) -> str | None:
+    return None if path is None else read_text(path, what="--token-file").strip()
+
+
+def rules_of(path: str | None) -> Mapping[str, tuple[str, ...]]:
+    """By rule, pages that say how to rotate what it finds. Raises MisuseError."""
+    from gossip.engine.rules.loader import references
+
+    return references(Path(path) if path else None)
+
+
+def make_page(
+    place: Location, targets: tuple[str, ...], references: Mapping[str, tuple[str, ...]], state: str = ""
+) -> bytes:
+    """The page of a lake as it is now. Raises the lake's errors."""
+    from gossip.connectors.lake.overview import overview
+    from gossip.connectors.lake.views import connect
+    from gossip.connectors.report.page.building import About, build_page
+
+    now = datetime.now(UTC)
+    connection = connect(place)
+    try:
+        found = overview(connection, targets, now)
+    finally:
+        connection.close()
+    about = About(place.shown, now, gossip.__version__, state=state, lake_options=shell_line("--lake", place.shown))
+    return build_page(found, about, references)

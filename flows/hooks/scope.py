@@ -1,0 +1,205 @@
+"""What a hook is about: the commit in the making, a push, or what the pre-commit framework asks for besides."""
+
+from __future__ import annotations
+
+import os
+import sys
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
+
+from gossip.connectors.git.calling import Called, calling, prefix
+from gossip.connectors.git.history.trees import TreeReader
+from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
+from gossip.connectors.git.packs.formats import is_hex_id
+from gossip.connectors.git.remote.urls import normal_url
+from gossip.connectors.git.repository import Repository
+from gossip.schemas.errors import MisuseError, PermanentError
+from gossip.schemas.units import Target
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from gossip.flows.hooks.run import HookOptions
+
+FILES_MAX = 50_000
+MIB_MAX = 512
+LINES_MAX = 100_000
+"""Refs of one push."""
+_MIB = 1 << 20
+_TRACKING = "refs/remotes/"
+
+
+class Scope(NamedTuple):
+    """What is scanned, and how it is spoken of."""
+
+    target: Target
+    what: str
+    """`commit`, `push`, `head` (instead of a push that is not described), `received`, `files` or `commits`."""
+    root: str
+    """The root of the worktree; of a bare repository, its own folder."""
+    stand: str
+    """The folder of the worktree in which the reader is."""
+    named: frozenset[str] = frozenset()
+    """The files that count; all if there are none."""
+
+
+def scope_of(
+    kind: str, arguments: tuple[str, ...], options: HookOptions, environment: Mapping[str, str]
+) -> Scope | None:
+    """What a hook has to scan; None where that is nothing. Raises MisuseError."""
+    called = calling(environment)
+    if called is None:
+        raise MisuseError(f"{os.getcwd()}: not a Git repository and in none; hooks are run in one")
+    hook = _Hook(called, arguments, options, environment)
+    return {"pre-commit": hook.to_commit, "pre-push": hook.to_push, "pre-receive": hook.received}[kind]()
+
+
+@dataclass(frozen=True, slots=True)
+class _Hook:
+    called: Called
+    arguments: tuple[str, ...]
+    options: HookOptions
+    environment: Mapping[str, str]
+
+    def to_commit(self) -> Scope | None:
+        """What the index of the commit that is being made adds to HEAD; or what pre-commit asks for.
+
+        That runs its hooks also for a range, for some files and for all (its commands/run.py). It names a range by
+        variables, and files by arguments if it is told to. Only Git gives GIT_INDEX_FILE.
+        """
+        names = self._names()
+        if "GIT_INDEX_FILE" not in self.environment:
+            start, end = map(self._said, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF"))
+            if start and end:
+                return self._pushed("commits", [(self._commit(end), end, self._commit(start))], [])
+            if (names or self._said("PRE_COMMIT")) and not self._is_staged(names):
+                return self._files(names)
+        return self._scope("commit", "git", {"mode": "staged"}, names)
+
+    def to_push(self) -> Scope | None:
+        """Commits that the remote does not have, as far as is known here: by its answer and by remote-tracking refs."""
+        rows = [(new, ref, old) for ref, new, _, old in _rows(4, "<ref> <id> <ref> <id>")]
+        what = "push"
+        if not rows and not self.arguments:  # Git names the remote; pre-commit says all by variables
+            start, end, ref = map(self._said, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF", "PRE_COMMIT_LOCAL_BRANCH"))
+            if end or ref:  # of a history that begins with this push there is the branch alone
+                rows = [(self._commit(end or ref), ref or end, self._commit(start) if start else "0")]
+            elif self._said("PRE_COMMIT"):
+                return self._files(frozenset())  # it is run by hand, and nothing is pushed
+        if not rows:  # nothing is pushed, or a program between Git and us has kept its words to itself: who can tell?
+            what, rows = "head", self._head()
+        return self._pushed(what, rows, self._tracking())
+
+    def _head(self) -> list[tuple[str, str, str]]:
+        """HEAD, as something that is pushed; nothing where it has no commit."""
+        head = self._repository().head()
+        return [(head.hex(), "HEAD", "0")] if head else []
+
+    def _tracking(self) -> list[str]:
+        """The refs that say what the remote has: its own, and those of others at the same URL. Git gives its name, or
+        the URL again if somebody has pushed to that, and the URL; where nobody says which it is, all count.
+        """
+        named = self.arguments or tuple(map(self._said, ("PRE_COMMIT_REMOTE_NAME", "PRE_COMMIT_REMOTE_URL")))
+        remote, url = named[0], "".join(named[1:2]) or named[0]
+        if not remote:
+            return [f"{_TRACKING}*"]
+        repository = self._repository()
+        refs = [ref for ref in map(os.fsdecode, repository.refs.ids) if ref.startswith(_TRACKING)]
+        own = [remote] if any(ref.startswith(f"{_TRACKING}{remote}/") for ref in refs) else []
+        others = sorted({ref.split("/")[2] for ref in refs} - {remote})
+        return [
+            f"{_TRACKING}{name}/*" for name in own + [name for name in others if self._is_at(repository, name, url)]
+        ]
+
+    @staticmethod
+    def _is_at(repository: Repository, name: str, url: str) -> bool:
+        """Whether a remote is what a URL leads to, in whatever spelling."""
+        said = (repository.git.setting(f"remote.{name}.{key}") for key in ("url", "pushurl"))
+        return any(normal_url(each) == normal_url(url) for each in said if each)
+
+    def received(self) -> Scope | None:
+        """Commits that no ref of the repository leads to."""
+        rows = [(new, ref, old) for old, new, ref in _rows(3, "<old id> <new id> <ref>")]
+        return self._pushed("received", rows, ["*"])
+
+    def _said(self, name: str) -> str:
+        return self.environment.get(name, "")
+
+    def _scope(self, what: str, kind: str, options: dict[str, str], named: frozenset[str] = frozenset()) -> Scope:
+        called = self.called
+        options |= called.around.options() | ({"whole_files": "yes"} if self.options.whole_files else {})
+        location = called.root if kind == "files" else called.location
+        target = Target(kind, location, called.shown(os.curdir), tuple(sorted(options.items())))
+        return Scope(target, what, called.root, prefix(called, self.environment), named)
+
+    def _files(self, names: frozenset[str]) -> Scope:
+        """Files as they are on disk; without names, all that Git does not ignore."""
+        return self._scope("files", "files", {"only": "\0".join(sorted(names))} if names else {})
+
+    def _names(self) -> frozenset[str]:
+        """The files that are given as arguments, by their paths in the worktree. Folders are submodules."""
+        places = (os.path.split(os.path.abspath(name)) for name in self.arguments)
+        found = (os.path.join(os.path.realpath(folder), name) for folder, name in places)
+        return frozenset(os.path.relpath(path, self.called.root) for path in found if not os.path.isdir(path))
+
+    def _is_staged(self, names: frozenset[str]) -> bool:
+        """Whether something is staged, and all of the names are; a file that goes away is, too."""
+        repository = self._repository()
+        store = repository.store()
+        try:
+            head, index = repository.head_files(store, TreeReader(store)), set(repository.staged(set()))
+        except PermanentError:
+            return True  # the scan says what is wrong
+        staged = {os.fsdecode(path) for path, _ in head ^ index}
+        return bool(staged) and names <= staged
+
+    def _repository(self) -> Repository:
+        return Repository(self.called.location, self.called.shown(os.curdir), around=self.called.around)
+
+    def _commit(self, revision: str) -> str:
+        """The id of the commit that a revision names. Raises MisuseError."""
+        if is_hex_id(revision):
+            return revision
+        repository = self._repository()
+        try:
+            return repository.commit_id(revision, repository.store()).hex()
+        except MisuseError as err:
+            raise MisuseError(f"{revision}: not a commit of this repository (is the clone shallow?)") from err
+
+    def _pushed(self, what: str, rows: Iterable[tuple[str, str, str]], known: list[str]) -> Scope | None:
+        """New commits; None where there are none: rows are (new id, ref, old id)."""
+        tips, hidden = [], list(known)
+        for new, ref, old in rows:
+            for text in (new, old):
+                if not is_hex_id(text) and text.strip("0"):
+                    raise MisuseError(f"{ref}: {text!r} is no id of an object with 40 or 64 hexadecimal digits")
+            if old.strip("0"):
+                hidden.append(old)
+            if new.strip("0") and new != old:
+                tips.append(f"{new}={ref}")
+        if not tips:
+            return None
+        named = {
+            TIPS: " ".join(tips),
+            HIDDEN: " ".join(dict.fromkeys(hidden)),
+            OBJECTS_MAX: str(self.options.max_objects or FILES_MAX),
+            BYTES_MAX: str((self.options.max_mib or MIB_MAX) * _MIB),
+        }
+        return self._scope(what, "pushed", named)
+
+
+def _rows(width: int, shape: str) -> list[list[str]]:
+    """The lines that Git writes to a hook. Raises MisuseError for what Git does not write."""
+    rows: list[list[str]] = []
+    if sys.stdin is None or sys.stdin.isatty():
+        return rows  # typed by somebody, who would wait for ever
+    for number, raw in enumerate(sys.stdin.buffer, 1):
+        if number > LINES_MAX:
+            raise MisuseError(f"over {LINES_MAX:,} refs in one push; push fewer at a time")
+        line = os.fsdecode(raw).rstrip("\n")
+        words = line.split(" ", width - 1)
+        if line and len(words) != width:
+            raise MisuseError(f"line {number} of standard input: Git writes {shape} there; is this run by Git?")
+        if line:
+            rows.append(words)
+    return rows

@@ -1,0 +1,1 @@
+"""This process and its children: forks, the cluster, standard streams, listeners."""

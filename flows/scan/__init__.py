@@ -1,0 +1,17 @@
+"""`gossip scan`. `flow` is the same scan for `python -m bytewax.run "gossip.flows.scan:flow('PATH')"`."""
+
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from gossip.flows.scan.dataflow import flow
+
+__all__ = ["flow"]
+
+
+def __getattr__(name: str) -> Any:
+    """Import the dataflow only when it is asked for: Bytewax takes longer to load than `gossip scan --help` to run."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from gossip.flows.scan.dataflow import flow
+
+    return flow

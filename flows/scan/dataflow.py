@@ -1,0 +1,132 @@
+"""The bounded scan as a dataflow.
+
+    lanes -> units -> redistribute -> open, decode, detect -> results -> sink
+      \\-> history, plan -> ahead -------------> attribute --/
+
+Run it by `gossip scan`, or, as any Bytewax flow, by `python -m bytewax.run "gossip.flows.scan:flow('PATH',
+format='jsonl')"`.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, cast
+
+from bytewax import operators as op
+from bytewax.dataflow import Dataflow, Stream
+
+from gossip.flows.run.detector import build_detector, load_rules
+from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.sources import open_source
+from gossip.operators.ahead import ahead
+from gossip.operators.attribute import Incoming, attribute
+from gossip.operators.commit import commit
+from gossip.operators.emit import PARTITION, LocalSink, ResultSink
+from gossip.operators.follow import FollowSource
+from gossip.operators.novelty import new_secrets
+from gossip.operators.planners import LaneSource
+from gossip.operators.scan import scan
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, UnitResult
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from bytewax.operators import KeyedStream
+
+    from gossip.schemas.protocols import ResultWriter
+
+
+def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
+    """The flow over a run's targets; `writer` is called on the worker that owns the results, in a local
+    cluster on each.
+    """
+    targets = worker.config.targets
+    placed = frozenset(target.index for target in targets if target.option("mode") == "history")
+    flow = Dataflow("gossip_scan")
+    lanes = LaneSource(worker) if worker.rounds is None else FollowSource(worker, worker.rounds)
+    planned = op.input("lanes", flow, lanes)
+    units = op.filter_map("units", planned, lambda item: item if isinstance(item, ScanUnit) else None)
+    plans: Stream[HistoryUnit | PlanReport] = op.filter_map(
+        "plans", planned, lambda item: None if isinstance(item, ScanUnit) else item
+    )
+    scanned = scan("scan", units, worker)
+    reports = op.flat_map("reports", plans, lambda item: _plan_results(item, ends=item.target not in placed))
+
+    histories = op.filter_map("histories", plans, lambda item: item if isinstance(item, HistoryUnit) else None)
+    to_place: Stream[Incoming] = op.merge(
+        "to_place",
+        ahead("ahead", histories, worker),
+        op.filter("with_history", plans, lambda i: i.target in placed and not isinstance(i, HistoryUnit)),
+        op.filter("of_history", scanned, lambda item: item.target in placed),
+    )
+    keyed: KeyedStream[Incoming] = op.key_on("by_target", to_place, lambda item: str(item.target))
+    attributed = attribute("attribute", keyed, worker)
+
+    results = op.merge("results", op.map("strip", scanned, _without_sightings), reports, attributed)
+    if worker.memory is not None:
+        made = cast("Stream[UnitResult]", results)
+        results = commit("commit", made, worker, worker.memory, lambda err: writer().failed(err))
+    if worker.units is not None:
+        op.output("write", results, LocalSink(writer))
+    else:
+        op.output("write", op.key_on("to_writer", results, lambda _result: PARTITION), ResultSink(writer))
+    return flow
+
+
+def _plan_results(item: HistoryUnit | PlanReport, *, ends: bool) -> list[UnitResult]:
+    """What a plan adds to the totals, and the records of its target; and the target's end, where no history follows."""
+    if isinstance(item, HistoryUnit):
+        return []
+    result = UnitResult(item.target, planned_units=item.units, losses=[*item.losses, *item.known])
+    result.skipped.update(dict(item.skipped))
+    result.notes.update(dict(item.notes))
+    after = item.units + bool(item.histories)
+    closing = (UnitResult(item.target, record=r, after=after, if_found=not item.news) for r in item.closing)
+    results = [result, *(UnitResult(item.target, record=record) for record in item.opening), *closing]
+    marks = len(item.opening) + len(item.closing)
+    return [*results, UnitResult(item.target, after=after, marks=marks, ends=True)] if ends else results
+
+
+def _without_sightings(result: UnitResult) -> UnitResult:
+    """The same result for the writer. A copy: the placing step holds the original, and its record with it."""
+    if not result.sightings:
+        return result
+    return UnitResult(
+        target=result.target,
+        findings=[] if result.record else result.findings,
+        units=result.units,
+        documents=result.documents,
+        bytes=result.bytes,
+        skipped=result.skipped,
+        losses=result.losses,
+        suppressed=result.suppressed,
+        whole=result.whole,
+        notes=result.notes,
+        unplaced=frozenset(sighting.secret_hash.hex() for sighting in result.sightings),
+    )
+
+
+def flow(*paths: str, format: str | None = None, output: str | None = None, **options: Any) -> Dataflow:  # noqa: A002
+    """The flow for `python -m bytewax.run`: targets as on the command line, findings to stdout or `output`.
+
+    `options` are those of `gossip.flows.run.config.scan_config`. Raises MisuseError for what cannot be scanned.
+    """
+    from gossip.connectors.report import open_reporter
+    from gossip.flows.run.config import scan_config
+    from gossip.flows.run.report import DirectWriter, RunReport
+
+    config = scan_config(paths, **options)
+    for target in config.targets:
+        if is_waiting(target):
+            raise MisuseError(f"{target.name}: a remote repository is fetched by `gossip scan` alone; clone it first")
+    worker = Worker(config, open_source, lambda: build_detector(config))
+
+    def writer() -> ResultWriter:
+        report = RunReport(
+            config, [open_reporter(format, output)], load_rules(config), new=partial(new_secrets, worker)
+        )
+        return DirectWriter(report, owner=True)
+
+    return build_flow(worker, writer)

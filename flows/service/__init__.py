@@ -1,0 +1,1 @@
+"""What watches and streams share: the loop, the journal, metrics."""
