@@ -29,15 +29,12 @@ TAG_SECRET = "gossip/secret-hash/v1"  # noqa: S105 - a domain tag
 TAG_FINDING = "gossip/finding/v1"
 TAG_NAMED_FINDING = "gossip/finding/v2"
 TAG_OCCURRENCE = "gossip/occurrence/v1"
-TAG_OVID = "gossip/persistence/v1/ovid"
 TAG_INSTANCE = "gossip/connector-instance-id/v1"
 TAG_TENANT = "gossip/tenant/v1"
 TAG_NORM = "gossip/norm-hash/v1"
 TAG_CACHE = "gossip/cache/v1/program"
 TAG_OPEN_KEY = "gossip/open-tenant-key/v1"
 TAG_KEY_ID = "gossip/tenant-key-id/v1"
-TAG_OBSERVATION = "gossip/observation/v1"
-TAG_TRIAGE_GROUP = "gossip/persistence/v1/triage-group"
 TAG_SPLIT_ID = "gossip/coord/v1/split-id"
 TAG_OP_ID = "gossip/coord/v1/op-id"
 TAG_OP_PAYLOAD = "gossip/coord/v1/op-payload"
@@ -55,15 +52,12 @@ TAGS: tuple[str, ...] = tuple(
             TAG_FINDING,
             TAG_NAMED_FINDING,
             TAG_OCCURRENCE,
-            TAG_OVID,
             TAG_INSTANCE,
             TAG_TENANT,
             TAG_NORM,
             TAG_CACHE,
             TAG_OPEN_KEY,
             TAG_KEY_ID,
-            TAG_OBSERVATION,
-            TAG_TRIAGE_GROUP,
             TAG_SPLIT_ID,
             TAG_OP_ID,
             TAG_OP_PAYLOAD,
@@ -85,15 +79,6 @@ POLICY_EVIDENCE_VERSION = 1
 DERIVED_SHARD_BIT = 1 << 63
 """Set in the id of every shard that a split made, and in no other."""
 _DISPLAY_HASH_BYTES = 4
-
-
-class Strength(IntEnum):
-    """How far the bytes that name an object version can be trusted to change with its content."""
-
-    STRONG = 0
-    """A content hash: a blob id, an ETag that is one, a digest."""
-    WEAK = 1
-    """Size and modification time."""
 
 
 class SplitKind(IntEnum):
@@ -201,11 +186,6 @@ def object_version_id(version: bytes) -> bytes:
     return derive(TAG_OBJECT_VERSION, var(version))
 
 
-def ovid_hash(item: bytes, strength: Strength, version_id: bytes) -> bytes:
-    """Identity of one version of one item; the same bytes, strong or weak, differ."""
-    return derive(TAG_OVID, item, bytes([strength]), version_id)
-
-
 def unit_id(item: bytes, kind: str, content: bytes) -> bytes:
     """A unit of work of a target: `content` names what it covers, whatever the size."""
     return derive(TAG_UNIT, item, var(kind.encode()), var(content))
@@ -267,28 +247,6 @@ def policy_hash(digest: bytes) -> bytes:
 def scan_policy(policy: bytes, options: bytes) -> bytes:
     """The policy of a scan: that of its rules, and the options that decide what they get to see."""
     return derive(TAG_SCAN_POLICY, policy, var(options))
-
-
-def observation_id(tenant: bytes, policy: bytes, occurrence: bytes) -> bytes:
-    """ObservationId: policy P saw occurrence O. Deterministic, so a sink can drop what it has seen."""
-    return derive(TAG_OBSERVATION, tenant, policy, occurrence)
-
-
-def triage_group(tenant: bytes, item: bytes) -> bytes:
-    """TriageGroupKey: the findings of one item that people judge together."""
-    return derive(TAG_TRIAGE_GROUP, tenant, item)
-
-
-def done_key(tenant: bytes, key_id: bytes, policy: bytes, ovid: bytes) -> bytes:
-    """The done-ledger's key in 128 bytes: a plain concatenation, so that a prefix of it is a range of the ledger.
-
-    No shard inside: the answer must not depend on how the work was cut. `key_id` is `tenant_key_id`: hashes of
-    another key cannot be compared with ours, so rows made with it do not answer.
-    """
-    parts = (tenant, key_id, policy, ovid)
-    if any(len(part) != HASH_BYTES for part in parts):
-        raise ValueError(f"a ledger key is made of {HASH_BYTES}-byte ids, not {[len(part) for part in parts]}")
-    return b"".join(parts)
 
 
 def derived_shard_id(run: int, parent: int, op: int, kind: SplitKind, index: int) -> int:

@@ -113,21 +113,6 @@ class HintInvalidError(MisuseError):
     """Not a hint, or not one of this range."""
 
 
-class PageInvalidError(PermanentError):
-    """A connector broke a rule of pages; `rule` is its number. The shard is poisoned."""
-
-    def __init__(self, message: str, rule: int) -> None:
-        super().__init__(message, rule)
-        self.rule = rule
-
-    def __str__(self) -> str:
-        return str(self.args[0])
-
-
-class CommitOrderError(MisuseError):
-    """A step of a commit came too early, twice, or with the receipt of another page."""
-
-
 class ManifestInvalidError(MisuseError):
     """The shards that a run was to be registered with cannot be its shards."""
 

@@ -1,4 +1,4 @@
-"""Keys, ranges, splits, hints and pages against their definitions."""
+"""Keys, ranges, splits and hints against their definitions."""
 
 from __future__ import annotations
 
@@ -9,10 +9,9 @@ from hypothesis import strategies as st
 
 from gossip.engine.limits import KEY_BYTES_MAX
 from gossip.engine.shards import keys as encodings
-from gossip.engine.shards.cursor import INITIAL, Cursor, check_advance
-from gossip.engine.shards.errors import HintInvalidError, PageInvalidError, RangeInvalidError, SplitInvalidError
+from gossip.engine.shards.cursor import INITIAL, Cursor
+from gossip.engine.shards.errors import HintInvalidError, RangeInvalidError, SplitInvalidError
 from gossip.engine.shards.hints import Hint, ManifestHint, PrefixHint, RangeHint, ShardSpec, decode_hint, decode_spec
-from gossip.engine.shards.pages import Page, check_page, checkpoint_of
 from gossip.engine.shards.ranges import EVERYTHING, KeyRange, first_overlap, locate, tiles
 from gossip.engine.shards.splits import check_replace, midpoint_cut, plan_replace, weighted_cut
 
@@ -225,24 +224,3 @@ def test_manifest_parts_share_the_rows(hint: ManifestHint, data: st.DataObject) 
         ManifestHint(hint.manifest, hint.start, row),
         ManifestHint(hint.manifest, row, hint.end),
     )
-
-
-@settings(max_examples=300)
-@given(spans(), st.one_of(st.none(), keys), st.lists(keys, max_size=4), st.one_of(st.none(), keys))
-def test_sound_page_gives_a_cursor_that_a_shard_accepts(
-    span: KeyRange, asked: bytes | None, items: list[bytes], following: bytes | None
-) -> None:
-    """Whatever a connector says, what passes the rules can be stored, and reaches every item."""
-    items.sort()
-    cursor = INITIAL if asked is None else Cursor(asked)
-    page = Page(tuple(items), INITIAL if following is None else Cursor(following))
-    try:
-        check_page(span, cursor, page)
-    except PageInvalidError:
-        return
-    stored = checkpoint_of(span, page)
-    assert (stored is None) == (not items)
-    if stored is not None:
-        check_advance(cursor, stored, span)
-        assert stored.key is not None
-        assert stored.key >= items[-1]

@@ -11,7 +11,7 @@ import pytest
 from blake3 import blake3
 
 from gossip.engine import identity
-from gossip.engine.identity import SplitKind, Strength, TenantKey
+from gossip.engine.identity import SplitKind, TenantKey
 
 ROOT = Path(__file__).resolve().parents[3]
 GOLDEN: dict[str, str] = json.loads((ROOT / "tests" / "golden" / "identity.json").read_text("ascii"))
@@ -66,14 +66,6 @@ VECTORS: dict[str, Vector] = {
         ),
     ),
     "object_version_id": (identity.object_version_id(BLOB), context("gossip/object-version/v1", sized(BLOB))),
-    "ovid_hash_strong": (
-        identity.ovid_hash(fixed(1), Strength.STRONG, fixed(2)),
-        context("gossip/persistence/v1/ovid", fixed(1) + b"\0" + fixed(2)),
-    ),
-    "ovid_hash_weak": (
-        identity.ovid_hash(fixed(1), Strength.WEAK, fixed(2)),
-        context("gossip/persistence/v1/ovid", fixed(1) + b"\1" + fixed(2)),
-    ),
     "norm_hash": (identity.norm_hash(b"hunter2"), context("gossip/norm-hash/v1", sized(b"hunter2"))),
     "secret_hash": (
         identity.secret_hash(fixed(3), fixed(4)),
@@ -99,18 +91,6 @@ VECTORS: dict[str, Vector] = {
     "tenant_key_id": (
         identity.tenant_key_id(fixed(3)),
         blake3(b"gossip/tenant-key-id/v1", key=fixed(3)).digest(),
-    ),
-    "observation_id": (
-        identity.observation_id(fixed(1), fixed(2), fixed(3)),
-        context("gossip/observation/v1", fixed(1) + fixed(2) + fixed(3)),
-    ),
-    "triage_group": (
-        identity.triage_group(fixed(1), fixed(2)),
-        context("gossip/persistence/v1/triage-group", fixed(1) + fixed(2)),
-    ),
-    "done_key": (
-        identity.done_key(fixed(1), fixed(2), fixed(3), fixed(4)),
-        fixed(1) + fixed(2) + fixed(3) + fixed(4),
     ),
     "derived_shard_id_child": (
         little(identity.derived_shard_id(7, 8, 9, SplitKind.CHILD, 2)),
@@ -152,7 +132,7 @@ def test_every_derivation_has_a_vector() -> None:
     functions = inspect.getmembers(identity, inspect.isfunction)
     own = {name for name, function in functions if function.__module__ == identity.__name__}
     plumbing = {"derive", "derive64", "var", "u64", "opaque"}
-    assert own - plumbing == {re.sub("_(strong|weak|child|residual)$", "", name) for name in GOLDEN}
+    assert own - plumbing == {re.sub("_(child|residual)$", "", name) for name in GOLDEN}
     assert set(VECTORS) == set(GOLDEN)
 
 
@@ -195,7 +175,6 @@ def variants() -> list[tuple[str, Callable[..., bytes], tuple[object, ...], list
         (identity.instance_hash, (b"x",), (b"y",)),
         (identity.item_id, ("fslocal", b"x", b"y"), ("gitlocal", b"z", b"w")),
         (identity.object_version_id, (b"x",), (b"y",)),
-        (identity.ovid_hash, (a, Strength.STRONG, b), (other, Strength.WEAK, other)),
         (identity.norm_hash, (b"x",), (b"y",)),
         (identity.secret_hash, (a, b), (other, other)),
         (identity.tenant_id, (b"x",), (b"y",)),
@@ -205,8 +184,6 @@ def variants() -> list[tuple[str, Callable[..., bytes], tuple[object, ...], list
         (identity.rules_digest, ([a, b],), ([a, c],)),
         (identity.policy_hash, (a,), (b,)),
         (identity.tenant_key_id, (a,), (b,)),
-        (identity.observation_id, (a, b, c), (other, other, other)),
-        (identity.triage_group, (a, b), (other, other)),
     ]
     return [
         (make.__name__, make, base, [(*base[:i], changed[i], *base[i + 1 :]) for i in range(len(base))])
@@ -324,15 +301,6 @@ def test_moved_boundaries_of_arguments_change_a_payload() -> None:
     assert identity.op_payload("x", [b""]) != identity.op_payload("x")
 
 
-@pytest.mark.parametrize("place", range(4))
-def test_done_key_has_a_fixed_width(place: int) -> None:
-    """An id of another width would shift the ones behind it."""
-    parts = [fixed(1)] * 4
-    parts[place] = b"short"
-    with pytest.raises(ValueError, match="32-byte"):
-        identity.done_key(*parts)
-
-
 def test_secrets_and_keys_are_redacted_in_any_text() -> None:
     """Neither text nor format nor pickle nor error shows a byte of the key."""
     raw = b"0123456789abcdefghijklmnopqrstuv"
@@ -376,14 +344,13 @@ def test_bytes_of_a_connector_are_shown_as_length_and_hash() -> None:
 
 
 def test_whole_chain_is_deterministic_and_sensitive_to_its_root() -> None:
-    """From locator and secret to observation: equal inputs, equal ids; one other byte at the root changes the end."""
+    """From locator and secret to occurrence: equal inputs, equal ids; one other byte at the root changes the end."""
 
     def chain(locator: bytes, secret: bytes) -> bytes:
         item = identity.item_id("fslocal", b"host", locator)
         hashed = TenantKey(fixed(3)).secret_hash(identity.norm_hash(secret))
         match = identity.match_id(identity.tenant_id(b"acme"), item, fixed(8), hashed)
-        occurrence = identity.occurrence_id(match, identity.object_version_id(BLOB), 3, 9)
-        return identity.observation_id(identity.tenant_id(b"acme"), identity.policy_hash(fixed(9)), occurrence)
+        return identity.occurrence_id(match, identity.object_version_id(BLOB), 3, 9)
 
     assert chain(b"a", b"s") == chain(b"a", b"s")
     assert len({chain(b"a", b"s"), chain(b"b", b"s"), chain(b"a", b"t")}) == 3

@@ -11,7 +11,6 @@ from gossip.engine.shards import errors
 from gossip.engine.shards import shard as transitions
 from gossip.engine.shards.book import Book
 from gossip.schemas.errors import GossipError
-from gossip.schemas.ledger import Status
 
 TEXT = (Path(__file__).resolve().parents[3] / "docs/inside/coordination.md").read_text("utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", TEXT, re.DOTALL)
@@ -44,9 +43,3 @@ def test_named_errors_exist() -> None:
         names = [name for name in conditions.replace(",", " ").split() if name[0].isupper()]
         assert all(issubclass(getattr(errors, f"{name}Error"), kind) for name in names)
         assert issubclass(kind, GossipError)
-
-
-def test_ranks_are_those_of_the_ledger() -> None:
-    """The table shows what is stored."""
-    table = dict(re.findall(r"^\| (\w+) \| (\d+) \|", TEXT, re.MULTILINE))
-    assert table == {one.name.title().replace("_", ""): str(int(one)) for one in Status}

@@ -23,7 +23,6 @@ REACTIONS: dict[type[GossipError], set[str]] = {
         "SplitInvalid",
         "RangeInvalid",
         "HintInvalid",
-        "CommitOrder",
         "ManifestInvalid",
         "RunConfig",
         "RunExists",
@@ -32,7 +31,6 @@ REACTIONS: dict[type[GossipError], set[str]] = {
         "NotParked",
         "ShardLimit",
     },
-    PermanentError: {"PageInvalid"},
     GossipError: {"InvariantBroken"},
 }
 CLASSES = {
@@ -55,7 +53,7 @@ def test_class_alone_decides_the_reaction() -> None:
 @pytest.mark.parametrize("name", sorted(CLASSES))
 def test_errors_cross_processes(name: str) -> None:
     """With their message, and with what they know beyond it."""
-    extra = {"PageInvalid": (4,), "ShardLimit": ("run",)}.get(name, ())
+    extra = {"ShardLimit": ("run",)}.get(name, ())
     if issubclass(CLASSES[name], RetryableError):
         extra = (17,)
     error = CLASSES[name]("what, where, which value", *extra)

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 from blake3 import blake3
 
-from gossip.engine.ledger import LedgerKey
 from gossip.engine.shards import keys
 from gossip.engine.shards import run as runs
 from gossip.engine.shards import shard as ops
@@ -112,10 +111,6 @@ VECTORS: dict[str, Vector] = {
     "child_0": (struct.pack("<Q", CHILDREN.result[0]), split_id(9, 0, 0)),
     "child_1": (struct.pack("<Q", CHILDREN.result[1]), split_id(9, 0, 1)),
     "residual_0": (struct.pack("<Q", RESIDUAL.result[0]), split_id(9, 1, 0)),
-    "ledger_key": (
-        LedgerKey(*(bytes([n]) * 32 for n in (1, 2, 3, 4))).encode(),
-        b"\1" * 32 + b"\2" * 32 + b"\3" * 32 + b"\4" * 32,
-    ),
 }
 
 
