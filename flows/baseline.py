@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import click
 
 from gossip.flows.process.stdio import say
-from gossip.flows.scan.options import ScanOptions
-from gossip.schemas.config import DecodeMode
+from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
+from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS, EXIT_INCOMPLETE
 
@@ -22,23 +22,16 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
-DEFAULT_NAME = ".gossip-baseline"
 LOSSES_SHOWN = 10
 
 
-@dataclass(frozen=True, slots=True)
-class BaselineOptions:
+@dataclass(frozen=True)
+class BaselineOptions(Detection):
     """One field an option; see `gossip baseline create --help`."""
 
     targets: tuple[str, ...] = ()
-    file: str = DEFAULT_NAME
-    rules: str | None = None
-    enabled_rules: tuple[str, ...] = ()
-    disabled_rules: tuple[str, ...] = ()
-    min_confidence: int = 0
+    file: str = BASELINE_NAME
     history: bool = True
-    decode: DecodeMode = "anchors"
-    archives: bool = True
     tenant_key_file: str | None = None
     jobs: int | None = None
     quiet: bool = False
@@ -148,7 +141,7 @@ def _empty(options: BaselineOptions) -> Baseline:
 
 
 def _key(options: BaselineOptions) -> bytes:
-    from gossip.flows.run.config import open_tenant_key, tenant_key_of
+    from gossip.flows.run.keys import open_tenant_key, tenant_key_of
 
     return tenant_key_of(options.tenant_key_file) or open_tenant_key()
 
@@ -167,17 +160,11 @@ def _scanned(options: BaselineOptions, *, show_secrets: bool = False) -> tuple[l
     scan = ScanOptions(
         options.targets or (".",),
         jobs=options.jobs,
-        rules=options.rules,
-        enabled_rules=options.enabled_rules,
-        disabled_rules=options.disabled_rules,
-        min_confidence=options.min_confidence,
         history=options.history,
-        decode=options.decode,
-        archives=options.archives,
         tenant_key_file=options.tenant_key_file,
-        show_secrets=show_secrets,
         quiet=options.quiet,
         no_progress=True,
+        **options.detection(show_secrets=show_secrets),
     )
     summary = scan_into(scan, collected)
     return collected.findings, summary

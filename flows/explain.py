@@ -7,7 +7,6 @@ import re
 import time
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -15,18 +14,15 @@ import click
 from gossip.connectors.files.reading import open_file
 from gossip.connectors.report.display import json_utf8, visible
 from gossip.engine.decode.content import Gap, Policy, Text, contents
-from gossip.engine.detect.detector import Detector
-from gossip.engine.detect.explain import Candidate, Explainer
-from gossip.engine.limits import DECODE_DEPTH_MAX
-from gossip.engine.rules.cache import cached_program
+from gossip.engine.detect.explain import Explainer, Explanation
 from gossip.flows.run.config import scan_config
-from gossip.flows.run.detector import load_rules
+from gossip.flows.run.detector import detector_maker
+from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.protocols import Document, Skip
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
-    from gossip.schemas.config import DecodeMode
 
 TEXT_BYTES_MAX = 64 << 20
 """A text is explained as a whole; a larger one is cut off there, and that is said."""
@@ -40,7 +36,7 @@ class Explained:
 
     container: tuple[str, ...]
     steps: tuple[str, ...]
-    candidates: list[Candidate]
+    candidates: list[Explanation]
     keywords: dict[str, list[str]] = field(default_factory=dict)
     """Of the line asked for: rules by keyword that stands there, of those whose pattern matches nothing on it."""
     cut: bool = False
@@ -70,24 +66,11 @@ def member_of(name: str) -> tuple[str, str]:
     raise MisuseError(f"{visible(name)}: no such file")
 
 
-def run_explain(
-    places: tuple[str, ...],
-    *,
-    rules: str | None,
-    enabled_rules: tuple[str, ...],
-    disabled_rules: tuple[str, ...],
-    decode: DecodeMode,
-    fmt: str,
-) -> None:
+def run_explain(places: tuple[str, ...], detection: Detection, fmt: str) -> None:
     """Explain each place on stdout. Raises MisuseError for what cannot be read."""
-    config = scan_config(
-        [os.curdir], rules=rules, enabled_rules=enabled_rules, disabled_rules=disabled_rules, decode=decode
-    )
-    rule_set = load_rules(config)
-    program = cached_program(rule_set, Path(config.cache_folder) if config.cache_folder else None, decode)
-    segment = TEXT_BYTES_MAX * 2
-    detector = Detector(rule_set, program, segment_bytes=segment, decode_depth=DECODE_DEPTH_MAX)
-    explainer = Explainer(detector)
+    make = detector_maker(scan_config([os.curdir], **detection.detection(segment_bytes=2 * TEXT_BYTES_MAX)))
+    explainer = Explainer(lambda witness: make(witness=witness))
+    detector, rule_set = explainer.detector, explainer.detector.rule_set
     for place in places:
         named, line = place_of(place)
         file, inside = member_of(named)

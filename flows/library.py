@@ -16,29 +16,26 @@ from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from mmap import mmap
-from pathlib import Path
 from types import UnionType
-from typing import Any, BinaryIO, cast, get_args
+from typing import Any, BinaryIO, cast
 
 from blake3 import blake3
 
 from gossip.connectors.files.reading import open_file
 from gossip.connectors.git.detect import is_repository
-from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import display_path
-from gossip.engine.limits import DECODE_DEPTH_MAX
-from gossip.engine.rules.cache import cached_program
 from gossip.flows.run.baseline import Collected, known_secrets
-from gossip.flows.run.config import checked_key, default_cache_folder, scan_config
-from gossip.flows.run.detector import load_rules
+from gossip.flows.run.config import config_of, scan_config
+from gossip.flows.run.detector import detector_maker
 from gossip.flows.run.report import DirectWriter, RunReport
 from gossip.flows.targets.sources import OpenedSources
 from gossip.operators.content import scan_unit
 from gossip.operators.novelty import new_secrets
 from gossip.operators.worker import Worker
-from gossip.schemas.config import DecodeMode, ScanConfig
+from gossip.schemas.detection import DETECTION_OPTIONS, Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding
+from gossip.schemas.options import keywords, options_of
 from gossip.schemas.protocols import Document, Opened, Skip
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, Place, PlanReport, ScanUnit, Target
@@ -75,61 +72,33 @@ class Scanner:
     under the same tenant key; what is no folder or repository belongs to a target named `memory`.
     """
 
-    def __init__(  # noqa: PLR0913 - the settings of a scan
+    @keywords(options_of(Detection, "library"))
+    def __init__(
         self,
         *,
         rules: str | os.PathLike[str] | None = None,
-        decode: DecodeMode = "anchors",
-        decode_depth: int | None = None,
-        archives: bool = True,
-        scan_binary: bool = False,
-        min_confidence: int = 0,
-        show_secrets: bool = False,
         tenant_key: bytes | None = None,
         enable_rules: Iterable[str] = (),
         disable_rules: Iterable[str] = (),
         baseline: str | os.PathLike[str] | None = None,
-        allow_comments: bool = True,
+        **settings: Any,
     ) -> None:
         """`rules`: a rule file instead of the built-in rules. `show_secrets` fills `Finding.secret`. `tenant_key`: 32
         bytes that key the secret hashes. Everything else is as the option of `gossip scan`. Raises MisuseError.
         """
         _check_kind(bytes | bytearray | memoryview | None, "32 bytes", tenant_key=tenant_key)
         _check_kind(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
-        _check_kind(int | None, "True or False", archives=archives, scan_binary=scan_binary)
-        _check_kind(int | None, "True or False", show_secrets=show_secrets, allow_comments=allow_comments)
-        key = checked_key(tenant_key)
-        if min_confidence not in range(11):
-            raise MisuseError(f"min_confidence={min_confidence!r}: must be a number from 0 to 10")
-        if decode not in get_args(DecodeMode):
-            raise MisuseError(f"decode={decode!r}: must be one of {', '.join(get_args(DecodeMode))}")
-        if decode_depth is not None and decode_depth not in range(1, 17):
-            raise MisuseError(f"decode_depth={decode_depth!r}: must be a number from 1 to 16")
-        folder = default_cache_folder()
-        self._config = ScanConfig(
-            targets=(Target(_TARGET, _TARGET, _TARGET),),
-            tenant_key=key,
-            rules_path=None if rules is None else os.fspath(rules),
-            enabled_rules=_names(enable_rules),
-            disabled_rules=_names(disable_rules),
-            cache_folder=folder,
-            show_secrets=show_secrets,
-            min_confidence=min_confidence,
-            decode=decode,
-            decode_depth=decode_depth,
-            archives=archives,
-            scan_binary=scan_binary,
-            allow_comments=allow_comments,
+        for name, value in settings.items():
+            _check_setting(name, value)
+        path = None if rules is None else os.fspath(rules)
+        detection = Detection(
+            rules=path, enabled_rules=_names(enable_rules), disabled_rules=_names(disable_rules), **settings
         )
+        self._config = config_of(detection, Target(_TARGET, _TARGET, _TARGET), tenant_key=tenant_key)
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
-            self._known.check_key(key)
-        rule_set = load_rules(self._config)
-        program = cached_program(rule_set, Path(folder) if folder else None, decode)
-        depth = DECODE_DEPTH_MAX if decode_depth is None else decode_depth
-        self._worker = Worker(
-            self._config, lambda _target: _Given(), partial(Detector, rule_set, program, decode_depth=depth)
-        )
+            self._known.check_key(self._config.tenant_key)
+        self._worker = Worker(self._config, lambda _target: _Given(), detector_maker(self._config))
 
     def scan_bytes(self, data: bytes | bytearray | memoryview | mmap, name: str = "") -> Scanned:
         """Scan bytes as the content of a document. Its name tells what kind it may be, and counts for path rules."""
@@ -218,6 +187,18 @@ class Scanner:
         return Scanned(
             tuple(found), tuple(result.losses), result.documents, result.bytes, tuple(sorted(result.skipped))
         )
+
+
+def _check_setting(name: str, value: Any) -> None:
+    """Raises MisuseError for a value that the option of this name does not take."""
+    one = DETECTION_OPTIONS[name]
+    low, high = one.bounds or (None, None)
+    if isinstance(one.default, bool):
+        _check_kind(int | None, "True or False", **{name: value})
+    elif one.choices and value not in one.choices:
+        raise MisuseError(f"{name}={value!r}: must be one of {', '.join(one.choices)}")
+    elif low is not None and high is not None and value != one.default and value not in range(low, high + 1):
+        raise MisuseError(f"{name}={value!r}: must be a number from {low} to {high}")
 
 
 def _check_kind(kind: UnionType | type, wanted: str, **settings: object) -> None:

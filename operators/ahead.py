@@ -10,10 +10,10 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
-from gossip.operators.profile import ATTRIBUTE, phase_of
 from gossip.operators.spread import Spread
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
+from gossip.schemas.observer import ATTRIBUTE
 from gossip.schemas.units import HistoryUnit
 
 TOGETHER = 64
@@ -64,7 +64,7 @@ class _WalkLogic(StatefulBatchLogic[HistoryUnit, HistoryUnit, None]):
 
 
 def _ahead(worker: Worker, history: HistoryUnit) -> HistoryUnit:
-    with phase_of(worker.profile, ATTRIBUTE):
+    with worker.observer.phase(ATTRIBUTE):
         try:
             return worker.tools.history(history.target).ahead(history)
         except (GossipError, OSError):

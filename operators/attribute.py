@@ -18,7 +18,6 @@ from bytewax.dataflow import Stream, operator
 from bytewax.operators import KeyedStream, StatefulBatchLogic
 
 from gossip.operators.emit import Results
-from gossip.operators.profile import ATTRIBUTE, phase_of
 from gossip.operators.remember import covered_record, missing_in, placed_record, walk_record
 from gossip.operators.rounds import Rounds
 from gossip.operators.spread import spread_map
@@ -26,6 +25,7 @@ from gossip.operators.worker import Tools, Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
+from gossip.schemas.observer import ATTRIBUTE
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import (
     BlobPlace,
@@ -90,7 +90,7 @@ def _workers(worker: Worker) -> int:
 
 
 def _measured_walk(worker: Worker, batch: WalkBatch) -> WalkResult:
-    with phase_of(worker.profile, ATTRIBUTE):
+    with worker.observer.phase(ATTRIBUTE):
         return walk_batch(worker.tools, batch)
 
 
@@ -189,12 +189,11 @@ class ResolveLogic(StatefulBatchLogic[Gathered | WalkResult, Results, None]):
         return self._results(self._gathered), StatefulBatchLogic.DISCARD
 
     def _results(self, gathered: Gathered) -> list[Results]:
-        tools, profile = self._worker.tools, self._worker.profile
+        tools, observer = self._worker.tools, self._worker.observer
         if self._worker.memory is not None:
-            with phase_of(profile, ATTRIBUTE):
+            with observer.phase(ATTRIBUTE):
                 return list(resolve_units(tools, gathered, self._walks))
-        work = resolve if profile is None else profile.iterated(ATTRIBUTE, resolve)
-        results = work(tools, gathered, self._walks)
+        results = observer.iterated(ATTRIBUTE, resolve)(tools, gathered, self._walks)
         return list(results) if self._worker.units is None else [results]
 
     def snapshot(self) -> None:
@@ -257,7 +256,7 @@ def _places(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> dict[s
         found.sort(key=lambda place: place.order)
     objects = [sighting.object_id for unit in gathered.units for sighting in unit.sightings]
     rest = frozenset(bytes.fromhex(name) for name in objects if name not in places)
-    if rest and not tools.reachable_only:
+    if rest and not tools.config.reachable_only:
         for place in tools.history(gathered.target).places_beyond(rest):
             places.setdefault(place.blob.hex(), []).append(place)
     tools.detector.suppressed["unreachable"] += sum(name not in places for name in objects)

@@ -19,12 +19,12 @@ from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
 from gossip.operators.lives import presence
-from gossip.operators.profile import COMMIT, Profile, phase_of
 from gossip.operators.remember import PASSING_LOSSES, lane_of
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.ledger import KIND_CHANGE, KIND_COVERED, KIND_HEAD, KIND_RULES, UnitRecord
+from gossip.schemas.observer import COMMIT, UNOBSERVED, Observer
 from gossip.schemas.protocols import Head, Lane, Memory
 from gossip.schemas.units import UnitResult
 
@@ -47,7 +47,7 @@ def commit(
 
     def lane(_state: None) -> CommitLogic:
         took = None if worker.commits is None else partial(worker.commits.add, worker.number)
-        logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.clock, worker.profile)
+        logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.clock, worker.observer)
         logic.took = took
         return logic
 
@@ -91,11 +91,11 @@ class CommitLogic(StatefulBatchLogic[UnitResult, UnitResult, None]):
         failed: Callable[[BaseException], None] = lambda _err: None,
         rounds: Rounds | None = None,
         clock: Callable[[], datetime] = lambda: datetime.now(UTC),
-        profile: Profile | None = None,
+        observer: Observer = UNOBSERVED,
     ) -> None:
         self.took: Callable[[float], None] | None = None
         """Told how many seconds each commit took."""
-        self._profile = profile
+        self._observer = observer
         self._memory = memory
         self._heads = heads
         """A target, by its index, as it is now."""
@@ -111,7 +111,7 @@ class CommitLogic(StatefulBatchLogic[UnitResult, UnitResult, None]):
 
     def on_batch(self, values: list[UnitResult]) -> tuple[Iterable[UnitResult], bool]:
         """Take results. Raises what the lane does, on every path: the run ends then."""
-        with self._told(), phase_of(self._profile, COMMIT):
+        with self._told(), self._observer.phase(COMMIT):
             for value in values:
                 self._take(value)
         if self._due is None and self._waiting:
@@ -193,7 +193,7 @@ class CommitLogic(StatefulBatchLogic[UnitResult, UnitResult, None]):
         self._due = None
         if self._lane is not None:
             started = time.perf_counter()
-            with self._told(), phase_of(self._profile, COMMIT):
+            with self._told(), self._observer.phase(COMMIT):
                 self._lane.commit()
             if self.took is not None and self._waiting:
                 self.took(time.perf_counter() - started)

@@ -16,6 +16,7 @@ from gossip.engine.findings import display_path
 from gossip.engine.limits import SEARCHED_BYTES_MAX
 from gossip.operators.worker import Tools
 from gossip.schemas.errors import GossipError
+from gossip.schemas.observer import CONFIRM, READ
 from gossip.schemas.protocols import Document, Lineage, Skip
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import ScanUnit, UnitResult
@@ -28,7 +29,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
     detector = tools.detector if unit.again is None else tools.delta(unit.again)
     searched = _Searched(tools, detector, result)
     try:
-        for opened in tools.source(unit.target).open(unit):
+        for opened in tools.observer.iterated(READ, tools.source(unit.target).open)(unit):
             if isinstance(opened, Loss):
                 result.losses.append(opened)
             elif isinstance(opened, Skip):
@@ -53,6 +54,7 @@ class _Searched:
 
     def __init__(self, tools: Tools, detector: Detector | DeltaDetector, result: UnitResult) -> None:
         self.detector = detector
+        self._confirm = tools.observer.timed(CONFIRM, detector.confirm)
         self._tools = tools
         self._result = result
         self._waiting: list[tuple[Document, bytes, array[int] | None]] = []
@@ -69,7 +71,7 @@ class _Searched:
     def confirm(self) -> None:
         """Report what the documents hold."""
         for document, data, hits in self._waiting:
-            found = _matches(document, (), self.detector.confirm(data, hits), self._result)
+            found = _matches(document, (), self._confirm(data, hits), self._result)
             if found:
                 _report(self._tools, self._result.target, document, [(match, ()) for match in found], self._result)
         self._waiting.clear()
@@ -79,7 +81,7 @@ class _Searched:
 def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: Document, result: UnitResult) -> None:
     target = unit.target
     lineage = document.lineage
-    data = None if lineage is None or tools.whole_blobs else lineage.data
+    data = None if lineage is None or tools.config.whole_blobs else lineage.data
     if lineage is not None and data is not None:
         if is_plain(_base_name(document), data, tools.policy):
             hits = _search(searched.detector, lineage, data, result)
@@ -99,7 +101,8 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             if isinstance(item, Text):
                 scanned += 1
                 # What one rule finds in one reading, another may have found in the other: they are compared by all.
-                matches = _scan_text(searched.detector if item.alone else tools.detector, document, item, result)
+                detector = searched.detector if item.alone else tools.detector
+                matches = tools.observer.timed(CONFIRM, _scan_text)(detector, document, item, result)
                 sightings.extend((match, item.container) for match in matches)
             elif isinstance(item, Left):
                 result.skipped[item.reason] += 1
@@ -174,7 +177,7 @@ def inside(name: str, container: tuple[str, ...]) -> str:
 def _search(detector: Detector | DeltaDetector, lineage: Lineage, data: bytes, result: UnitResult) -> array[int] | None:
     """The hits of a document held in memory, by what tells it from its base where that is known."""
     base, copies, cause = lineage.base, lineage.copies, lineage.cause
-    # Whoever keeps this document as a base does not want those that it was made of.
+    # Unlink the bases: else one kept document keeps its whole delta chain in memory.
     lineage.base = lineage.copies = None
     known: Base | None = None
     if base is not None and copies is not None:

@@ -7,10 +7,10 @@ from itertools import islice
 
 from bytewax.inputs import FixedPartitionedSource, StatefulSourcePartition
 
-from gossip.operators.profile import ENUMERATE, phase_of
 from gossip.operators.remember import remembered_plan
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
+from gossip.schemas.observer import ENUMERATE
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -65,7 +65,7 @@ class LanePartition(StatefulSourcePartition[Planned, None]):
         waiting = 0 if self._worker.units is None else self._worker.units.board.left
         if waiting >= AHEAD_UNITS_MAX:
             return []
-        with phase_of(self._worker.profile, ENUMERATE):
+        with self._worker.observer.phase(ENUMERATE):
             batch = list(islice(self._items, BATCH_UNITS))
         if not batch and not waiting:
             raise StopIteration

@@ -1,35 +1,17 @@
 """Where a run's time goes: phases of one process, each with its own CPU and wall time.
 
-Phases may lie in one another: what passes in an inner one is not the outer one's. Whoever is not asked for a profile
-has none, and pays for a comparison with None a batch.
+Phases may lie in one another: what passes in an inner one is not the outer one's.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
-P = ParamSpec("P")
-R = TypeVar("R")
-X = TypeVar("X")
-
-START, ENUMERATE, READ, INFLATE, CONTENT, MATCH, CONFIRM, ATTRIBUTE, COMMIT, OUTPUT = (
-    "start-up",
-    "enumerate",
-    "read",
-    "inflate",
-    "content",
-    "match",
-    "confirm",
-    "attribute",
-    "commit",
-    "output",
-)
-PHASES = (START, ENUMERATE, READ, INFLATE, CONTENT, MATCH, CONFIRM, ATTRIBUTE, COMMIT, OUTPUT)
+from gossip.schemas.observer import Observer, P, R, X
 
 _END: Any = object()
 
@@ -49,7 +31,7 @@ class Spent:
     total_wall: float = 0.0
 
 
-class Profile:
+class Profile(Observer):
     """Measures one process with one working thread. Made before a fork, it is each child's own after `restart`."""
 
     def __init__(
@@ -154,8 +136,3 @@ class _Phase:
 
     def __exit__(self, *_: object) -> None:
         self._profile.leave()
-
-
-def phase_of(profile: Profile | None, name: str) -> AbstractContextManager[None]:
-    """A context that belongs to a phase, if anybody measures."""
-    return nullcontext() if profile is None else profile.phase(name)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from bytewax.dataflow import Stream, operator
 
 from gossip.operators.content import scan_unit
-from gossip.operators.profile import CONTENT, phase_of
 from gossip.operators.remember import unit_record
 from gossip.operators.spread import spread_map
 from gossip.operators.worker import Worker
+from gossip.schemas.observer import CONTENT
 from gossip.schemas.units import ScanUnit, UnitResult
 
 
@@ -22,7 +22,7 @@ def scan(step_id: str, up: Stream[ScanUnit], worker: Worker) -> Stream[UnitResul
 
 
 def _measured(worker: Worker, unit: ScanUnit) -> UnitResult:
-    with phase_of(worker.profile, CONTENT):
+    with worker.observer.phase(CONTENT):
         return _scanned(worker, unit)
 
 

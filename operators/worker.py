@@ -12,11 +12,11 @@ from gossip.engine.decode.content import Policy
 from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import FindingMaker, item_of
-from gossip.operators.profile import CONFIRM, MATCH, READ, Profile
 from gossip.operators.rounds import Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
+from gossip.schemas.observer import UNOBSERVED, Observable, Observer
 from gossip.schemas.protocols import Commits, Head, HistorySource, Memory, RememberedSource, Source, SourceFactory
 from gossip.schemas.units import Place, Target
 
@@ -43,11 +43,10 @@ class Worker:
         detector: Callable[[], Detector],
         memory: Memory | None = None,
         first_look: FirstLook = _no_first_look,
-        profile: Profile | None = None,
+        observer: Observer = UNOBSERVED,
     ) -> None:
         self.config = config
-        self.profile = profile
-        """Measures where time goes; None unless somebody asked."""
+        self.observer = observer
         self.memory = memory
         """What earlier runs did; None for a scan that remembers nothing."""
         self.rounds: Rounds | None = None
@@ -97,27 +96,10 @@ class Worker:
         thread = threading.get_ident()
         found = self._tools.get(thread)
         if found is None:
-            found = self._tools[thread] = self._measured_tools()
+            found = self._tools[thread] = Tools(
+                self.config, self._sources, self._detector, self._first_look, self.rounds, self.observer
+            )
         return found
-
-    def _measured_tools(self) -> Tools:
-        profile = self.profile
-        if profile is None:
-            return Tools(self.config, self._sources, self._detector, self._first_look, self.rounds)
-
-        def source(target: Target) -> Source:
-            made = self._sources(target)
-            made.open = profile.iterated(READ, made.open)  # type: ignore[method-assign]
-            return made
-
-        def detector() -> Detector:
-            made = self._detector()
-            made.observe(lambda search: profile.timed(MATCH, search))
-            made.scan = profile.timed(CONFIRM, made.scan)  # type: ignore[method-assign]
-            made.confirm = profile.timed(CONFIRM, made.confirm)  # type: ignore[method-assign]
-            return made
-
-        return Tools(self.config, source, detector, self._first_look, self.rounds)
 
 
 class Tools:
@@ -130,8 +112,10 @@ class Tools:
         detector: Callable[[], Detector],
         first_look: FirstLook = _no_first_look,
         rounds: Rounds | None = None,
+        observer: Observer = UNOBSERVED,
     ) -> None:
-        self._config = config
+        self.observer = observer
+        self.config = config
         self._factory = sources
         self._build = detector
         self._rounds = rounds
@@ -146,25 +130,15 @@ class Tools:
         """The detector of this thread."""
         return self._build()
 
-    @property
-    def whole_blobs(self) -> bool:
-        """Whether every blob is scanned as if there were no other."""
-        return self._config.whole_blobs
-
     @cached_property
     def policy(self) -> Policy:
         """What is opened inside documents."""
-        return Policy(archives=self._config.archives, binary=self._config.scan_binary)
-
-    @property
-    def reachable_only(self) -> bool:
-        """Whether findings in objects that no ref leads to are left out."""
-        return self._config.reachable_only
+        return Policy(archives=self.config.archives, binary=self.config.scan_binary)
 
     @cached_property
     def maker(self) -> FindingMaker:
         """Makes findings under the run's tenant."""
-        config = self._config
+        config = self.config
         return FindingMaker(self.detector, config.tenant, config.tenant_key, show_secrets=config.show_secrets)
 
     def source(self, target: int) -> Source:
@@ -175,7 +149,9 @@ class Tools:
             return known[1]
         if self._rounds is not None:
             self._forget(self._rounds)
-        source = self._factory(self._config.targets[target])
+        source = self._factory(self.config.targets[target])
+        if self.observer is not UNOBSERVED and isinstance(source, Observable):
+            source.observe(self.observer)
         self._sources[target] = (number, source)
         return source
 
@@ -205,7 +181,7 @@ class Tools:
 
     def name(self, target: int) -> str:
         """What the user called a target."""
-        return self._config.targets[target].name
+        return self.config.targets[target].name
 
     def path_findings(self, target: int, path: bytes, object_id: str, place: Place | None = None) -> list[Finding]:
         """What rules without a regex say about a document at a path."""

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
+from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -12,43 +13,17 @@ if TYPE_CHECKING:
 
 _KEY_BYTES = 32
 
-DecodeMode = Literal["off", "anchors", "thorough"]
-"""Encoded text is left alone, decoded where a rule's literal shows in it, or decoded wherever it could be some."""
 
-
-@dataclass(frozen=True, slots=True)
-class ScanConfig:
+@dataclass(frozen=True)
+class ScanConfig(Detection):
     """Everything that decides the findings of a scan. Can be pickled."""
 
     targets: tuple[Target, ...]
     tenant_key: bytes = field(repr=False)
     """32 bytes that key the secret hashes. Never shown."""
     tenant: str = "default"
-    rules_path: str | None = None
-    """A rule file; None: the built-in rules."""
-    enabled_rules: tuple[str, ...] = ()
-    """`ID`, `tag:NAME` or `file:NAME` of the rules that take part; none: all."""
-    disabled_rules: tuple[str, ...] = ()
-    """The same of those that do not."""
     cache_folder: str | None = None
     """Where compiled rules are kept; None: nowhere."""
-    show_secrets: bool = False
-    segment_bytes: int | None = None
-    """Content handed to one database scan; None: the engine's default. It never changes the findings."""
-    min_confidence: int = 0
-    decode: DecodeMode = "anchors"
-    decode_depth: int | None = None
-    """Encodings inside one another that are followed; None: the engine's default."""
-    archives: bool = True
-    """Look into archives and documents."""
-    scan_binary: bool = False
-    """Scan content of no known format too."""
-    whole_blobs: bool = False
-    """Scan every blob as if there were no other. It never changes the findings."""
-    reachable_only: bool = False
-    """Leave out what was found in objects that no ref leads to."""
-    allow_comments: bool = True
-    """A comment such as `gossip:allow` lets a match pass."""
 
 
 def parsed_key(raw: bytes, where: str) -> bytes:

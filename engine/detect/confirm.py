@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gossip.engine.detect.gates.table import Gate
 from gossip.engine.detect.judge import Judge
 from gossip.engine.detect.lines import blocks_of, reach_of
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more
@@ -30,7 +31,7 @@ class Confirmer:
     """Confirms one rule set's candidates. `suppressed` counts what gates reject."""
 
     def __init__(
-        self, rule_set: RuleSet, program: Program, suppressed: Counter[str], components: frozenset[int]
+        self, rule_set: RuleSet, program: Program, suppressed: Counter[str], components: frozenset[int], judge: Judge
     ) -> None:
         self._plans = program.plans
         self._suppressed = suppressed
@@ -38,7 +39,7 @@ class Confirmer:
         self._everywhere = [i for i, plan in enumerate(program.plans) if plan.everywhere]
         # Nobody asks for the matches of a rule that is not reported, unless they are a part of another's.
         self._unasked = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
-        self.judge = Judge(rule_set, suppressed)
+        self._judge = judge.judge
         self._outcomes = Outcomes(rule_set)
         self._probes = program.probes
         self._reach = reach_of(program.plans)[1]
@@ -166,8 +167,9 @@ class Confirmer:
             yield found
 
     def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer) -> Kept | None:
-        judged = self.judge.judge(rule, found, buffer)
-        if judged is None:
+        judged = self._judge(rule, found, buffer)
+        if isinstance(judged, Gate):
+            self._suppressed[judged.name] += 1
             return None
         span, full = buffer.outer(judged.start, judged.end, top), buffer.outer(found.start(), found.end(), top)
         return Kept(rule, span, full, judged, buffer.data[judged.start : judged.end], buffer.steps, buffer.escaped)

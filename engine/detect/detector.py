@@ -21,6 +21,7 @@ from gossip.engine.decode.segment import Segment, segments
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.confirm import Confirmer
 from gossip.engine.detect.gates.allowlist import Parts
+from gossip.engine.detect.judge import Judge, Witness
 from gossip.engine.detect.match import Match, by_place, without_shadowed
 from gossip.engine.detect.nested import REFUSALS, Budget, children
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more, text_key
@@ -37,17 +38,16 @@ from gossip.engine.limits import (
 )
 from gossip.engine.rules.model import GENERIC_TAG
 from gossip.engine.rules.patterns import byte_form, compile_bytes
+from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.confirm import Windows
-    from gossip.engine.detect.judge import Judged
     from gossip.engine.detect.prefilter import Copy
     from gossip.engine.rules.compiler import Program
     from gossip.engine.rules.model import RuleSet
-    from gossip.engine.rules.patterns import Found
 
 
 class Scanned(NamedTuple):
@@ -86,15 +86,19 @@ class Detector:
         *,
         segment_bytes: int = SEGMENT_BYTES,
         decode_depth: int = DECODE_DEPTH_MAX,
+        observer: Observer = UNOBSERVED,
+        witness: Witness | None = None,
     ) -> None:
         self.rule_set = rule_set
         self.suppressed: Counter[str] = Counter()
-        self._program = program
-        self._prefilter = Prefilter(program)
+        self.program = program
+        self._prefilter = Prefilter(program, observer)
+        self._moved = observer.timed(MATCH, self._prefilter.moved)
         self._paths: dict[int, Any] = {}
         self.joiner = Joiner(rule_set)
         """Puts the parts of multi-part rules together."""
-        self._confirmer = Confirmer(rule_set, program, self.suppressed, self.joiner.components)
+        self.judge = Judge(rule_set, witness)
+        self._confirmer = Confirmer(rule_set, program, self.suppressed, self.joiner.components, self.judge)
         self._texts = Outcomes(rule_set)
         self.generic = frozenset(i for i, rule in enumerate(rule_set.rules) if GENERIC_TAG in rule.tags)
         """Rules that give way to others."""
@@ -112,10 +116,6 @@ class Detector:
     def _overlap(self) -> int:
         return overlap_bytes(self._widest, 2 * DECODE_REACH_BYTES if self._decodes else 0)
 
-    def observe(self, wrap: Callable[[Callable[..., Any]], Callable[..., Any]]) -> None:
-        """Let somebody put a function around every search of the database, to measure it."""
-        self._prefilter.observe(wrap)
-
     def quiet(self, data: bytes) -> bool:
         """Whether a document surely holds no match: nothing in it is worth a look by RE2. False says nothing.
 
@@ -127,21 +127,6 @@ class Detector:
     def everywhere(self) -> bool:
         """Whether there is a rule that looks at every document, whatever `search` finds."""
         return self._confirmer.everywhere
-
-    def see_candidates(self, see: Callable[[int, Found, Buffer, Judged | None, str], None]) -> None:
-        """Let somebody see every candidate of `scan`: rule, match, its buffer, what the judge made of it, and the gate
-        that rejected it.
-        """
-        judge = self._confirmer.judge
-        inner = judge.judge
-
-        def judged(number: int, found: Found, buffer: Buffer) -> Judged | None:
-            before = dict(self.suppressed)
-            kept = inner(number, found, buffer)
-            see(number, found, buffer, kept, next(iter(more(self.suppressed, before)), ""))
-            return kept
-
-        judge.judge = judged  # type: ignore[method-assign]
 
     def scan(self, chunks: Iterable[bytes]) -> Scanned:
         """The matches of one document, by place, given its content in chunks of any size."""
@@ -179,7 +164,7 @@ class Detector:
         if base is None:
             hits = self._prefilter.hits(data)
         else:
-            hits = self._prefilter.moved(data, base.hits, *neighbourhoods(base.copies, len(data), base.size))
+            hits = self._moved(data, base.hits, *neighbourhoods(base.copies, len(data), base.size))
         return None if hits is None else array("Q", hits)
 
     def confirm(self, data: bytes, places: array[int] | None) -> Scanned:
@@ -189,7 +174,7 @@ class Detector:
         if places is None:
             return self.scan((data,))
         root, hits = Buffer(data), self._prefilter.read(places)
-        windows = windows_of(hits.windows, self._program.probes, len(data))
+        windows = windows_of(hits.windows, self.program.probes, len(data))
         plain = list(self._confirmer.known_matches(root, windows, hits.lined))
         encoded = hits.encoded
         if not plain and not encoded:
@@ -227,7 +212,7 @@ class Detector:
     def _read(self, data: bytes) -> tuple[Windows, dict[int, list[Hit]]]:
         """Windows by rule and hits by transform."""
         hits = self._prefilter.streamed(data)
-        return windows_of(hits.windows + hits.lined, self._program.probes, len(data)), hits.encoded
+        return windows_of(hits.windows + hits.lined, self.program.probes, len(data)), hits.encoded
 
     def _inside(self, buffer: Buffer, top: Buffer, budget: Budget) -> Iterator[Kept]:
         """Matches in a decoded buffer, and in what is decoded from it."""
@@ -265,7 +250,7 @@ class Detector:
         if self.rule_set.rules[rule].path is not None and not any(self.path_matches(rule, each) for each in paths):
             self.suppressed["path"] += 1
             return True
-        allowlists = self._confirmer.judge.allowlists
+        allowlists = self.judge.instruments.allowlists
         if pending and any(allowlists.place_allowed(pending, each, commit) for each in paths):
             self.suppressed["allowlist"] += 1
             return True
@@ -284,7 +269,7 @@ class Detector:
         found = []
         for rule in self.path_rules:
             if rule not in self._silent and self.path_matches(rule, path):
-                pending = self._confirmer.judge.allowlists.judge(rule, Parts(b"", b"", b""))
+                pending = self.judge.instruments.allowlists.judge(rule, Parts(b"", b"", b""))
                 if pending is not None:
                     found.append((rule, pending))
         return found

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import hyperscan
 
@@ -20,9 +20,10 @@ from gossip.engine.detect.lines import reach_of
 from gossip.engine.detect.windows import HIT_BITS, Hits, ProbeTable
 from gossip.engine.limits import HITS_HELD_MAX, NEAR_BYTES_MAX
 from gossip.engine.rules.compiler import load_database
+from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Iterable, Sequence
 
     from gossip.engine.rules.compiler import Program
 
@@ -43,19 +44,15 @@ Carried = tuple[int, int, int]
 class Prefilter:
     """The database of one program. One instance per thread: it owns its scratch space."""
 
-    def __init__(self, program: Program) -> None:
+    def __init__(self, program: Program, observer: Observer = UNOBSERVED) -> None:
+        self._scanned = observer.timed(MATCH, _scanned)
         self._table = ProbeTable(program.probes, reach_of(program.plans)[0])
         self._database = load_database(program.database)
         self._near = program.near
 
-    def observe(self, wrap: Callable[[Callable[..., Any]], Callable[..., Any]]) -> None:
-        """Let somebody put a function around every search, to measure it."""
-        self.hits = wrap(self.hits)  # type: ignore[method-assign]
-        self.moved = wrap(self.moved)  # type: ignore[method-assign]
-
     def hits(self, data: bytes) -> list[int] | None:
         """All hits, in order; None where there are more than HITS_HELD_MAX."""
-        return [] if self._database is None else _scanned(self._database, data)
+        return [] if self._database is None else self._scanned(self._database, data)
 
     def streamed(self, data: bytes) -> Hits:
         """What the hits say, however many there are."""
@@ -104,7 +101,7 @@ class Prefilter:
         """Hits that end in the zones."""
         size = len(data)
         spans = [(max(0, first - _MARGIN), min(size, last + _EDGE_BYTES)) for first, last in zones]
-        found = _scanned(self._database, b"".join([data[low:high] for low, high in spans]))
+        found = self._scanned(self._database, b"".join([data[low:high] for low, high in spans]))
         if not found:
             return found
         hits: list[int] = []

@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.detector import Detector
-from gossip.engine.detect.judge import Judge
+from gossip.engine.detect.gates.table import Gate
 from gossip.engine.rules.patterns import Pattern
-
-if TYPE_CHECKING:
-    from gossip.engine.rules.compiler import Program
-    from gossip.engine.rules.model import RuleSet
 
 FOUND = "found"
 """The verdict on a match that is a finding; any other one names a gate."""
@@ -28,13 +23,12 @@ class Trial(NamedTuple):
     verdict: str
 
 
-def try_rules(rule_set: RuleSet, program: Program, data: bytes, path: bytes = b"") -> list[Trial]:
+def try_rules(detector: Detector, data: bytes, path: bytes = b"") -> list[Trial]:
     """Every match of every rule in a text, in rule order, then those in what was decoded from it."""
-    detector = Detector(rule_set, program)
+    rule_set, program = detector.rule_set, detector.program
     matches = detector.scan([data]).matches
     reported = {(m.rule, m.start, m.end): m for m in matches}
-    suppressed: Counter[str] = Counter()
-    judge, buffer = Judge(rule_set, suppressed), Buffer(data)
+    buffer = Buffer(data)
     trials = []
     for number, (rule, plan) in enumerate(zip(rule_set.rules, program.plans, strict=True)):
         pattern, at = Pattern(plan.pattern.encode("ascii")) if plan.pattern else None, 0
@@ -44,11 +38,9 @@ def try_rules(rule_set: RuleSet, program: Program, data: bytes, path: bytes = b"
                 break
             at = max(found.end(), at + 1)
             line = data.count(b"\n", 0, found.start()) + 1
-            before = suppressed.copy()
-            judged = judge.judge(number, found, buffer)
-            if judged is None:
-                gate = next(iter(suppressed - before), "unknown")
-                trials.append(Trial(rule.id, line, None, gate))
+            judged = detector.judge.judge(number, found, buffer)
+            if isinstance(judged, Gate):
+                trials.append(Trial(rule.id, line, None, judged.name))
                 continue
             match = reported.pop((number, judged.start, judged.end), None)
             verdict = FOUND

@@ -23,7 +23,7 @@ from gossip.engine.rules.compiler import PROGRAM_FORMAT, Program, compile_rules,
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
-    from gossip.schemas.config import DecodeMode
+    from gossip.schemas.detection import DecodeMode
 
 Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]
 """Called before rules are compiled, which takes seconds. What it returns is entered for that time."""

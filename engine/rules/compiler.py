@@ -32,7 +32,7 @@ from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Allowlist, Rule, RuleSet
-    from gossip.schemas.config import DecodeMode
+    from gossip.schemas.detection import DecodeMode
 
 PROGRAM_FORMAT = 9
 """Part of the cache key: raise it when a program's fields change their meaning, or the same rules compile to others."""

@@ -123,7 +123,7 @@ class Rule:
     validator: str = ""
     """Canonical JSON of the offline validator's specification; empty for none."""
     min_confidence: int | None = None
-    """Matches that earn less are dropped. None: derived, see `derived_min_confidence`."""
+    """Matches that earn less are dropped. None: derived, see `least_confidence`."""
     components: tuple[Component, ...] = ()
     keywords: tuple[str, ...] = ()
     tags: tuple[str, ...] = ()
@@ -146,6 +146,11 @@ class Rule:
     def first_name(self) -> str:
         """The id under which its findings are known, whatever it is called today."""
         return self.formerly[0] if self.formerly else self.id
+
+    @cached_property
+    def lowered_keywords(self) -> tuple[bytes, ...]:
+        """The keywords as they are looked for."""
+        return tuple(keyword.lower().encode() for keyword in self.keywords)
 
     @cached_property
     def fingerprint(self) -> bytes:

@@ -21,7 +21,7 @@ from gossip.engine.rules.encoded import (
 
 if TYPE_CHECKING:
     from gossip.engine.rules.anchors import Anchors
-    from gossip.schemas.config import DecodeMode
+    from gossip.schemas.detection import DecodeMode
 
 ANCHOR_BYTES_MIN = 3
 """A shorter literal is everywhere."""

@@ -8,7 +8,10 @@ from typing import Any
 
 import click
 
-from gossip.flows.baseline import DEFAULT_NAME, BaselineOptions
+from gossip.flows import baseline as commands
+from gossip.flows.baseline import BaselineOptions
+from gossip.flows.cli.options import detection_options
+from gossip.flows.scan.options import BASELINE_NAME
 
 KINDS = ("auto", "betterleaks", "detect-secrets", "gitleaks", "gossip", "kingfisher", "sarif", "trufflehog")
 
@@ -19,14 +22,9 @@ def _scanning(command: Callable[..., Any]) -> Callable[..., Any]:
         click.option("-q", "--quiet", is_flag=True, help="Say nothing but errors on stderr."),
         click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes."),
         click.option("--tenant-key-file", metavar="FILE", help="Key of the hashes; of a state: DIR/tenant.key."),
-        click.option("--archives/--no-archives", default=True, help="Look into archives and structured documents."),
-        click.option("--decode", type=click.Choice(["off", "anchors", "thorough"]), default="anchors", help="As scan."),
+        detection_options("baseline"),
         click.option("--history/--no-history", default=True, help="Git: every commit, or only the files on disk."),
-        click.option("--min-confidence", type=click.IntRange(0, 10), default=0, help="Leave out findings below."),
-        click.option("--disable-rule", "disabled_rules", multiple=True, metavar="RULE", help="Without: as scan."),
-        click.option("--enable-rule", "enabled_rules", multiple=True, metavar="RULE", help="Only: as scan."),
-        click.option("--rules", "--config", metavar="FILE", help="Rules; default: built in."),
-        click.option("-b", "--baseline", "file", default=DEFAULT_NAME, show_default=True, help="The baseline."),
+        click.option("-b", "--baseline", "file", default=BASELINE_NAME, show_default=True, help="The baseline."),
         click.argument("targets", nargs=-1, metavar="[TARGET...]"),
     ):
         command = option(command)
@@ -51,9 +49,7 @@ def baseline() -> None:
 @click.option("--reason", default="", help="Why these secrets are left as they are.")
 def create(**values: Any) -> None:
     """Write a new baseline of all that a scan finds."""
-    from gossip.flows import baseline as baselining
-
-    sys.exit(baselining.create(BaselineOptions(**values)))
+    sys.exit(commands.create(BaselineOptions(**values)))
 
 
 @baseline.command()
@@ -62,18 +58,14 @@ def create(**values: Any) -> None:
 @click.option("--prune", is_flag=True, help="Remove entries that match nothing any more.")
 def update(*, prune: bool, **values: Any) -> None:
     """Add what a scan finds; what is there stays, with its reasons."""
-    from gossip.flows import baseline as baselining
-
-    sys.exit(baselining.update(BaselineOptions(**values), prune=prune))
+    sys.exit(commands.update(BaselineOptions(**values), prune=prune))
 
 
 @baseline.command()
 @_scanning
 def check(**values: Any) -> None:
     """Name entries that match nothing any more; exit code 1 if there are."""
-    from gossip.flows import baseline as baselining
-
-    sys.exit(baselining.check(BaselineOptions(**values)))
+    sys.exit(commands.check(BaselineOptions(**values)))
 
 
 @baseline.command("import")
@@ -89,6 +81,4 @@ def import_(source: str, kind: str, hmac_key_file: str | None, **values: Any) ->
     betterleaks, Kingfisher or trufflehog. TARGET is scanned; what SOURCE means among the findings is added to the
     baseline, which is made if it is not there. What matches nothing is listed.
     """
-    from gossip.flows import baseline as baselining
-
-    sys.exit(baselining.import_(BaselineOptions(**values), source, kind, hmac_key_file))
+    sys.exit(commands.import_(BaselineOptions(**values), source, kind, hmac_key_file))

@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import click
+
+from gossip.flows.cli.options import detection_options
+from gossip.schemas.detection import Detection
 
 
 @click.command()
 @click.argument("places", nargs=-1, required=True, metavar="FILE[:LINE]...")
-@click.option("--rules", "--config", metavar="FILE", help="Rules, also other tools'; default: built in.")
-@click.option("--enable-rule", "enabled_rules", multiple=True, metavar="RULE", help="Only: ID, tag:NAME or file:NAME.")
-@click.option("--disable-rule", "disabled_rules", multiple=True, metavar="RULE", help="Without these.")
-@click.option(
-    "--decode",
-    type=click.Choice(["off", "anchors", "thorough"]),
-    default="anchors",
-    show_default=True,
-    help="As in `gossip scan`.",
-)
+@detection_options("explain")
 @click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), default="text", help="Of stdout.")
-def explain(places: tuple[str, ...], **values: str) -> None:
+def explain(places: tuple[str, ...], fmt: str, **values: Any) -> None:
     """Say why a LINE of FILE is a finding, or none: every match of a rule's pattern, and what each gate measured.
 
     Without a LINE, of all lines. A candidate ends at the gate that rejected it. Secrets are never shown, only their
@@ -26,4 +22,4 @@ def explain(places: tuple[str, ...], **values: str) -> None:
     """
     from gossip.flows.explain import run_explain
 
-    run_explain(places, **values)  # type: ignore[arg-type]
+    run_explain(places, Detection(**values), fmt)

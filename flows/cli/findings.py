@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.run.lake_names import STATE_HELP
+from gossip.flows.cli.options import STATE_HELP
+from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:

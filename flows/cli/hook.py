@@ -8,20 +8,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from gossip.flows.cli.options import detection_options
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 HOOK_TYPES = ("pre-commit", "pre-push", "pre-receive")
 
-_DETECTION = (
-    click.option("--rules", "--config", metavar="FILE", help="Rules, also other tools'; default: built in."),
-    click.option(
-        "--enable-rule", "enabled_rules", multiple=True, metavar="RULE", help="Only: ID, tag:NAME, file:NAME."
-    ),
-    click.option("--disable-rule", "disabled_rules", multiple=True, metavar="RULE", help="Without these."),
-    click.option(
-        "--min-confidence", type=click.IntRange(0, 10), default=0, help="Let findings below it pass, 0 to 10."
-    ),
+_OPTIONS = (
+    detection_options("hook"),
     click.option("--tenant-key-file", metavar="FILE", help="The key of the secret hashes, as in `gossip scan`."),
     click.option("--baseline", metavar="FILE", help="Let the secrets pass that FILE knows: see gossip baseline."),
     click.option("--max-objects", type=click.IntRange(1), help="New files of a push that are scanned: 50,000."),
@@ -32,9 +27,9 @@ _DETECTION = (
 )
 
 
-def detection_options(command: Callable[..., Any]) -> Callable[..., Any]:
+def hook_options(command: Callable[..., Any]) -> Callable[..., Any]:
     """The options that decide what a hook refuses."""
-    for option in reversed(_DETECTION):
+    for option in reversed(_OPTIONS):
         command = option(command)
     return command
 
@@ -55,14 +50,15 @@ class _Hook(click.Command):
 @click.command(cls=_Hook)
 @click.argument("kind", type=click.Choice(HOOK_TYPES), metavar="TYPE")
 @click.argument("arguments", nargs=-1, metavar="[ARGUMENT]...")
-@detection_options
+@hook_options
 def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     """What Git runs: TYPE is pre-commit, pre-push or pre-receive, followed by what Git gives such a hook.
 
     pre-commit scans what is staged, pre-push the commits that the remote has not, pre-receive what a push brings,
     before any ref moves. Everything is said on stderr. Exit codes are those of `gossip scan`; Git goes on with 0 only.
     """
-    from gossip.flows.hooks.run import HookOptions, run_hook
+    from gossip.flows.hooks.options import HookOptions
+    from gossip.flows.hooks.run import run_hook
 
     sys.exit(run_hook(kind, arguments, HookOptions(**values), dict(os.environ)))
 
@@ -73,7 +69,7 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
 @click.option("--append", is_flag=True, help="Where there is another hook: run it first, then Gossip's.")
 @click.option("--force", is_flag=True, help="Where there is another hook: put it aside. Also allows a shared folder.")
 @click.option("--remove", is_flag=True, help="Take Gossip's hook away, and put back what was there before.")
-@detection_options
+@hook_options
 def install_hook(
     repository: str, kinds: tuple[str, ...], *, append: bool, force: bool, remove: bool, **values: Any
 ) -> None:
@@ -95,6 +91,7 @@ def install_hook(
         for line in said:
             click.echo(line)
     if not remove:
-        from gossip.flows.hooks.run import HookOptions, warm_up
+        from gossip.flows.hooks.options import HookOptions
+        from gossip.flows.hooks.run import warm_up
 
         warm_up(HookOptions(**values))

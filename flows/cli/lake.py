@@ -7,16 +7,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from gossip.flows.run.lake_names import VARIABLE, lake_argument, usual_state
-from gossip.schemas.errors import MisuseError
+from gossip.flows.cli.options import lake_argument
+from gossip.flows.run.lake_names import STORAGE_HELP, find_lake
+from gossip.schemas.detection import Detection
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
-    from gossip.connectors.lake.storage import Location
-
-STORAGE_HELP = "Option of the object store, such as AWS_REGION=eu-north-1; may be given again."
+    from collections.abc import Callable
 
 
 @click.group()
@@ -77,42 +74,11 @@ def verify(place: str, rules: str | None, options: tuple[str, ...]) -> None:
     sys.exit(EXIT_FINDINGS if report.violations else EXIT_CLEAN)
 
 
-def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Location:
-    """The lake that `--state`, `--lake` or the environment names. Raises MisuseError."""
-    from gossip.connectors.state.folder import lake_of
-
-    if state is None and uri is not None:
-        return find_lake(uri, options)
-    folder = usual_state() if state is None else state
-    if folder is None or uri is not None:
-        raise MisuseError(f"name the lake: either --state DIR or --lake URI, or set {VARIABLE}")
-    return lake_of(folder, storage_options(options))
-
-
-def find_lake(place: str, options: Iterable[str]) -> Location:
-    """The lake that a user named, with the options of its store. Raises MisuseError; options are in no message."""
-    from gossip.connectors.lake.storage import find_location
-
-    return find_location(place, storage_options(options))
-
-
-def storage_options(options: Iterable[str]) -> dict[str, str]:
-    """Options of an object store as typed, KEY=VALUE. Raises MisuseError without showing them."""
-    pairs: dict[str, str] = {}
-    for option in options:
-        key, equals, value = option.partition("=")
-        if not equals or not key:
-            raise MisuseError("--storage-option: give KEY=VALUE, such as AWS_REGION=eu-north-1")
-        pairs[key] = value
-    return pairs
-
-
 def _secret_test(rules: str | None) -> Callable[[str], bool]:
-    from gossip.flows.run.config import default_cache_folder, open_tenant_key
+    from gossip.flows.run.config import config_of
     from gossip.flows.run.detector import build_detector
-    from gossip.schemas.config import ScanConfig
 
-    detector = build_detector(ScanConfig((), open_tenant_key(), rules_path=rules, cache_folder=default_cache_folder()))
+    detector = build_detector(config_of(Detection(rules=rules)))
 
     def holds_secret(text: str) -> bool:
         return bool(detector.scan([text.encode("utf-8", "replace")]).matches)

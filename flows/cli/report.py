@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from gossip.flows.cli.lake import STORAGE_HELP
-from gossip.flows.run.lake_names import STATE_HELP
+from gossip.flows.cli.options import STATE_HELP
+from gossip.flows.run.lake_names import STORAGE_HELP
 
 
 @click.command()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from typing import TYPE_CHECKING
 
@@ -72,18 +73,16 @@ def test(file: str, path: str | None) -> None:
 
     from gossip.connectors.report.display import visible
     from gossip.engine.detect.trial import try_rules
-    from gossip.engine.rules.cache import cached_program
-    from gossip.flows.run.config import default_cache_folder
+    from gossip.flows.run.config import scan_config
+    from gossip.flows.run.detector import build_detector
     from gossip.schemas.errors import MisuseError
 
     try:
         data = sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()
     except OSError as err:
         raise MisuseError(f"{file}: {err.strerror or err}") from err
-    found = _rule_set(path)
-    folder = default_cache_folder()
-    program = cached_program(found, Path(folder) if folder else None)
-    trials = try_rules(found, program, data, b"" if file == "-" else file.encode("utf-8", "surrogateescape"))
+    detector = build_detector(scan_config([os.curdir], rules=path))
+    trials = try_rules(detector, data, b"" if file == "-" else file.encode("utf-8", "surrogateescape"))
     for trial in trials:
         worth = "-" if trial.confidence is None else trial.confidence
         click.echo(f"{trial.line}\t{visible(trial.rule)}\t{worth}\t{trial.verdict}")

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from gossip.flows.cli.lake import STORAGE_HELP, storage_options
-from gossip.flows.run.lake_names import lake_words, state_option
+from gossip.flows.cli.options import state_option
+from gossip.flows.run.lake_names import STORAGE_HELP, lake_words, storage_options
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import ATTEMPTS_MAX, KIND_COVERED, UNITS_WITHOUT_CONTENT
 

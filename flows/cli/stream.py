@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, cast
 
 import click
 
-from gossip.flows.cli.lake import STORAGE_HELP
+from gossip.flows.cli.options import detection_options
 from gossip.flows.cli.service_options import lasting_options, logged, served
-from gossip.schemas.config import DecodeMode
+from gossip.flows.run.lake_names import STORAGE_HELP
+from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -53,11 +54,7 @@ if TYPE_CHECKING:
 @click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes; default: one a CPU or partition.")
 @click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), help="Format of stdout.")
 @click.option("-o", "--output", "outputs", multiple=True, metavar="FILE", help="Write to FILE (.jsonl, .txt) too.")
-@click.option("--rules", "--config", metavar="FILE", help="Rules in TOML; default: built in.")
-@click.option("--min-confidence", type=click.IntRange(0, 10), default=0, help="Report no findings below, 0 to 10.")
-@click.option("--decode", type=click.Choice(["off", "anchors", "thorough"]), default="anchors", help="Encoded text.")
-@click.option("--decode-depth", type=click.IntRange(1, 16), help="Encodings inside one another that are followed: 5.")
-@click.option("--archives/--no-archives", default=True, help="Look into compressed messages.")
+@detection_options("stream")
 @click.option("--tenant-key-file", metavar="FILE", help="32 bytes, or 64 hex digits, that key the secret hashes.")
 @lasting_options
 @click.option("--exit-zero", is_flag=True, help="With --once: exit with 0, not 1, when there are findings.")
@@ -74,8 +71,8 @@ def stream(**values: object) -> None:
     sys.exit(logged(lambda: run_stream(options), options.log_format, debug=options.debug))
 
 
-@dataclass(frozen=True, slots=True)
-class StreamOptions:
+@dataclass(frozen=True)
+class StreamOptions(Detection):
     """One field an option; see `gossip stream --help`."""
 
     source: str
@@ -94,11 +91,6 @@ class StreamOptions:
     jobs: int | None = None
     fmt: str | None = None
     outputs: tuple[str, ...] = ()
-    rules: str | None = None
-    min_confidence: int = 0
-    decode: DecodeMode = "anchors"
-    decode_depth: int | None = None
-    archives: bool = True
     tenant_key_file: str | None = None
     metrics: str | None = None
     log_format: str = "text"
@@ -154,15 +146,15 @@ def _reporters(options: StreamOptions) -> list[Reporter]:
 
 
 def _config(options: StreamOptions) -> ScanConfig:
-    from gossip.flows.run.config import default_cache_folder, open_tenant_key, tenant_key_of
-    from gossip.flows.run.session import given_key
+    from gossip.flows.run.cache_folder import default_cache_folder
+    from gossip.flows.run.keys import given_key, open_tenant_key, tenant_key_of
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.units import Target
 
     return ScanConfig(
         targets=(Target("kafka", options.source, options.source),),
         tenant_key=given_key(tenant_key_of(options.tenant_key_file)) or open_tenant_key(),
-        rules_path=options.rules,
+        rules=options.rules,
         cache_folder=default_cache_folder(),
         min_confidence=options.min_confidence,
         decode=options.decode,
@@ -180,8 +172,8 @@ def _security(options: StreamOptions) -> Security:
 
 
 def _settings(options: StreamOptions) -> StreamSettings:
+    from gossip.flows.service.durations import seconds_of
     from gossip.flows.stream.settings import StreamSettings
-    from gossip.flows.watch.settings import seconds_of
 
     try:
         window = float(cast("float", seconds_of(options.window)))
@@ -210,7 +202,7 @@ def _remembering(options: StreamOptions) -> Iterator[Session | None]:
             raise MisuseError("--lake and --storage-option are for a state: give --state DIR too")
         yield None
         return
-    from gossip.flows.run.config import tenant_key_of
+    from gossip.flows.run.keys import tenant_key_of
     from gossip.flows.run.session import Session, held_state
 
     key = tenant_key_of(options.tenant_key_file)

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from gossip.flows.cli.lake import STORAGE_HELP
+from gossip.flows.cli.options import state_option
 from gossip.flows.cli.service_options import lasting_options, logged, served
-from gossip.flows.run.lake_names import state_option
+from gossip.flows.run.lake_names import STORAGE_HELP
 
 if TYPE_CHECKING:
     from gossip.flows.service.endpoint import Board
@@ -61,7 +61,7 @@ class WatchOptions:
 def run_watch(options: WatchOptions) -> int:
     """Run a watch until a signal ends it. Raises what `Watch.run` raises, and MisuseError before anything is made."""
     from gossip.connectors.objects.access import use_options
-    from gossip.flows.cli.lake import storage_options
+    from gossip.flows.run.lake_names import storage_options
     from gossip.flows.watch.settings import load_settings
 
     use_options(storage_options(options.storage_options))
@@ -73,7 +73,7 @@ def run_watch(options: WatchOptions) -> int:
 
 def _watch(options: WatchOptions, board: Board | None) -> None:
     from gossip.connectors.report import open_reporter
-    from gossip.flows.run.config import tenant_key_of
+    from gossip.flows.run.keys import tenant_key_of
     from gossip.flows.run.session import held_state
     from gossip.flows.scan.processes import usable_cpus
     from gossip.flows.watch.service import Watch

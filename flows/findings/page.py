@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 import gossip
 from gossip.connectors.report.display import shell_line
 from gossip.engine.usertext import read_text
-from gossip.flows.cli.lake import lake_named
 from gossip.flows.process.stdio import say
+from gossip.flows.run.lake_names import lake_named
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

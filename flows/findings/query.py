@@ -10,7 +10,7 @@ from decimal import Decimal
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
-from gossip.flows.cli.lake import lake_named
+from gossip.flows.run.lake_names import lake_named
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:

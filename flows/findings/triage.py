@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.report.display import counted, utf8
 from gossip.connectors.report.listing import ROWS_SHOWN, listed
 from gossip.connectors.report.terminal import use_color
-from gossip.flows.cli.lake import lake_named
 from gossip.flows.findings.query import default_format
 from gossip.flows.findings.text import finding_lines, list_row
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import say
-from gossip.flows.run.lake_names import lake_words
+from gossip.flows.run.lake_names import lake_named, lake_words
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS

@@ -8,18 +8,23 @@ from __future__ import annotations
 
 import os
 import shlex
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import visible
 from gossip.engine.findings import display_path
+from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.scan import scan_target
 from gossip.flows.hooks.scope import Scope, scope_of
 from gossip.flows.hooks.script import script_options
 from gossip.flows.hooks.text import HookReporter
 from gossip.flows.process.stdio import say_compiling, tell
 from gossip.flows.run.baseline import known_secrets
+from gossip.flows.run.config import scan_config
+from gossip.flows.run.keys import tenant_key_of
+from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.options import options_of
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
 from gossip.schemas.units import Target
 
@@ -30,25 +35,8 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import KnownSecrets
 
-_DETECTING = ("baseline", "rules", "enabled_rules", "disabled_rules", "min_confidence", "tenant_key_file")
+_DETECTING = ("baseline", "tenant_key_file", *options_of(Detection, "baseline"))
 """Options of a hook that `gossip baseline` has too, and needs to find the same."""
-
-
-@dataclass(frozen=True, slots=True)
-class HookOptions:
-    """One field an option; see `gossip hook --help`."""
-
-    rules: str | None = None
-    enabled_rules: tuple[str, ...] = ()
-    disabled_rules: tuple[str, ...] = ()
-    min_confidence: int = 0
-    tenant_key_file: str | None = None
-    baseline: str | None = None
-    max_objects: int | None = None
-    max_mib: int | None = None
-    whole_files: bool = False
-    accept_incomplete: bool = False
-    report_only: bool = False
 
 
 def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, environment: Mapping[str, str]) -> int:
@@ -122,16 +110,7 @@ def warm_up(options: HookOptions) -> None:
 
 
 def _config(options: HookOptions, target: Target) -> ScanConfig:
-    from gossip.flows.run.config import scan_config, tenant_key_of
-
-    made = scan_config(
-        [os.curdir],
-        rules=options.rules,
-        enabled_rules=options.enabled_rules,
-        disabled_rules=options.disabled_rules,
-        min_confidence=options.min_confidence,
-        tenant_key=tenant_key_of(options.tenant_key_file),
-    )
+    made = scan_config([os.curdir], tenant_key=tenant_key_of(options.tenant_key_file), **options.detection())
     return replace(made, targets=(target,))
 
 

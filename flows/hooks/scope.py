@@ -19,7 +19,7 @@ from gossip.schemas.units import Target
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from gossip.flows.hooks.run import HookOptions
+    from gossip.flows.hooks.options import HookOptions
 
 FILES_MAX = 50_000
 MIB_MAX = 512

@@ -9,6 +9,9 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from gossip.schemas.detection import DETECTION_OPTIONS
+from gossip.schemas.options import Option
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -110,15 +113,10 @@ def script_options(values: Mapping[str, Any], root: str | None = None) -> list[s
     Others are named in full.
     """
     words: list[str] = []
-    names = {"enabled_rules": "--enable-rule", "disabled_rules": "--disable-rule"}
     for name, value in sorted(values.items()):
-        option = names.get(name, "--" + name.replace("_", "-"))
-        if value is True:
-            words.append(option)
-        elif isinstance(value, tuple):
-            words.extend(f"{option}={item}" for item in value)
-        elif value:
-            words.append(f"{option}={_from(root, value) if name in _FILES else value}")
+        plain = Option(False if isinstance(value, bool) else None, "--" + name.replace("_", "-"), "")
+        given = (_from(root, value) if value else None) if name in _FILES else value
+        words += map("=".join, DETECTION_OPTIONS.get(name, plain).spelled(given))
     return words
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -20,24 +22,31 @@ if TYPE_CHECKING:
 
 def load_rules(config: ScanConfig) -> RuleSet:
     """The run's rules. Raises MisuseError."""
-    path = Path(config.rules_path) if config.rules_path else None
+    path = Path(config.rules) if config.rules else None
     rules = load_selected(path, config.enabled_rules, config.disabled_rules)
     return rules if config.allow_comments else replace(rules, allow_comments=False)
 
 
+def detector_maker(config: ScanConfig, compiling: Compiling = nullcontext) -> Callable[..., Detector]:
+    """Load and compile the run's rules. The result makes detectors, one a thread, given `observer` or `witness` or
+    nothing. Raises MisuseError.
+    """
+    return _maker(config, load_rules(config), None, compiling)
+
+
 def build_detector(config: ScanConfig, compiling: Compiling = nullcontext) -> Detector:
     """A detector for the run's rules. Raises MisuseError."""
-    rules = load_rules(config)
-    folder = Path(config.cache_folder) if config.cache_folder else None
-    program = cached_program(rules, folder, config.decode, compiling=compiling)
-    depth = DECODE_DEPTH_MAX if config.decode_depth is None else config.decode_depth
-    return Detector(rules, program, segment_bytes=config.segment_bytes or SEGMENT_BYTES, decode_depth=depth)
+    return detector_maker(config, compiling)()
 
 
 def build_first_look(config: ScanConfig, detector: Detector, again: frozenset[int]) -> Detector:
     """The detector that tells whether some of the rules, by index, find anything. Raises MisuseError."""
-    rules = first_look(detector.rule_set, again)
     beside = detector.rule_set if again & detector.wordless else None
-    program = cached_program(rules, Path(config.cache_folder) if config.cache_folder else None, config.decode, beside)
+    return _maker(config, first_look(detector.rule_set, again), beside, nullcontext)()
+
+
+def _maker(config: ScanConfig, rules: RuleSet, beside: RuleSet | None, compiling: Compiling) -> Callable[..., Detector]:
+    folder = Path(config.cache_folder) if config.cache_folder else None
+    program = cached_program(rules, folder, config.decode, beside, compiling)
     depth = DECODE_DEPTH_MAX if config.decode_depth is None else config.decode_depth
-    return Detector(rules, program, segment_bytes=config.segment_bytes or SEGMENT_BYTES, decode_depth=depth)
+    return partial(Detector, rules, program, segment_bytes=config.segment_bytes or SEGMENT_BYTES, decode_depth=depth)

@@ -11,6 +11,7 @@ import gossip
 from gossip.operators.novelty import is_change
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import level_of
+from gossip.schemas.observer import OUTPUT, UNOBSERVED, Observer
 from gossip.schemas.summary import Loss, Summary
 
 if TYPE_CHECKING:
@@ -207,14 +208,15 @@ class DirectWriter:
     failed once is left alone, and a report that belongs to somebody else is closed by them.
     """
 
-    def __init__(self, report: RunReport, *, owner: bool) -> None:
+    def __init__(self, report: RunReport, observer: Observer = UNOBSERVED, *, owner: bool) -> None:
+        self._write = observer.timed(OUTPUT, report.write)
         self._report = report
         self._close = owner
 
     def write(self, result: UnitResult) -> None:
         """Add one result. Raises what an output raises."""
         try:
-            self._report.write(result)
+            self._write(result)
         except BaseException:
             self._close = False
             raise

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import secrets
 from contextlib import contextmanager
 from dataclasses import replace
@@ -11,10 +10,7 @@ from typing import TYPE_CHECKING
 
 from gossip.engine.identity import scan_policy
 from gossip.engine.memory.rule_changes import sheet_of
-from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.urls import is_elsewhere
-from gossip.schemas.config import parsed_key
-from gossip.schemas.errors import MisuseError
+from gossip.flows.run.keys import given_key
 from gossip.schemas.ledger import LaneContext, RunRecord
 
 if TYPE_CHECKING:
@@ -26,12 +22,10 @@ if TYPE_CHECKING:
     from gossip.connectors.state.pending import Pending
     from gossip.engine.detect.detector import Detector
     from gossip.engine.rules.model import RuleSet
-    from gossip.flows.scan.options import ScanOptions
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Outbox
     from gossip.schemas.summary import Summary
 
-KEY_VARIABLE = "GOSSIP_TENANT_KEY"
 _NO_KEY = bytes(32)
 _RUN_ID_BYTES = 16
 
@@ -72,7 +66,7 @@ class Session:
         self._config = config
         self._rules = rules
         policy = policy_of(config, rules).hex()
-        options = scan_policy(_NO_KEY, _options_text(config)).hex()
+        options = scan_policy(_NO_KEY, config.policy_text()).hex()
         wordless = detector.wordless if config.decode == "anchors" else frozenset[int]()
         running = Running(rules, sheet_of(rules, wordless), options)
         run_id = secrets.token_hex(_RUN_ID_BYTES)
@@ -129,38 +123,7 @@ def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
 
     Not in it: what is planned (each unit says that itself), and what is shown.
     """
-    return scan_policy(rules.policy_hash, _options_text(config))
-
-
-def _options_text(config: ScanConfig) -> bytes:
-    options = (config.decode, config.decode_depth, config.archives, config.scan_binary, config.reachable_only)
-    # Options that came later stand here only where they are set, so that earlier states keep their policy.
-    return repr(options if config.allow_comments else (*options, "no-allow-comments")).encode()
-
-
-@contextmanager
-def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None = None) -> Iterator[Session | None]:
-    """Hold the state that the options name; None where they name none. Raises MisuseError."""
-    if options.state is None:
-        if options.lake is not None:
-            raise MisuseError("--lake is for a remembered scan: give --state DIR too")
-        yield None
-        return
-    for wrong, name in ((options.staged, "--staged"), (options.since is not None, "--since")):
-        if wrong:
-            raise MisuseError(f"--state and {name} exclude each other: a remembered scan knows itself what is new")
-    for target in config.targets:
-        if target.kind == "stdin":
-            raise MisuseError(
-                "--state: standard input cannot be told apart from run to run; name files or repositories"
-            )
-        if not is_waiting(target) and not is_elsewhere(target) and _within(options.state, target.location):
-            raise MisuseError(
-                f"--state {options.state}: lies in the target {target.name}; choose a folder elsewhere, or --no-state"
-            )
-    key = config.tenant_key if options.tenant_key_file is not None else None
-    with held_state(options.state, key, options.lake, options.storage_options) as state:
-        yield Session(state, to)
+    return scan_policy(rules.policy_hash, config.policy_text())
 
 
 @contextmanager
@@ -170,22 +133,8 @@ def held_state(folder: str, key: bytes | None, lake: str | None, storage: Iterab
     `key`: of the file that the user named; `storage`: `--storage-option` as typed.
     """
     from gossip.connectors.state.folder import held, open_state
-    from gossip.flows.cli.lake import storage_options
+    from gossip.flows.run.lake_names import storage_options
 
     key = given_key(key)
     with held(folder):
         yield open_state(folder, key=key, lake=lake, options=storage_options(storage))
-
-
-def given_key(of_file: bytes | None) -> bytes | None:
-    """The tenant key that the user gave: a file's, else the environment's. Raises MisuseError."""
-    if of_file is not None:
-        return of_file
-    text = os.environb.get(KEY_VARIABLE.encode())
-    return parsed_key(text, KEY_VARIABLE) if text else None
-
-
-def _within(folder: str, target: str) -> bool:
-    """Whether a folder lies in a target, where every run would find it changed."""
-    inner, outer = os.path.realpath(folder), os.path.realpath(target)
-    return inner == outer or inner.startswith(outer.rstrip(os.sep) + os.sep)

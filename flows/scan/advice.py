@@ -6,8 +6,9 @@ No file of a target is used by itself: whoever can write to a repository could s
 from __future__ import annotations
 
 import os
+from collections.abc import Collection
 from dataclasses import replace
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -15,17 +16,17 @@ from gossip.connectors.git.detect import small_text
 from gossip.connectors.report.display import counted, shell_line, visible
 from gossip.connectors.report.formats import format_of
 from gossip.connectors.report.places import from_here
-from gossip.flows.baseline import DEFAULT_NAME as _BASELINE
-from gossip.flows.process.command_line import can_be_repeated, command, words_of
+from gossip.flows.process.command_line import command
+from gossip.flows.process.stdio import is_pipe
 from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
+from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
 from gossip.operators.remember import PARKED
+from gossip.schemas.credentials import without_credentials
+from gossip.schemas.options import options_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    import click
-
-    from gossip.flows.scan.options import ScanOptions
     from gossip.schemas.summary import Summary
     from gossip.schemas.units import Target
 
@@ -36,10 +37,8 @@ _IGNORE_FILES = (".gitleaksignore", ".betterleaksignore", ".secrets.baseline")
 class Advice:
     """Lines without their ends. A command has a line of its own, which is indented."""
 
-    def __init__(self, options: ScanOptions, params: Sequence[click.Parameter], targets: Sequence[Target]) -> None:
-        """`params`: those of `gossip scan`."""
+    def __init__(self, options: ScanOptions, targets: Sequence[Target]) -> None:
         self._options = options
-        self._params = params
         self._targets = targets
 
     def unused(self) -> Iterator[str]:
@@ -50,8 +49,8 @@ class Advice:
             yield f"Not used: {names}, in {counted(len(dict(found)), 'target')}; a scan of one says how to use them"
             return
         for root, name in found:
-            path, baseline = (from_here(os.path.join(root, each)) for each in (name, _BASELINE))
-            if name == _BASELINE:
+            path, baseline = (from_here(os.path.join(root, each)) for each in (name, BASELINE_NAME))
+            if name == BASELINE_NAME:
                 yield f"Not used: {name}. If you trust it, leave out what it knows:"
                 yield self._again("--baseline", path)
             elif name in _RULE_FILES:
@@ -59,7 +58,7 @@ class Advice:
                 yield self._again("--rules", path)
             else:
                 rules = ("--rules", self._options.rules) if self._options.rules else ()
-                elsewhere = (root, "-b", baseline) if baseline != _BASELINE else ()
+                elsewhere = (root, "-b", baseline) if baseline != BASELINE_NAME else ()
                 yield f"Not used: {name}. If you trust it, make a baseline of it:"
                 yield f"  {command('baseline', 'import', path, *elsewhere, *rules)}"
 
@@ -69,14 +68,14 @@ class Advice:
 
         rules = [] if self._options.rules else there(*_RULE_FILES)
         # Beside a baseline of ours, the files of others have been taken over.
-        return rules + ([] if self._options.baseline else there(_BASELINE) or there(*_IGNORE_FILES))
+        return rules + ([] if self._options.baseline else there(BASELINE_NAME) or there(*_IGNORE_FILES))
 
     def baseline_check(self) -> str:
         """The command that checks this scan's baseline against its targets."""
         if not can_be_repeated(self._options):
             return command("baseline", "check")
-        shared = (param for param in self._params if param.name in {"baseline", "rules", "decode", "tenant_key_file"})
-        return command("baseline", "check", *words_of(self._options, shared))
+        shared = {"baseline", "rules", "decode", "tenant_key_file"}
+        return command("baseline", "check", *_words(self._options, shared))
 
     def state(self) -> Iterator[str]:
         """Which state was used, where the command does not show it."""
@@ -131,10 +130,26 @@ class Advice:
             return f"  (the same command with {shell_line(*more)})"
         plain: dict[str, Any] = {"state": None, "lake": None, "to": None, "fmt": None, "outputs": ()}
         again = replace(self._options, **plain, everything=False, no_state=usual_state() is not None)
-        return f"  {command('scan', *words_of(again, self._params), *more)}"
+        return f"  {command('scan', *_words(again), *more)}"
 
 
 def _free_name() -> str:
     """A name for a page that replaces no file."""
     names = (f"report-{number}.html" if number > 1 else "report.html" for number in count(1))
     return next(name for name in names if not os.path.lexists(name))
+
+
+def can_be_repeated(options: ScanOptions) -> bool:
+    """Whether a printed command can do a scan again: standard input is gone, and what may be a login is never shown."""
+    urls = (target for target in options.targets if "://" in target)
+    logins = any("?" in url or without_credentials(url) != url for url in urls)
+    spent = any(map(is_pipe, options.targets))
+    return not (logins or spent or options.storage_options or options.kafka_options)
+
+
+def _words(options: ScanOptions, only: Collection[str] | None = None) -> Iterator[str]:
+    """The targets, and those options that are not as by default; `only`: of the fields with these names."""
+    yield from (f"./{target}" if target.startswith("-") else target for target in options.targets)
+    for name, one in options_of(ScanOptions).items():
+        if only is None or name in only:
+            yield from chain.from_iterable(one.spelled(getattr(options, name)))

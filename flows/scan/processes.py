@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from gossip.flows.run.config import STDIN
+from gossip.flows.targets.naming import STDIN
 from gossip.flows.targets.urls import is_elsewhere
 
 if TYPE_CHECKING:

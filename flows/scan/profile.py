@@ -8,7 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.flows.process.cluster import Farewell
-from gossip.operators.profile import INFLATE, PHASES, START, Profile, Spent
+from gossip.operators.profile import Profile, Spent
+from gossip.schemas.observer import PHASES, START
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -17,20 +18,6 @@ RUNTIME = "runtime"
 TOTAL = "total"
 _STARTED_FIELD = 19
 """Of /proc/PID/stat, after the name: when the process began, in ticks since the machine did."""
-
-
-def profile_of_run() -> Profile:
-    """A profile of this process, which has started up and does nothing yet. Its children begin their own.
-
-    Git's packs are read by code that knows of no profile: their two costly calls are measured from here.
-    """
-    from gossip.connectors.git.packs.pack import Pack
-
-    profile = Profile()
-    profile.add(START, time.process_time(), _seconds_since_start())
-    for name in ("inflate_at", "resolve"):
-        setattr(Pack, name, profile.timed(INFLATE, getattr(Pack, name)))
-    return profile
 
 
 def _seconds_since_start() -> float:
@@ -45,18 +32,23 @@ def _seconds_since_start() -> float:
 class Profiles:
     """The profiles of a run's processes, of which this one has the first."""
 
-    def __init__(self, own: Profile) -> None:
-        self._own = own
+    def __init__(self) -> None:
+        self.own = Profile()
         self._children: list[Spent] = []
 
+    def started(self) -> None:
+        """Charge all that this process has spent so far to its start-up."""
+        self.own.restart()
+        self.own.add(START, time.process_time(), _seconds_since_start())
+
     def farewell(self) -> Farewell:
-        """How the children tell."""
-        return Farewell(lambda number: self._own.spent(f"process {number}"), self._children.append)
+        """How each child sends its profile to this process."""
+        return Farewell(lambda number: self.own.spent(f"process {number}"), self._children.append)
 
     def table(self) -> str:
         """What all of them spent."""
         children = sorted(self._children, key=lambda spent: spent.process)
-        return table([*children, self._own.spent("parent" if children else "process")])
+        return table([*children, self.own.spent("parent" if children else "process")])
 
 
 def table(processes: Sequence[Spent]) -> str:

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from gossip.connectors.report.listing import ROWS_SHOWN
 from gossip.connectors.report.summary import Shown, summary_lines
 from gossip.connectors.report.terminal import columns_of, use_color
-from gossip.flows.cli.scan import scan
 from gossip.flows.process.stdio import is_terminal, say, tell
 from gossip.flows.scan.advice import Advice
 
@@ -41,7 +40,7 @@ def say_summary(
         color=use_color(is_terminal=is_terminal(sys.stderr)),
     )
     say("".join(f"{line}\n" for line in summary_lines(summary, shown)))
-    advice = Advice(options, scan.params, config.targets)
+    advice = Advice(options, config.targets)
     if known is not None:
         complete = _sees_all(options) and not known.unseen(options.targets, summary)
         tell(known.said(advice.baseline_check(), complete=complete))

@@ -255,7 +255,7 @@ class Watch:
         signature = self._settings.signature()
         try:
             found = load_settings(self._path, tenant_key=self._state.tenant_key)
-            rules_changed = signature != self._signature and found.config.rules_path is not None
+            rules_changed = signature != self._signature and found.config.rules is not None
             same = found.plan() == self._settings.plan()
             if same and not rules_changed:
                 self._settings, self._signature = found, found.signature()

@@ -1,4 +1,4 @@
-"""The file that `gossip watch` follows: what to watch, how often, and how to scan it."""
+"""The settings of a watch: its file, with the targets looked up on this machine."""
 
 from __future__ import annotations
 
@@ -7,19 +7,17 @@ import os
 import re
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
-
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError, model_validator
+from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
 from gossip.engine.usertext import read_text
-from gossip.engine.yamltext import read_yaml
 from gossip.flows.run.baseline import known_secrets
-from gossip.flows.run.config import STDIN, distinct, scan_config
+from gossip.flows.run.config import scan_config
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.operators.follow import INTERVAL_SECONDS
-from gossip.schemas.config import DecodeMode, ScanConfig
+from gossip.flows.targets.naming import STDIN, distinct
+from gossip.flows.watch.file import Entry, WatchFile, read_watch_file
+from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -28,77 +26,8 @@ if TYPE_CHECKING:
     from gossip.connectors.git.remote.urls import Remote
     from gossip.flows.run.baseline import KnownSecrets
 
-CONFIG_BYTES_MAX = 1 << 20
 LIST_BYTES_MAX = 64 << 20
-INTERVAL_SECONDS_MIN = 0.1
-_DURATION = re.compile(r"(\d+(?:\.\d+)?)\s*(ms|s|m|h|d)?")
-_SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0, None: 1.0}
 _GLOB = re.compile(r"[*?\[]")
-
-
-def seconds_of(value: object) -> object:
-    """Seconds of a duration as people write it: `500ms`, `30s`, `5m`, `2h`, `1d`, or a number of seconds.
-
-    >>> seconds_of("5m"), seconds_of(30)
-    (300.0, 30)
-    """
-    if isinstance(value, str):
-        found = _DURATION.fullmatch(value.strip())
-        if found is None:
-            raise ValueError("not a duration; write 500ms, 30s, 5m, 2h or 1d")
-        return float(found[1]) * _SECONDS[found[2]]
-    return value
-
-
-Duration = Annotated[float, BeforeValidator(seconds_of), Field(ge=INTERVAL_SECONDS_MIN, allow_inf_nan=False)]
-
-
-def _spelled(value: object) -> object:
-    return "off" if value is False else value  # YAML takes a bare `off` for a truth value
-
-
-class _Strict(BaseModel):
-    model_config = ConfigDict(extra="forbid")
-
-
-class Entry(_Strict):
-    """One item of `targets`: a path, which may be a glob, a URL, or a file with one of these a line."""
-
-    path: str | None = None
-    file: str | None = None
-    interval: Duration | None = None
-    refs: list[str] = []
-    exclude_refs: list[str] = []
-    gitignore: bool = False
-    ignored: bool = False
-
-    @model_validator(mode="before")
-    @classmethod
-    def _from_text(cls, value: object) -> object:
-        return {"path": value} if isinstance(value, str) else value
-
-    @model_validator(mode="after")
-    def _one(self) -> Entry:
-        if bool(self.path) == bool(self.file):
-            raise ValueError("give either path (of a target; globs work) or file (with one target a line)")
-        return self
-
-
-class WatchFile(_Strict):
-    """The whole file."""
-
-    targets: list[Entry] = Field(min_length=1)
-    interval: Duration = INTERVAL_SECONDS
-    rules: str | None = None
-    min_confidence: int = Field(0, ge=0, le=10)
-    baseline: str | None = None
-    decode: Annotated[DecodeMode, BeforeValidator(_spelled)] = "anchors"
-    decode_depth: int | None = Field(None, ge=1, le=16)
-    archives: bool = True
-    scan_binary: bool = False
-    events: str | None = None
-    to: str | None = None
-    kafka: dict[str, str] = Field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +62,7 @@ class WatchSettings:
 
 def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSettings:
     """Read the file, and look up what its targets are. Raises MisuseError, which names the place in the file."""
-    said = _parsed(path)
+    said = read_watch_file(path)
     base = os.path.dirname(os.path.abspath(path))
     files = [path]
     rules = None
@@ -154,16 +83,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
         raise MisuseError(
             f"{path}: none of its targets is there: {', '.join(absent[:3]) or 'no glob matches anything'}"
         )
-    config = scan_config(
-        names,
-        rules=rules,
-        min_confidence=said.min_confidence,
-        decode=said.decode,
-        decode_depth=said.decode_depth,
-        archives=said.archives,
-        scan_binary=said.scan_binary,
-        tenant_key=tenant_key,
-    )
+    config = scan_config(names, tenant_key=tenant_key, **said.detection(rules=rules))
     typed, targets = list(names), []
     remotes: dict[int, Remote] = {}
     for target in config.targets:
@@ -213,22 +133,6 @@ def _check_topic(where: str, address: str, kafka: dict[str, str]) -> None:
         security_of(kafka, os.environ)
     except MisuseError as err:
         raise MisuseError(f"{where}: {err}") from err
-
-
-def _parsed(path: str) -> WatchFile:
-    text = read_text(path, most=CONFIG_BYTES_MAX)
-    try:
-        found = read_yaml(text)
-    except ValueError as err:
-        raise MisuseError(f"{path}: not YAML: {err}") from err
-    if not isinstance(found, dict):
-        raise MisuseError(f"{path}: must be a mapping with `targets`, as docs/use/watch.md shows")
-    try:
-        return WatchFile.model_validate(found)
-    except ValidationError as err:
-        first = err.errors(include_url=False, include_input=False)[0]
-        where = ".".join(str(part) for part in first["loc"])
-        raise MisuseError(f"{path}: {where}: {first['msg'].removeprefix('Value error, ')}") from err
 
 
 def _names(entry: Entry, base: str, files: list[str]) -> Iterator[str]:

@@ -36,7 +36,7 @@ def main(folder: Path) -> None:
     rules = load_builtin()
     detector = Detector(rules, compile_rules(rules))
     recorder = _Recorder()
-    detector._confirmer.judge.scorer = recorder  # type: ignore[assignment]
+    detector.judge.instruments.scorer = recorder  # type: ignore[assignment]
     for path in sorted(folder.rglob("*.py"))[:FILES_MAX]:
         detector.scan([path.read_bytes()])
     scorer = load_scorer()

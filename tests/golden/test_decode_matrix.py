@@ -15,7 +15,7 @@ from tests.support.scanning import Place, place, scan_bytes
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gossip.schemas.config import DecodeMode
+    from gossip.schemas.detection import DecodeMode
 
 TOKEN = tokens.github(Random(5))
 FILLER = b"# a line of configuration that says nothing\nname: example\n"

@@ -114,7 +114,7 @@ class _Tools:
     path_rules = ()
 
     def __init__(self, scan: Scan) -> None:
-        self.tools = self.detector = self
+        self.tools = self.detector = self.config = self
         self.suppressed: Counter[str] = Counter()
         self._source = _Source(scan)
 

@@ -24,7 +24,7 @@ from tests.support import encodings as e
 from tests.support import tokens
 
 if TYPE_CHECKING:
-    from gossip.schemas.config import DecodeMode
+    from gossip.schemas.detection import DecodeMode
 
 TOKEN = tokens.github(Random(3))
 RULES = RuleSet((

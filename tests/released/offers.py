@@ -178,7 +178,7 @@ def _rules() -> Iterator[str]:
 def _files() -> Iterator[str]:
     """Keys of the file of a watch, what they take, and what they are by default; keys of its `kafka`."""
     from gossip.connectors.kafka.security import OPTIONS
-    from gossip.flows.watch.settings import WatchFile
+    from gossip.flows.watch.file import WatchFile
 
     found = {"WatchFile": WatchFile.model_json_schema(), **WatchFile.model_json_schema().get("$defs", {})}
     for name, schema in found.items():
@@ -241,7 +241,10 @@ def _calls(thing: Any, shown: str) -> Iterator[str]:
 
 
 def _texts(root: Path) -> Iterator[str]:
-    """Variables of the environment, reasons in summaries, and routes, which have no table of their own."""
+    """Variables of the environment, reasons in summaries, and routes: most have no table of their own."""
+    from gossip.engine.detect.gates.table import GATES
+
+    yield from (f"reason {gate.name}" for gate in GATES)
     folders = ("connectors", "engine", "flows", "operators")
     for file in (file for name in folders for file in (root / name).rglob("*.py")):
         text = file.read_text("utf-8")

@@ -41,7 +41,7 @@ def _file(number: int) -> str:
 @cache
 def config(number: int) -> ScanConfig:
     """Settings of a scan by a rule set, without targets."""
-    return ScanConfig((), bytes(range(32)), rules_path=_file(number))
+    return ScanConfig((), bytes(range(32)), rules=_file(number))
 
 
 @cache

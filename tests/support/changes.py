@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
 from gossip.flows.hooks.scan import scan_target
 from gossip.flows.run.baseline import Collected
-from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.cache_folder import default_cache_folder
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.units import Target
 
@@ -27,9 +27,7 @@ Places = list[tuple[str, str]]
 def collected(rules: Path, kind: str, where: Path, losses: list[Loss] | None = None, **options: str) -> list[Finding]:
     """The findings of one target. `losses` takes what could not be scanned; without it there must be nothing."""
     target = Target(kind, str(where), "t", tuple(sorted(options.items())))
-    config = ScanConfig(
-        (target,), bytes(32), rules_path=str(rules), cache_folder=default_cache_folder(), show_secrets=True
-    )
+    config = ScanConfig((target,), bytes(32), rules=str(rules), cache_folder=default_cache_folder(), show_secrets=True)
     reporter = Collected()
     summary = scan_target(config, reporter, None, lambda: None)
     if losses is None:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import io
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.documents import blob_document
 from gossip.connectors.git.history.graph import author_of
 from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.packs.pack import BLOB, loss_kind
 from gossip.connectors.git.packs.reader import UnitReader
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.observer import Observer
+from gossip.schemas.protocols import Document, Lineage
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import Place
 
@@ -23,13 +26,13 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Opened
 
 
-def open_pack(store: ObjectStore, unit: PackUnit) -> Iterator[Opened]:
+def open_pack(store: ObjectStore, unit: PackUnit, observer: Observer) -> Iterator[Opened]:
     """The wanted blobs of a unit of a pack."""
     file = store.pack_at(Path(unit.pack))
     if file is None:
         yield Loss("vanished", unit.pack, "the repository was packed anew during the scan; scan again")
         return
-    for rebuilt in UnitReader(file.pack, unit, file.index, file.checks).objects():
+    for rebuilt in UnitReader(file.pack, unit, file.index, file.checks, observer).objects():
         name = file.index.name(unit.entries[rebuilt.node])
         if rebuilt.error:
             yield _from_elsewhere(store, name, rebuilt.error)
@@ -83,3 +86,27 @@ def place_of(store: ObjectStore, path: bytes, commit: bytes) -> Place:
     except PermanentError:
         author = email = date = ""  # damaged since it was planned, where it was counted
     return Place(path, commit.hex(), author, email, date)
+
+
+def blob_document(
+    name: bytes,
+    first: bytes,
+    more: Iterator[bytes] | None = None,
+    *,
+    place: Callable[[], Place] | None = None,
+    path: bytes | None = None,
+    lineage: Lineage | None = None,
+) -> Document:
+    """The document of a blob."""
+    text = name.hex()
+    shown = display_path(path) if path else text
+    if more is not None:
+        return Document(shown, _chained(first, more), lambda: name, place, path, text)
+    return Document(
+        shown, (first,), lambda: name, place, path, text, lambda: io.BytesIO(first), lineage or Lineage(first)
+    )
+
+
+def _chained(first: bytes, more: Iterator[bytes]) -> Iterator[bytes]:
+    yield first
+    yield from more

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.connectors.git.packs.delta import copies_of
 from gossip.connectors.git.packs.pack import BLOB, Pack
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.observer import INFLATE, UNOBSERVED, Observer
 from gossip.schemas.protocols import Lineage
 
 if TYPE_CHECKING:
@@ -41,9 +42,17 @@ class Rebuilt(NamedTuple):
 class UnitReader:
     """Rebuilds the wanted objects of one unit in its order."""
 
-    def __init__(self, pack: Pack, unit: PackUnit, index: Index | None = None, checks: Checks | None = None) -> None:
+    def __init__(
+        self,
+        pack: Pack,
+        unit: PackUnit,
+        index: Index | None = None,
+        checks: Checks | None = None,
+        observer: Observer = UNOBSERVED,
+    ) -> None:
         """With `checks`, and the index that they need, objects that do not stand them are errors."""
         self._pack = pack
+        self._observer = observer
         self._index = index
         self._checks = checks
         self._unit = unit
@@ -58,7 +67,7 @@ class UnitReader:
 
     def objects(self) -> Iterator[Rebuilt]:
         """Every wanted object once; an object that cannot be rebuilt is reported, and its deltas after it."""
-        unit = self._unit
+        unit, content = self._unit, self._observer.timed(INFLATE, self._content)
         for node, wanted in enumerate(unit.wanted):
             try:
                 pieces = self._pieces(node)
@@ -66,7 +75,7 @@ class UnitReader:
                     if wanted:
                         yield Rebuilt(node, None, pieces)
                     continue
-                data, raw = self._content(node)
+                data, raw = content(node)
                 if wanted and self._checks is not None:
                     self._checks.content(self._name(node), BLOB, data)
             except PermanentError as err:

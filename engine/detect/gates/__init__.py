@@ -1,1 +1,1 @@
-"""What may reject a confirmed match, one file a gate. `engine/detect/judge.py` asks them in their order."""
+"""What may reject a match of a rule's pattern. `table.py` lists the gates in their order."""

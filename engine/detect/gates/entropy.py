@@ -1,28 +1,17 @@
-"""Randomness of a secret's bytes."""
+"""The gate that asks a secret to be random enough."""
 
 from __future__ import annotations
 
-from collections import Counter
 from math import log2
 from typing import TYPE_CHECKING
+
+from gossip.engine.entropy import min_entropy_bits, shannon_bits
+from gossip.engine.rules.model import Rule
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import EntropyGate
 
 _DIGIT_PENALTY = 1.2
-
-
-def shannon_bits(data: bytes) -> float:
-    """Bits per byte of the byte histogram, 0.0 for empty input, at most 8.0."""
-    if not data:
-        return 0.0
-    size = len(data)
-    return log2(size) - sum(count * log2(count) for count in Counter(data).values()) / size
-
-
-def min_entropy_bits(data: bytes) -> float:
-    """log2 of length over the count of the most frequent byte: what a guesser of single bytes is up against."""
-    return log2(len(data) / max(Counter(data).values())) if data else 0.0
 
 
 def entropy_verdict(secret: bytes, threshold: float | None, gate: EntropyGate) -> bool | None:
@@ -36,3 +25,17 @@ def entropy_verdict(secret: bytes, threshold: float | None, gate: EntropyGate) -
     if threshold is not None and bits < threshold:
         return False
     return gate.min_entropy is None or min_entropy_bits(judged) >= gate.min_entropy
+
+
+def entropy_text(rule: Rule, secret: bytes) -> str:
+    """The entropy of a secret beside what its rule asks for."""
+    gate = rule.entropy_gate
+    if len(secret) < gate.min_length:
+        return f"not measured: {len(secret)} bytes, of at least {gate.min_length}"
+    judged = secret[: gate.max_length]
+    parts = []
+    if rule.entropy is not None:
+        parts.append(f"{shannon_bits(judged):.2f} bits a byte, at least {rule.entropy:g}")
+    if gate.min_entropy is not None:
+        parts.append(f"min-entropy {min_entropy_bits(judged):.2f}, at least {gate.min_entropy:g}")
+    return "; ".join(parts) + ("; digits count for less" if gate.digit_penalty and judged.isdigit() else "")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from gossip.engine.detect.buffer import Buffer
 from gossip.engine.limits import LINE_CONTEXT_BYTES
 from gossip.engine.rules.patterns import Pattern
 
@@ -31,3 +32,13 @@ def allowed_inline(data: bytes, start: int, end: int) -> bool:
         return False
     before = data.rfind(b"\n", max(0, start - LINE_CONTEXT_BYTES), first - 1) + 1
     return _ALLOW_NEXT_LINE.search(data, max(before, start - LINE_CONTEXT_BYTES, 0), first) is not None
+
+
+def allowed_anywhere(buffer: Buffer, span: tuple[int, int]) -> bool:
+    """An allow comment counts in the decoded text and next to the encoded one."""
+    while not allowed_inline(buffer.data, *span):
+        if buffer.parent is None or buffer.origin is None:
+            return False
+        span = buffer.origin(*span)
+        buffer = buffer.parent
+    return True

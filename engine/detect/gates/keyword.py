@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gossip.engine.limits import EVIDENCE_RADIUS_BYTES, KEYWORD_RADIUS_BYTES
+from gossip.engine.rules.model import Rule
 
 
 def keyword_near(
@@ -19,3 +20,21 @@ def keyword_near(
 def keyword_evidence(data: bytes, start: int, end: int, keywords: tuple[bytes, ...]) -> bool:
     """Whether one stands so near that it speaks for the match."""
     return keyword_near(data, start, end, keywords, EVIDENCE_RADIUS_BYTES)
+
+
+def keyword_text(rule: Rule, data: bytes, full: tuple[int, int]) -> str:
+    """How far away the nearest keyword is."""
+    low = max(0, full[0] - KEYWORD_RADIUS_BYTES)
+    near = data[low : full[1] + KEYWORD_RADIUS_BYTES].lower()
+    best: tuple[int, str] | None = None
+    for keyword in rule.keywords:
+        wanted = keyword.lower().encode()
+        at = near.find(wanted)
+        while at >= 0:
+            start, end = low + at, low + at + len(wanted)
+            distance = max(0, full[0] - end, start - full[1])
+            best = min(best or (distance, keyword), (distance, keyword))
+            at = near.find(wanted, at + 1)
+    if best is None:
+        return f"none within {KEYWORD_RADIUS_BYTES} bytes"
+    return f"{best[1]!r} in the match" if best[0] == 0 else f"{best[1]!r} {best[0]} bytes away"

@@ -26,6 +26,9 @@ def assignment_shape(text: bytes) -> bool:
 
 def too_much_prose(text: bytes, gate: CharClass) -> bool:
     """Whether lower-case letters make up more of a window than the rule allows."""
-    if len(text) < gate.min_window:
-        return False
-    return len(text.translate(None, _NOT_LOWER)) * 100 > len(text) * gate.max_lower_pct
+    return len(text) >= gate.min_window and lower_percent(text) > gate.max_lower_pct
+
+
+def lower_percent(text: bytes) -> float:
+    """The share of lower-case letters in a text, 0 to 100."""
+    return len(text.translate(None, _NOT_LOWER)) * 100 / max(1, len(text))

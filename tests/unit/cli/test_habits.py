@@ -8,7 +8,7 @@ import shlex
 import pytest
 
 from gossip.flows.cli.habits import translated
-from gossip.flows.process.command_line import can_be_repeated
+from gossip.flows.scan.advice import can_be_repeated
 from gossip.flows.scan.options import ScanOptions
 from gossip.schemas.errors import MisuseError
 from tests.support.cli import ROOT

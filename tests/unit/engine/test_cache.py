@@ -11,7 +11,7 @@ from gossip.engine.rules import cache
 from gossip.engine.rules.cache import cached_program
 from gossip.engine.rules.compiler import Program, compile_rules
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
-from gossip.schemas.config import DecodeMode
+from gossip.schemas.detection import DecodeMode
 from gossip.schemas.errors import MisuseError
 
 RULES = RuleSet((Rule("a", regex="aaa[0-9]{3}", keywords=("aaa",)), Rule("p", path="x$"), Rule("b", regex="b{4,}")))

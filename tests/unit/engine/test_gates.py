@@ -4,10 +4,10 @@ from base64 import b64encode
 
 import pytest
 
-from gossip.engine.detect.gates.entropy import shannon_bits
 from gossip.engine.detect.gates.inline import line_around
 from gossip.engine.detect.gates.safelist import placeholder
 from gossip.engine.detect.match import Match
+from gossip.engine.entropy import shannon_bits
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES
 from gossip.engine.rules.model import Rule
 from tests.unit.engine.detecting import TOKEN, Seen, detector, matches, seen, token_rule

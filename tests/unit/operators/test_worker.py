@@ -20,7 +20,7 @@ def test_tools_are_made_once_a_thread(monkeypatch: pytest.MonkeyPatch) -> None:
     """The runtime's thread is a new one to Python at each call; sources that were open would be opened again."""
     worker = Worker(ScanConfig((), bytes(32)), cast("Any", None), cast("Any", None))
     made: list[object] = []
-    monkeypatch.setattr(worker, "_measured_tools", lambda: made.append(object()) or made[-1])
+    monkeypatch.setattr("gossip.operators.worker.Tools", lambda *_: made.append(object()) or made[-1])
     flow = Dataflow("threads")
     numbers = op.input("numbers", flow, TestingSource(range(20), batch_size=1))
     used: list[object] = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from gossip.engine.detect.detector import Detector
 from gossip.engine.detect.trial import Trial, try_rules
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
@@ -15,7 +16,7 @@ def test_each_match_has_a_verdict() -> None:
             Rule("g", regex="a([0-9]{4})", confidence=3, tags=("generic",)),
         )
     )
-    assert try_rules(rules, compile_rules(rules), b"aa1234\naa1111\naa1239\n") == [
+    assert try_rules(Detector(rules, compile_rules(rules)), b"aa1234\naa1111\naa1239\n") == [
         Trial("a", 1, 8, "found"),
         Trial("a", 2, None, "entropy"),
         Trial("a", 3, None, "allowlist"),

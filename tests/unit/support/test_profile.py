@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from gossip.flows.scan.profile import table
-from gossip.operators.profile import CONFIRM, CONTENT, MATCH, READ, START, Profile, Spent, phase_of
+from gossip.operators.profile import Profile, Spent
+from gossip.schemas.observer import CONFIRM, CONTENT, MATCH, READ, START, UNOBSERVED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -40,9 +41,9 @@ def test_what_passes_inside_is_not_counted_outside() -> None:
         clocks.pass_(1, 4)
         raise StopIteration
 
-    with phase_of(profile, CONTENT):
+    with profile.phase(CONTENT):
         clocks.pass_(1, 2)
-        with phase_of(profile, CONFIRM):
+        with profile.phase(CONFIRM):
             clocks.pass_(4, 8)
             with pytest.raises(StopIteration):
                 profile.timed(MATCH, search)()
@@ -85,7 +86,7 @@ def test_a_child_begins_anew() -> None:
 
 def test_nobody_measures() -> None:
     """Without a profile a phase is nothing."""
-    with phase_of(None, READ):
+    with UNOBSERVED.phase(READ):
         pass
 
 

@@ -1,0 +1,126 @@
+"""The mode `history`: every blob once, and the files of the checkout that no commit holds.
+
+Packs are read family by family, and blobs are scanned before anybody knows where they lie. Only blobs with findings are
+placed, by walking the commits; a blob that no ref leads to is unreachable, and its findings say so.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from itertools import chain, islice
+from typing import TYPE_CHECKING
+
+from blake3 import blake3
+
+from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, reading
+from gossip.connectors.git.history.trees import TreeReader, introduced
+from gossip.connectors.git.history.walk import (
+    planned_commits,
+)
+from gossip.connectors.git.modes.changes import INDEX
+from gossip.connectors.git.objects.store import ObjectStore
+from gossip.connectors.git.refs.selection import RefSelection
+from gossip.connectors.git.repository import Checkout, Repository
+from gossip.schemas.errors import PermanentError
+from gossip.schemas.summary import Loss
+from gossip.schemas.units import HistoryUnit, ScanUnit, Target
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+from gossip.connectors.git.modes.plan import Plan
+
+UNITS_BEFORE_HISTORY, UNITS_BETWEEN = 16, 2
+
+
+class WholeHistory:
+    """Plans a repository's history, all of it or what has come since an earlier scan."""
+
+    def __init__(self, target: Target, repository: Repository, store: Callable[[], ObjectStore]) -> None:
+        """`store` is called only when objects are needed: a look at the refs opens no pack."""
+        self._target = target
+        self._repository = repository
+        self._store = store
+        self._index_losses: list[Loss] = []
+
+    @cached_property
+    def checkout(self) -> Checkout:
+        """What the checkout and the index hold and no commit of HEAD."""
+        if self._repository.workdir is None or not RefSelection.of(self._target).everything:
+            return Checkout([], [])
+        store = self._store()
+        try:
+            head = self._repository.head_files(store, TreeReader(store))
+        except PermanentError:
+            head = set()  # a loss of the history already; more is scanned for it, not less
+        try:
+            return self._repository.checkout(head, ignored=self._target.option("ignored") == "yes")
+        except PermanentError as err:
+            self._index_losses.append(Loss("unreadable", INDEX, f"{err}; the checkout was not compared with it"))
+            return Checkout([], [])
+
+    @cached_property
+    def reach(self) -> str:
+        """Digest of what decides which blobs have a place: tips, shallow commits, files of the index."""
+        tips = sorted({name for name, _ in self._repository.tips()})
+        parts = (tips, sorted(self._repository.shallow()), sorted(b"\0".join(x) for x in self.checkout.replaced))
+        return blake3(b"\0\0\0".join(b"\0\0".join(part) for part in parts)).hexdigest()
+
+    def units(self, plan: Plan, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit]:
+        """Content and the commits that place it, less what the covered tips lead to."""
+        yield from self._beyond(plan, frozenset(map(bytes.fromhex, covered))) if covered else self._all(plan)
+        plan.losses += self._index_losses
+
+    def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
+        """Whether a missing object is there now, or refs no longer lead to all that was covered: what is missing behind
+        a branch that was deleted or rewritten is nobody's business any more.
+        """
+        store, tips = self._store(), self._repository.tips()
+        if any(store.has(bytes.fromhex(name)) for name in missing):
+            return True
+        gone = [bytes.fromhex(tip) for tip in covered.difference(name.hex() for name, _ in tips)]
+        if not gone:
+            return False
+        commits, shallow = commits_at(store, gone), self._repository.shallow()
+        return len(commits) < len(gone) or not read_graph(store, tips, shallow).commits.keys() >= set(commits)
+
+    def _all(self, plan: Plan) -> Iterator[ScanUnit | HistoryUnit]:
+        content, graph = self._content(plan), Graph()
+        # The commit graph takes a while: it is read bit by bit while every worker has something to do.
+        yield from islice(content, UNITS_BEFORE_HISTORY)
+        for _ in reading(self._store(), self._repository.tips(), self._repository.shallow(), (), graph):
+            yield from islice(content, UNITS_BETWEEN)
+        plan.losses += [*self._repository.refs.losses, *graph.losses]
+        yield from self._commits(plan, graph)
+        yield from content
+
+    def _content(self, plan: Plan) -> Iterator[ScanUnit]:
+        store = self._store()
+        planned = len(store.packs)
+        yield from chain.from_iterable(map(plan.pack, range(planned)))
+        yield from plan.objects(name for name, _ in store.loose() if store.find(name) is None)
+        # What was loose at the first look may have been packed before the second.
+        while store.look_again():
+            first, planned = planned, len(store.packs)
+            yield from chain.from_iterable(map(plan.pack, range(first, planned)))
+        yield from plan.files(self.checkout.paths)
+
+    def _beyond(self, plan: Plan, covered: frozenset[bytes]) -> Iterator[ScanUnit | HistoryUnit]:
+        """Blobs that commits beyond the covered tips introduce, at whatever path: one may have come back where a rule
+        wants it. What the checkout holds is planned every time.
+        """
+        store = self._store()
+        tips = [(name, where) for name, where in self._repository.tips() if name not in covered]
+        graph = read_graph(store, tips, self._repository.shallow(), commits_at(store, covered) if tips else ())
+        plan.losses += [*self._repository.refs.losses, *graph.losses]
+        if not graph.empty or self.checkout.replaced:
+            trees, seen = TreeReader(store), set[bytes]()
+            commits = planned_commits(store, graph)
+            new = (blob for commit in commits for _, blob in introduced(trees, commit.tree, commit.parents, seen))
+            wanted = chain(new, graph.blobs, (blob for _, blob in self.checkout.replaced))
+            # The walk meets what is missing again, and counts it.
+            yield from plan.objects(filter(store.has, dict.fromkeys(wanted)))
+            yield from self._commits(plan, graph)
+        yield from plan.files(self.checkout.paths)
+
+    def _commits(self, plan: Plan, graph: Graph) -> Iterator[HistoryUnit]:
+        return plan.history(graph, (*((b"", blob) for blob in graph.blobs), *self.checkout.replaced))

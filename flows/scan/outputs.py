@@ -1,0 +1,115 @@
+"""Where the findings of a scan go: files, a topic, standard output with its progress bar."""
+
+from __future__ import annotations
+
+import os
+import sys
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from gossip.connectors.files.reading import leave_out_outputs
+from gossip.flows.process.stdio import is_terminal
+from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.naming import STDIN
+from gossip.flows.targets.urls import is_elsewhere
+from gossip.schemas.errors import MisuseError
+
+if TYPE_CHECKING:
+    from gossip.connectors.kafka.events import EventTopic
+    from gossip.flows.run.session import Session
+    from gossip.flows.scan.listing import ListReporter
+    from gossip.flows.scan.options import ScanOptions
+    from gossip.flows.scan.progress import ProgressBar
+    from gossip.schemas.config import ScanConfig
+    from gossip.schemas.protocols import Reporter
+
+
+class Outputs(NamedTuple):
+    """The open outputs of a scan."""
+
+    reporters: list[Reporter]
+    bar: ProgressBar | None
+    listing: ListReporter | None
+    """The one of the reporters that lists secrets for people."""
+
+
+def open_outputs(config: ScanConfig, options: ScanOptions, session: Session | None, to: EventTopic | None) -> Outputs:
+    """Open all outputs; the scan leaves their files out. Raises errors of ours."""
+    bar, listing = _progress_bar(options), _listing(config, options, session)
+    reporters = _reporters(options, bar, to, session, listing)
+    leave_out_outputs()
+    return Outputs(reporters, bar, listing)
+
+
+def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
+    """Refuse outputs that would overwrite each other, or what is to be read, before one of them is opened."""
+    from gossip.connectors.report import STDOUT, format_of
+
+    targets = (t for t in config.targets if t.kind != "stdin" and not is_waiting(t) and not is_elsewhere(t))
+    places = [target.location for target in targets]
+    taken = {os.path.realpath(place): "a target" for place in places}
+    read = ((options.rules, "rule file"), (options.tenant_key_file, "tenant key file"), (options.baseline, "baseline"))
+    for path, what in read:
+        if path:
+            taken[os.path.realpath(path)] = f"the {what}"
+    if options.fmt is not None:
+        format_of(options.fmt, None)
+        taken[STDOUT] = "the output of --format"
+    for path in options.outputs:
+        format_of(None, path)
+        place = path if path == STDOUT else os.path.realpath(path)
+        if place in taken and (place == STDOUT or not os.path.isdir(place)):
+            raise MisuseError(f"output {path}: is {taken[place]} too; choose another place")
+        taken[place] = "another output"
+
+
+def _listing(config: ScanConfig, options: ScanOptions, session: Session | None) -> ListReporter | None:
+    """The list of secrets, if standard output gets it: where no format is named, on a terminal or with `--all`."""
+    if options.fmt is not None or STDIN in options.outputs or not (options.everything or is_terminal(sys.stdout)):
+        return None
+    from gossip.flows.scan.listing import ListReporter
+
+    return ListReporter(config.targets, session.state.lake if session else None, everything=options.everything)
+
+
+def _reporters(
+    options: ScanOptions,
+    bar: ProgressBar | None,
+    to: EventTopic | None,
+    session: Session | None,
+    listing: Reporter | None,
+) -> list[Reporter]:
+    """The outputs; with a state, lanes send events themselves."""
+    from gossip.connectors.report import open_reporter
+
+    changes = options.staged or options.since is not None or options.state is not None
+    open_one = partial(open_reporter, rules=options.rules, changes=changes)
+    reporters: list[Reporter] = [open_one(None, path) for path in options.outputs]
+    elsewhere = options.outputs or to is not None
+    if listing is not None:
+        reporters.append(listing)
+    elif options.fmt is not None or not elsewhere:
+        reporters.append(_beside(open_one(options.fmt, None, debug=options.debug), bar))
+    if to is not None and session is None:
+        from gossip.connectors.kafka.events import EventReporter
+
+        reporters.append(EventReporter(to))
+    return reporters
+
+
+def _progress_bar(options: ScanOptions) -> ProgressBar | None:
+    if options.quiet or options.no_progress or not is_terminal(sys.stderr) or os.environ.get("TERM") == "dumb":
+        return None
+    from rich.console import Console
+
+    from gossip.flows.scan.progress import ProgressBar
+
+    return ProgressBar(Console(stderr=True))
+
+
+def _beside(reporter: Reporter, bar: ProgressBar | None) -> Reporter:
+    if bar is None or not is_terminal(sys.stdout):
+        return reporter
+    from gossip.flows.scan.progress import Interleaved
+
+    return Interleaved(reporter, bar)

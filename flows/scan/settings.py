@@ -1,0 +1,115 @@
+"""What the options of a scan name, checked before anything is scanned: targets, stores, baseline, topic, state."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from gossip.flows.run.config import scan_config
+from gossip.flows.run.keys import tenant_key_of
+from gossip.flows.run.session import Session, held_state
+from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.urls import is_elsewhere, use_storage_options
+from gossip.schemas.errors import MisuseError
+
+if TYPE_CHECKING:
+    from gossip.connectors.kafka.events import EventTopic
+    from gossip.flows.run.baseline import KnownSecrets
+    from gossip.flows.scan.options import ScanOptions
+    from gossip.schemas.config import ScanConfig
+
+
+def config_of_scan(options: ScanOptions) -> ScanConfig:
+    """The targets of a scan, and how to detect. Raises MisuseError."""
+    chosen = [name for name, on in (("staged", options.staged), ("since", options.since is not None)) if on]
+    if not options.history:
+        chosen.append("checkout")
+    if len(chosen) > 1:
+        raise MisuseError("--staged, --since and --no-history exclude each other")
+    return scan_config(
+        options.targets,
+        mode=chosen[0] if chosen else "history",
+        since=options.since,
+        refs=(*(f"refs/heads/{name}" for name in options.branches), *options.refs),
+        excluded_refs=options.excluded_refs,
+        all_refs=options.all_refs,
+        whole_files=options.whole_files,
+        gitignore=options.gitignore,
+        ignored=options.ignored,
+        verify_packs=options.verify_packs,
+        tenant_key=tenant_key_of(options.tenant_key_file),
+        no_git=options.no_git,
+        **options.detection(),
+    )
+
+
+def use_stores(config: ScanConfig, options: ScanOptions) -> None:
+    """Give the options to what they are for. Raises MisuseError where that is nothing."""
+    from gossip.flows.run.lake_names import storage_options
+
+    used = use_storage_options(config, storage_options(options.storage_options))
+    if options.storage_options and options.state is None and not used:
+        raise MisuseError("--storage-option is for object stores: scan one, or give --state DIR and --lake URI too")
+
+
+def baseline_of(options: ScanOptions) -> KnownSecrets | None:
+    """The secrets of `--baseline`. Raises MisuseError."""
+    if options.baseline is None:
+        return None
+    from gossip.flows.run.baseline import known_secrets
+
+    return known_secrets(options.baseline)
+
+
+def topic_of(config: ScanConfig, options: ScanOptions, known: KnownSecrets | None) -> EventTopic | None:
+    """Where events go. Raises MisuseError, and errors of ours where the cluster does not answer."""
+    read = any(target.kind == "kafka" for target in config.targets)
+    if options.to is None and not options.kafka_options and not read:
+        return None
+    from gossip.flows.run.topic import event_topic, pairs_of
+
+    pairs = pairs_of(options.kafka_options)
+    if read:
+        from gossip.connectors.kafka.security import use_options
+
+        use_options(pairs)
+    elif options.to is None and pairs:
+        raise MisuseError("--kafka-option is for a topic: scan one, or give --to")
+    if options.to is None:
+        return None
+    if options.show_secrets:
+        raise MisuseError("--show-secrets and --to exclude each other: events never hold secrets")
+    return event_topic(options.to, pairs, options.min_confidence, known)
+
+
+@contextmanager
+def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None = None) -> Iterator[Session | None]:
+    """Hold the state that the options name; None where they name none. Raises MisuseError."""
+    if options.state is None:
+        if options.lake is not None:
+            raise MisuseError("--lake is for a remembered scan: give --state DIR too")
+        yield None
+        return
+    for wrong, name in ((options.staged, "--staged"), (options.since is not None, "--since")):
+        if wrong:
+            raise MisuseError(f"--state and {name} exclude each other: a remembered scan knows itself what is new")
+    for target in config.targets:
+        if target.kind == "stdin":
+            raise MisuseError(
+                "--state: standard input cannot be told apart from run to run; name files or repositories"
+            )
+        if not is_waiting(target) and not is_elsewhere(target) and _within(options.state, target.location):
+            raise MisuseError(
+                f"--state {options.state}: lies in the target {target.name}; choose a folder elsewhere, or --no-state"
+            )
+    key = config.tenant_key if options.tenant_key_file is not None else None
+    with held_state(options.state, key, options.lake, options.storage_options) as state:
+        yield Session(state, to)
+
+
+def _within(folder: str, target: str) -> bool:
+    """Whether a folder lies in a target, where every run would find it changed."""
+    inner, outer = os.path.realpath(folder), os.path.realpath(target)
+    return inner == outer or inner.startswith(outer.rstrip(os.sep) + os.sep)

@@ -1,0 +1,90 @@
+"""Which target a name means: a path, a repository, a URL or standard input."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from gossip.schemas.credentials import without_credentials
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.units import Target
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+STDIN = "-"
+_WANTS = {"since": "--since", "staged": "--staged", "checkout": "--no-history"}
+
+
+def distinct(paths: Iterable[str]) -> list[str]:
+    """`paths` without those that name an earlier one once more, in another spelling or by a link.
+
+    A path would be scanned twice and each of its findings reported twice, under the same id.
+    """
+    first: dict[str, str] = {}
+    for path in paths:
+        first.setdefault(_place(path), path)
+    return list(first.values())
+
+
+def _place(path: str) -> str:
+    """What two spellings of a target have in common."""
+    from gossip.connectors.git.remote.urls import is_remote, normal_url
+    from gossip.flows.targets.urls import is_url
+
+    if path == STDIN:
+        return path
+    if is_url(path):
+        return f"url {path.rstrip('/')}"
+    return f"remote {normal_url(path)}" if is_remote(path) else os.path.realpath(path)
+
+
+def targets_of(paths: Iterable[str], mode: str, options: dict[str, str]) -> tuple[Target, ...]:
+    """What is to be scanned, each once: folders may lie in one repository, and that is what is meant."""
+    found: dict[str, Target] = {}
+    for name in distinct(paths):
+        target = _target(name, len(found), mode, options)
+        found.setdefault(name if mode == "history" else os.path.realpath(target.location), target)
+    return tuple(found.values())
+
+
+def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target:
+    from gossip.connectors.git.detect import is_repository
+    from gossip.connectors.git.refs.selection import OPTION, OPTION_EXCLUDED
+    from gossip.connectors.git.remote.urls import is_remote
+    from gossip.flows.targets.mirrors import remote_target
+    from gossip.flows.targets.urls import is_url, url_target
+
+    if name == STDIN:
+        return Target("stdin", STDIN, STDIN, index=index)
+    if is_remote(name):
+        target = remote_target(name, index, {**options, "mode": mode})
+        if mode in ("staged", "checkout") or "no_git" in options:
+            raise MisuseError(f"{target.name}: a remote repository has no checkout; scan its history")
+        return target
+    if is_url(name):
+        if mode != "history":
+            raise MisuseError(f"{without_credentials(name)}: {_WANTS[mode]} is for Git repositories")
+        return url_target(name, index)
+    if not os.path.lexists(name) and mode != "staged":  # a file that a commit takes away may be named
+        raise MisuseError(f"{name or repr(name)}: no such file or folder")
+    if mode != "history":
+        return _within_git(name, index, mode, options)
+    if is_repository(name) and "no_git" not in options:
+        return Target("git", name, name, tuple(sorted({**options, "mode": mode}.items())), index)
+    if options.keys() & {OPTION, OPTION_EXCLUDED}:
+        raise MisuseError(f"{name}: not a Git repository, and so without refs to choose (give the root of a worktree)")
+    return Target("files", name, name, tuple(sorted(options.items())), index)
+
+
+def _within_git(name: str, index: int, mode: str, options: dict[str, str]) -> Target:
+    """The repository that a path is or lies in. What Git tells hooks of its index and objects holds; for files on disk
+    only where nothing on disk says whose they are.
+    """
+    from gossip.connectors.git.calling import meant
+
+    found = (meant(name, {}) if mode == "checkout" else None) or meant(name, os.environ)
+    if found is None:
+        raise MisuseError(f"{name}: not a Git repository and in none, which {_WANTS[mode]} needs")
+    named = {**options, **found.around.options(), "mode": mode}
+    return Target("git", found.location, found.shown(name), tuple(sorted(named.items())), index)

@@ -1,0 +1,126 @@
+"""How to detect: the one definition of the settings that all commands and the library share.
+
+From a field here follow its option and help, its key in the file of a watch, its keyword of `Scanner` and `flow`, and
+its part in the policy. A field is part of the policy unless it says that it is not.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, fields
+from typing import Any, Literal, get_args
+
+from gossip.schemas.options import Option, option
+
+DecodeMode = Literal["off", "anchors", "thorough"]
+"""Encoded text is left alone, decoded where a rule's literal shows in it, or decoded wherever it could be some."""
+
+_FIRST_POLICY = ("decode", "decode_depth", "archives", "scan_binary", "reachable_only")
+"""The fields that the policies of the first release hold. States have their hash: never change this."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Detection:
+    """The settings of detection. Options of commands, and `ScanConfig`, inherit them."""
+
+    # The three that choose rules count for the policy by the hash of the chosen rules.
+    rules: str | None = option(
+        None, "--rules --config", "Rules, also other tools'; default: built in.", metavar="FILE", in_policy=False
+    )
+    enabled_rules: tuple[str, ...] = option(
+        (),
+        "--enable-rule",
+        "Only: ID, tag:NAME or file:NAME.",
+        metavar="RULE",
+        also="baseline explain hook",
+        in_policy=False,
+    )
+    disabled_rules: tuple[str, ...] = option(
+        (),
+        "--disable-rule",
+        "Without: ID, tag:NAME, file:NAME.",
+        metavar="RULE",
+        also="baseline explain hook",
+        in_policy=False,
+    )
+    allow_comments: bool = option(
+        True, "--allow-comments/--no-allow-comments", "Obey comments such as gossip:allow.", also="library"
+    )
+    decode: DecodeMode = option(
+        "anchors",
+        "--decode",
+        "Encoded text: leave alone, decode where a rule's literal shows in it, or decode all.",
+        choices=get_args(DecodeMode),
+        also="baseline explain library stream watch",
+    )
+    decode_depth: int | None = option(
+        None,
+        "--decode-depth",
+        "Encodings inside one another that are followed: 5.",
+        bounds=(1, 16),
+        also="library stream watch",
+    )
+    archives: bool = option(
+        True,
+        "--archives/--no-archives",
+        "Look into archives and structured documents.",
+        also="baseline library stream watch",
+    )
+    scan_binary: bool = option(
+        False, "--scan-binary", "Scan binary content of no known format too.", also="library watch"
+    )
+    reachable_only: bool = option(
+        False, "--reachable-only", "Git: leave out findings in objects that no ref leads to.", also=""
+    )
+
+    # These change what is shown, not what is stored.
+    min_confidence: int = option(
+        0,
+        "--min-confidence",
+        "Leave out findings below, 0 to 10.",
+        bounds=(0, 10),
+        also="baseline hook library stream watch",
+        in_policy=False,
+    )
+    show_secrets: bool = option(
+        False,
+        "--show-secrets",
+        "Put the secrets into the output. Nothing else ever does.",
+        also="library",
+        in_policy=False,
+    )
+
+    # These never change the findings.
+    segment_bytes: int | None = option(
+        None,
+        "--segment-bytes",
+        "Content handed to one database scan.",
+        bounds=(None, None),
+        hidden=True,
+        also="",
+        in_policy=False,
+    )
+    whole_blobs: bool = option(
+        False, "--whole-blobs", "Scan every blob as if there were no other.", hidden=True, also="", in_policy=False
+    )
+
+    def detection(self, **changed: Any) -> dict[str, Any]:
+        """The values of these fields alone, as keywords for another heir."""
+        return {each.name: getattr(self, each.name) for each in fields(Detection)} | changed
+
+    def policy_text(self) -> bytes:
+        """What decides, beside the rules, whether an earlier scan still counts.
+
+        Fields that came later stand here only where they are set, so that earlier states keep their policy.
+        """
+        later = sorted(
+            "=".join(words).lstrip("-")
+            for name, one in DETECTION_OPTIONS.items()
+            if one.in_policy and name not in _FIRST_POLICY
+            for words in one.spelled(getattr(self, name))
+        )
+        return repr((*(getattr(self, name) for name in _FIRST_POLICY), *later)).encode()
+
+
+DETECTION_OPTIONS: Mapping[str, Option] = {each.name: each.metadata[Option] for each in fields(Detection)}
+"""A field that is no `option` fails here, as soon as anything is run."""
