@@ -185,7 +185,11 @@ class Scanner:
             found = [finding for finding in found if not self._known.covers(finding)]
         found.sort(key=lambda finding: (finding.start, finding.end, finding.rule_id, finding.occurrence_id))
         return Scanned(
-            tuple(found), tuple(result.losses), result.documents, result.bytes, tuple(sorted(result.skipped))
+            tuple(found),
+            tuple(result.losses),
+            result.totals.documents,
+            result.totals.bytes,
+            tuple(sorted(result.totals.skipped)),
         )
 
 

@@ -7,10 +7,8 @@ in the end.
 from __future__ import annotations
 
 import time
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
@@ -18,25 +16,26 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
-from gossip.operators.lives import presence
-from gossip.operators.remember import PASSING_LOSSES, lane_of
+from gossip.engine.memory.head import presence
+from gossip.engine.memory.order import TargetProgress
+from gossip.engine.memory.records import lane_of
+from gossip.operators.failures import reported
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
-from gossip.schemas.ledger import KIND_CHANGE, KIND_COVERED, KIND_HEAD, KIND_RULES, UnitRecord
+from gossip.schemas.ledger import KIND_HEAD, UnitRecord
+from gossip.schemas.memory import Lane, Memory, News
 from gossip.schemas.observer import COMMIT, UNOBSERVED, Observer
-from gossip.schemas.protocols import Head, Lane, Memory
-from gossip.schemas.units import UnitResult
+from gossip.schemas.protocols import Head
+from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
 
 COMMIT_INTERVAL = timedelta(seconds=1)
-_MARKS = frozenset({KIND_RULES, KIND_CHANGE, KIND_COVERED, KIND_HEAD})
-"""Kinds of records that are not about content: nothing but the target's end waits for them."""
 
 
 @operator
 def commit(
-    step_id: str, up: Stream[UnitResult], worker: Worker, memory: Memory, failed: Callable[[BaseException], None]
-) -> Stream[UnitResult]:
+    step_id: str, up: Stream[Result | Mark], worker: Worker, memory: Memory, failed: Callable[[BaseException], None]
+) -> Stream[Result]:
     """The same results, each once what it says is durable, less findings that are not new.
 
     `failed` is told at once what a lane raises: the runtime hides it behind the panic of its own threads.
@@ -55,9 +54,9 @@ def commit(
     return op.map("results", committed, lambda pair: pair[1])
 
 
-def _lane_key(worker: Worker, memory: Memory, result: UnitResult) -> str:
+def _lane_key(worker: Worker, memory: Memory, result: Result | Mark) -> str:
     """Leads a result to its target's lane; results of targets that cannot be opened have a lane too."""
-    if result.record is not None:
+    if isinstance(result, UnitResult | Mark) and result.record is not None:
         return str(lane_of(result.record.target_id, memory.lanes))
     try:
         return str(lane_of(worker.tools.item(result.target).hex(), memory.lanes))
@@ -65,24 +64,8 @@ def _lane_key(worker: Worker, memory: Memory, result: UnitResult) -> str:
         return str(result.target % memory.lanes)
 
 
-@dataclass(slots=True)
-class _Progress:
-    """What has come of one target."""
-
-    taken: int = 0
-    marks: int = 0
-    found: int = 0
-    again: bool = False
-    """A unit is to be tried again."""
-    target_id: str = ""
-    lost: bool = False
-    """Something could not be read that another round may be able to read."""
-    held: list[UnitResult] = field(default_factory=list)
-    """What says that all of it was scanned, until all of it is here."""
-
-
-class CommitLogic(StatefulBatchLogic[UnitResult, UnitResult, None]):
-    """One lane. Commits what has a record, hands everything on."""
+class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
+    """One lane. Commits records and marks in batches, and hands results on once they are durable."""
 
     def __init__(
         self,
@@ -103,28 +86,28 @@ class CommitLogic(StatefulBatchLogic[UnitResult, UnitResult, None]):
         self._rounds = rounds
         self._clock = clock
         self._lane: Lane | None = None
-        self._progress: defaultdict[int, _Progress] = defaultdict(_Progress)
-        self._waiting: list[UnitResult] = []
-        self._kept: list[str] = []
-        """Ids of units whose matches a cache may hold, to be dropped from it once they are durable."""
+        self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
+        self._waiting: list[Result] = []
+        self._added: list[str] = []
+        """Ids of the records since the last commit. What is pending of them is dropped once they are durable."""
         self._due: datetime | None = None
 
-    def on_batch(self, values: list[UnitResult]) -> tuple[Iterable[UnitResult], bool]:
+    def on_batch(self, values: list[Result | Mark]) -> tuple[Iterable[Result], bool]:
         """Take results. Raises what the lane does, on every path: the run ends then."""
-        with self._told(), self._observer.phase(COMMIT):
+        with reported(self._failed), self._observer.phase(COMMIT):
             for value in values:
                 self._take(value)
-        if self._due is None and self._waiting:
+        if self._due is None and (self._waiting or self._added):
             self._due = self._clock() + COMMIT_INTERVAL
         if self._due is not None and self._clock() >= self._due:
             return self._commit(), StatefulBatchLogic.RETAIN
         return (), StatefulBatchLogic.RETAIN
 
-    def on_notify(self) -> tuple[Iterable[UnitResult], bool]:
-        """It is time."""
+    def on_notify(self) -> tuple[Iterable[Result], bool]:
+        """Commit: the interval is over."""
         return self._commit(), StatefulBatchLogic.RETAIN
 
-    def on_eof(self) -> tuple[Iterable[UnitResult], bool]:
+    def on_eof(self) -> tuple[Iterable[Result], bool]:
         """Commit the rest. What waits for results that will not come says nothing: the target is not complete."""
         return self._commit(), StatefulBatchLogic.RETAIN
 
@@ -135,74 +118,58 @@ class CommitLogic(StatefulBatchLogic[UnitResult, UnitResult, None]):
     def snapshot(self) -> None:
         """The ledger is the truth: nothing to resume from."""
 
-    @contextmanager
-    def _told(self) -> Iterator[None]:
-        try:
-            yield
-        except BaseException as err:
-            self._failed(err)
-            raise
+    def _take(self, arrived: Result | Mark) -> None:
+        progress = self._progress[arrived.target]
+        for item in progress.arrive(arrived):
+            if isinstance(item, Mark):
+                if item.record.kind == KIND_HEAD:
+                    self.compare_head(item)
+                self._add(item.record, progress)
+                continue
+            if isinstance(item, UnitResult) and item.record is not None:
+                news = self._add(item.record, progress)
+                item.findings, item.record = news.findings, None
+                item.totals.notes += Counter(settled=news.settled)
+            self._waiting.append(item)
 
-    def _take(self, result: UnitResult) -> None:
-        progress = self._progress[result.target]
-        progress.held.append(result)
-        while ready := next(
-            (x for x in progress.held if x.after <= progress.taken and x.marks <= progress.marks), None
-        ):
-            progress.held.remove(ready)
-            self._add(ready, progress)
+    def _add(self, record: UnitRecord, progress: TargetProgress) -> News:
+        progress.target_id = record.target_id
+        news = self._lane_of(record).add(record)
+        self._added.append(record.unit_id)
+        if news is None:
+            return News([])
+        progress.found += len(record.findings)
+        return news
 
-    def _add(self, result: UnitResult, progress: _Progress) -> None:
-        record, result.record = result.record, None
-        if record is not None:
-            is_mark = record.kind in _MARKS
-            progress.marks += is_mark
-            progress.taken += not is_mark
-            if record.kind == KIND_HEAD and not self._headed(result, record, progress):
-                return
-            progress.again = progress.again or (record.outcome == "failed_retryable" and not is_mark)
-            progress.target_id = record.target_id
-            fresh = self._lane_of(record).add(record)
-            progress.found += 0 if fresh is None else len(record.findings)
-            result.findings = [] if fresh is None else fresh.findings
-            if fresh is not None and fresh.settled:
-                result.notes["settled"] += fresh.settled
-            self._kept.append(record.unit_id)
-        progress.lost = progress.lost or any(loss.kind in PASSING_LOSSES for loss in result.losses)
-        self._waiting.append(result)
+    def compare_head(self, mark: Mark) -> None:
+        """Give the mark that ends a scan its events: what has come to the target's head, or gone."""
+        head, record = self._heads(mark.target), mark.record
+        if head is not None:
+            lane = self._lane_of(record)
+            lane.commit()  # only what is durable is seen
+            record.events, whole = presence(head, lane.seen(record.target_id))
+            if not whole:
+                record.version = ""  # the state of no target, so the next scan looks again
 
     def _lane_of(self, record: UnitRecord) -> Lane:
         if self._lane is None:  # most lanes have nothing to commit
             self._lane = self._memory.lane(lane_of(record.target_id, self._memory.lanes))
         return self._lane
 
-    def _headed(self, result: UnitResult, record: UnitRecord, progress: _Progress) -> bool:
-        """Whether the end of a target's scan is to be recorded; then with what has come to its head, or gone."""
-        if progress.again or (result.if_found and not progress.found):
-            return False
-        head = self._heads(result.target)
-        if head is not None:
-            lane = self._lane_of(record)
-            lane.commit()
-            record.events, whole = presence(head, lane.seen(record.target_id))
-            if not whole:
-                record.version = ""  # the state of no target, so the next scan looks again
-        return True
-
-    def _commit(self) -> list[UnitResult]:
+    def _commit(self) -> list[Result]:
         self._due = None
         if self._lane is not None:
             started = time.perf_counter()
-            with self._told(), self._observer.phase(COMMIT):
+            with reported(self._failed), self._observer.phase(COMMIT):
                 self._lane.commit()
-            if self.took is not None and self._waiting:
+            if self.took is not None and (self._waiting or self._added):
                 self.took(time.perf_counter() - started)
-        for name in self._kept:
-            self._memory.drop(name)
-        self._kept.clear()
+        for name in self._added:
+            self._memory.pending.drop(name)
+        self._added.clear()
         waiting, self._waiting = self._waiting, []
         for result in waiting:
-            if result.ends:
+            if isinstance(result, TargetEnd):
                 self._end(result.target)
         return waiting
 

@@ -18,13 +18,14 @@ from gossip.operators.worker import Tools
 from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import CONFIRM, READ
 from gossip.schemas.protocols import Document, Lineage, Skip
-from gossip.schemas.summary import Loss
-from gossip.schemas.units import ScanUnit, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.summary import Loss, Totals
+from gossip.schemas.units import ScanUnit
 
 
 def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
     """Everything one unit holds."""
-    result = UnitResult(unit.target, units=1)
+    result = UnitResult(unit.target, totals=Totals(units=1))
     before = tools.detector.suppressed.copy()
     detector = tools.detector if unit.again is None else tools.delta(unit.again)
     searched = _Searched(tools, detector, result)
@@ -33,7 +34,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
             if isinstance(opened, Loss):
                 result.losses.append(opened)
             elif isinstance(opened, Skip):
-                result.skipped[opened.reason] += 1
+                result.totals.skipped[opened.reason] += 1
                 if opened.path is not None:
                     _by_path(tools, unit.target, opened, result)
             else:
@@ -42,7 +43,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
         # The rest of the unit is lost, and nobody knows how much that is.
         result.losses.append(Loss(_kind(err), f"{tools.name(unit.target)}: a {unit.kind} unit", str(err)))
     searched.confirm()
-    result.suppressed = tools.detector.suppressed - before
+    result.totals.suppressed = tools.detector.suppressed - before
     return result
 
 
@@ -87,12 +88,12 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             hits = _search(searched.detector, lineage, data, result)
             if not _stands_in(data, result):
                 searched.add(document, data, hits)
-            result.bytes += len(data)
-            result.documents += 1
+            result.totals.bytes += len(data)
+            result.totals.documents += 1
             if document.path is not None:
                 _by_path(tools, target, document, result)
             return
-        result.whole["content"] += 1
+        result.totals.whole["content"] += 1
     counted = _Counted(document.chunks)
     sightings: list[tuple[Match, tuple[str, ...]]] = []
     scanned = 0
@@ -105,13 +106,13 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
                 matches = tools.observer.timed(CONFIRM, _scan_text)(detector, document, item, result)
                 sightings.extend((match, item.container) for match in matches)
             elif isinstance(item, Left):
-                result.skipped[item.reason] += 1
+                result.totals.skipped[item.reason] += 1
             else:
                 result.losses.append(Loss(item.reason, inside(document.name, item.container), item.detail))
     except (GossipError, OSError) as err:
         result.losses.append(Loss(_kind(err), document.name, str(err)))
-    result.bytes += counted.size
-    result.documents += bool(scanned)
+    result.totals.bytes += counted.size
+    result.totals.documents += bool(scanned)
     if not _stands_in(counted.first, result) and sightings:
         _report(tools, target, document, _chosen(tools, unit, sightings), result)
     if document.path is not None:
@@ -122,7 +123,7 @@ def _stands_in(data: bytes, result: UnitResult) -> bool:
     """Whether Git holds this in the place of a file, which is then noted: what looks like a secret in it is none."""
     kind = stand_in(data)
     if kind:
-        result.notes[kind] += 1
+        result.totals.notes[kind] += 1
     return bool(kind)
 
 
@@ -189,9 +190,9 @@ def _search(detector: Detector | DeltaDetector, lineage: Lineage, data: bytes, r
     hits = detector.search(data, known)
     lineage.hits = hits if lineage.awaited else None
     if known is None:
-        result.whole[cause] += 1
+        result.totals.whole[cause] += 1
     elif hits is None:
-        result.whole["many-hits"] += 1
+        result.totals.whole["many-hits"] += 1
     return hits
 
 

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator
 from bytewax.outputs import DynamicSink, FixedPartitionedSink, StatefulSinkPartition, StatelessSinkPartition
 
 from gossip.schemas.protocols import ResultWriter
-from gossip.schemas.units import UnitResult
+from gossip.schemas.results import Result
 
 PARTITION = "results"
-Results = UnitResult | Iterator[UnitResult]
+Results = Result | Iterator[Result]
 """An iterator's are made as they are written; it does not leave its worker."""
 
 
@@ -56,7 +56,7 @@ class ResultPartition(StatefulSinkPartition[Results, None], StatelessSinkPartiti
     def write_batch(self, values: list[Results]) -> None:
         """Write results now: a reader sees findings while the scan runs."""
         for value in values:
-            for result in (value,) if isinstance(value, UnitResult) else value:
+            for result in (value,) if isinstance(value, Result) else value:
                 self._writer.write(result)
 
     def snapshot(self) -> None:

@@ -13,12 +13,13 @@ from gossip.engine.decode.content import Policy, Text, contents
 from gossip.engine.identity import unit_id
 from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted
-from gossip.engine.stream.window import PAIR_SECONDS, PairWindow, Seen
+from gossip.engine.stream.window import PAIR_SECONDS, MessageText, PairWindow
 from gossip.operators.content import times
 from gossip.schemas.ledger import UnitRecord
-from gossip.schemas.stream import Judged, Message, Outgoing, Polled, Position, date_text
-from gossip.schemas.summary import Loss
-from gossip.schemas.units import Place, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.stream import JudgedMessages, Message, Outgoing, Polled, Position, date_text
+from gossip.schemas.summary import Loss, Totals
+from gossip.schemas.units import Place
 
 if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
@@ -94,10 +95,10 @@ class PartitionJudge:
         self._policy = Policy(archives=judging.archives, binary=True)
         self._quiet_keys: set[bytes] = set()
 
-    def judge(self, polled: Polled, *, silent: bool = False) -> Judged:
+    def judge(self, polled: Polled, *, silent: bool = False) -> JudgedMessages:
         """What becomes of some messages; nothing where they are only read to know (`silent`)."""
         started = datetime.now(UTC)
-        result = UnitResult(0, units=1)
+        result = UnitResult(0, totals=Totals(units=1))
         result.losses = [Loss("expired", self._judging.target, why) for why in polled.lost]
         before = self._detector.suppressed.copy()
         forwards: list[Outgoing] = []
@@ -105,28 +106,28 @@ class PartitionJudge:
         for message in polled.messages:
             value = message.value
             if value is not None:
-                result.bytes += len(value)
+                result.totals.bytes += len(value)
             verdict = self._verdict(message, result)
             if silent:
                 continue
             if self._judging.forward or (verdict is not None and verdict.poison):
                 self._send_on(message, verdict, result, forwards, dead)
-        result.documents = len(polled.messages)
-        result.latest = polled.messages[-1].timestamp if polled.messages else 0
-        result.suppressed = self._detector.suppressed - before + self._window.suppressed
+        result.totals.documents = len(polled.messages)
+        result.totals.suppressed = self._detector.suppressed - before + self._window.suppressed
         self._window.suppressed = Counter()
         rewind = self._window.rewind
         end = polled.end
         position = Position(polled.partition, end, end if rewind is None else min(rewind, end))
         if silent:
-            return Judged(position, polled.start, UnitResult(0))
+            return JudgedMessages(position, polled.start, UnitResult(0))
         found = result.findings
         if self._judging.recorded:
             result.record = self._record(polled, position, result, started)
         decided = self._decided() if found else frozenset()
         least = self._judging.min_confidence
         result.findings = [one for one in found if one.confidence >= least and one.secret_hash not in decided]
-        return Judged(position, polled.start, result, forwards, dead)
+        latest = polled.messages[-1].timestamp if polled.messages else 0
+        return JudgedMessages(position, polled.start, result, forwards, dead, latest)
 
     def _verdict(self, message: Message, result: UnitResult) -> _Verdict | None:
         """None where nothing is to be said: the way of nearly all messages."""
@@ -166,14 +167,14 @@ class PartitionJudge:
             texts.append(("", value))
             return "not JSON in UTF-8; it was scanned as it is"
         if text is None:
-            result.skipped["no-field"] += 1
+            result.totals.skipped["no-field"] += 1
         elif not self._detector.quiet(text):
             texts.append(("#" + ".".join(path), text))
         return ""
 
     def _scan(self, message: Message, texts: list[tuple[str, bytes]], verdict: _Verdict, result: UnitResult) -> None:
         for part, data in texts:
-            seen = Seen(message.offset, message.timestamp, message.key, _Place(message, part))
+            seen = MessageText(message.offset, message.timestamp, message.key, _Place(message, part))
             if data.startswith(_ARCHIVES):
                 self._scan_archive(seen, data, verdict, result)
                 continue
@@ -185,7 +186,7 @@ class PartitionJudge:
                     span = Span(match.start, match.end, finding.secret_hash)
                     verdict.spans.setdefault(part, []).append(span)
 
-    def _scan_archive(self, seen: Seen, data: bytes, verdict: _Verdict, result: UnitResult) -> None:
+    def _scan_archive(self, seen: MessageText, data: bytes, verdict: _Verdict, result: UnitResult) -> None:
         """What compressed content holds. It cannot be taken out in place: the whole part is replaced."""
         part = seen.source.part
         for item in contents("", iter([data]), self._policy, time.monotonic, None):
@@ -274,10 +275,10 @@ class PartitionJudge:
             code=losses[0].kind if losses else "",
             detail=losses[0].detail if losses else "",
             findings=list(result.findings),
-            documents=result.documents,
-            bytes=result.bytes,
-            skipped=result.skipped,
-            suppressed=result.suppressed,
+            documents=result.totals.documents,
+            bytes=result.totals.bytes,
+            skipped=result.totals.skipped,
+            suppressed=result.totals.suppressed,
             losses=list(losses),
             started_at=started,
         )

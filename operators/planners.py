@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
+from typing import cast
 
 from bytewax.inputs import FixedPartitionedSource, StatefulSourcePartition
 
-from gossip.operators.remember import remembered_plan
+from gossip.engine.memory.plan import remembered_plan
+from gossip.engine.memory.records import lane_of
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import ENUMERATE
+from gossip.schemas.protocols import RememberedSource
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -92,9 +95,12 @@ def planned(worker: Worker, target: int) -> Iterator[Planned]:
 
 
 def _plan(worker: Worker, target: int) -> Iterator[Planned]:
-    if worker.memory is not None:
-        return remembered_plan(worker, worker.memory, target)
-    return worker.tools.source(target).plan()
+    source, memory = worker.tools.source(target), worker.memory
+    if memory is None:
+        return source.plan()
+    records = worker.tools.records(target)
+    state = memory.known(records.item.hex(), lane_of(records.item.hex(), memory.lanes))
+    return remembered_plan(cast("RememberedSource", source), records, state)
 
 
 def reason_of(err: Exception) -> str:

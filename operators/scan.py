@@ -5,11 +5,11 @@ from __future__ import annotations
 from bytewax.dataflow import Stream, operator
 
 from gossip.operators.content import scan_unit
-from gossip.operators.remember import unit_record
 from gossip.operators.spread import spread_map
 from gossip.operators.worker import Worker
 from gossip.schemas.observer import CONTENT
-from gossip.schemas.units import ScanUnit, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.units import ScanUnit
 
 
 @operator
@@ -18,12 +18,7 @@ def scan(step_id: str, up: Stream[ScanUnit], worker: Worker) -> Stream[UnitResul
 
     The units are spread over all workers first.
     """
-    return spread_map("units", up, lambda unit: _measured(worker, unit), worker.units)
-
-
-def _measured(worker: Worker, unit: ScanUnit) -> UnitResult:
-    with worker.observer.phase(CONTENT):
-        return _scanned(worker, unit)
+    return spread_map("units", up, lambda unit: worker.observer.timed(CONTENT, _scanned)(worker, unit), worker.units)
 
 
 def _scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
@@ -32,10 +27,10 @@ def _scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
     if memory is None:
         return scan_unit(worker.tools, unit)
     cached = unit.again is None and not worker.config.show_secrets
-    result = memory.find(unit.id, unit.target) if cached else None
+    result = memory.pending.find(unit.id, unit.target) if cached else None
     if result is None:
         result = scan_unit(worker.tools, unit)
         if result.sightings and unit.again is None:
-            memory.keep(unit.id, result)
-    result.record = unit_record(worker.tools, unit, result, started)
+            memory.pending.keep(unit.id, result)
+    result.record = worker.tools.records(unit.target).unit(unit, result, started)
     return result

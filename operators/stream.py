@@ -12,7 +12,6 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
@@ -21,13 +20,13 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.inputs import FixedPartitionedSource, StatefulSourcePartition
 
+from gossip.operators.failures import reported
 from gossip.operators.messages import PartitionJudge
 from gossip.operators.rounds import Rounds
-from gossip.schemas.stream import Channel, Judged, Polled
-from gossip.schemas.units import UnitResult
+from gossip.schemas.stream import Channel, JudgedMessages, Polled, StreamResult
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    pass
 
 _IDLE = timedelta(milliseconds=10)
 _COMMITTING = timedelta(milliseconds=2)
@@ -39,12 +38,12 @@ class _Open:
 
     channel: Channel
     judge: PartitionJudge
-    judged: Judged | None = None
+    judged: JudgedMessages | None = None
     """What is being committed."""
     commit: Future[None] | None = None
     under_way: bool = False
     """A run of messages was fetched, and its result not handed on."""
-    ready: list[UnitResult] = field(default_factory=list)
+    ready: list[StreamResult] = field(default_factory=list)
     began: float = 0.0
     """When the commit did."""
 
@@ -77,18 +76,9 @@ class Streaming:
         self._open: dict[int, _Open] = {}
         self._pool: ThreadPoolExecutor | None = None
 
-    @contextmanager
-    def told(self) -> Iterator[None]:
-        """Tell what goes wrong."""
-        try:
-            yield
-        except BaseException as err:
-            self._failed(err)
-            raise
-
     def open(self, partition: int) -> None:
         """Make a partition this process's. Raises what its channel raises."""
-        with self.told():
+        with reported(self._failed):
             self._open[partition] = _Open(self._channel(partition), self._judge(partition))
 
     def fetch(self, partition: int) -> Polled | None:
@@ -97,7 +87,7 @@ class Streaming:
         Raises what the channel raises, and StopIteration at the end.
         """
         opened = self._open[partition]
-        with self.told():
+        with reported(self._failed):
             if opened.under_way:
                 return self._awaited(opened)
             polled = None if self.rounds.stopping else opened.channel.poll()
@@ -117,9 +107,7 @@ class Streaming:
         opened.commit.result()
         self.took(time.perf_counter() - opened.began)
         judged, opened.judged, opened.commit = opened.judged, None, None
-        judged.result.record = None
-        judged.result.position = judged.position
-        opened.ready.append(judged.result)
+        opened.ready.append(judged.committed())
         opened.under_way = False
         at = judged.position
         return Polled(at.partition, at.offset, at.offset, ())
@@ -128,28 +116,28 @@ class Streaming:
         """Whether a commit is under way."""
         return self._open[partition].under_way
 
-    def judged(self, polled: Polled) -> Judged | None:
+    def judged(self, polled: Polled) -> JudgedMessages | None:
         """What becomes of messages; None where a result is to be handed on."""
         opened = self._open[polled.partition]
         if not opened.under_way:
             return None
-        with self.told():
+        with reported(self._failed):
             known = polled.end <= opened.channel.position.offset and not polled.lost
             return opened.judge.judge(polled, silent=known)
 
-    def begin_commit(self, judged: Judged) -> None:
+    def begin_commit(self, judged: JudgedMessages) -> None:
         """Let it be made durable."""
         opened = self._open[judged.position.partition]
         opened.judged, opened.began = judged, time.perf_counter()
         opened.commit = self._commits().submit(opened.channel.commit, judged)
 
-    def results(self, partition: int) -> list[UnitResult]:
+    def results(self, partition: int) -> list[StreamResult]:
         """Results of what is durable, each once."""
         opened = self._open[partition]
         found, opened.ready = opened.ready, []
         return found
 
-    def step(self, polled: Polled) -> list[UnitResult]:
+    def step(self, polled: Polled) -> list[StreamResult]:
         """Judge messages and begin their commit; the results of what was committed."""
         judged = self.judged(polled)
         if judged is not None:
@@ -204,6 +192,6 @@ class StreamPartition(StatefulSourcePartition[Polled, None]):
 
 
 @operator
-def stream(step_id: str, up: Stream[Polled], streaming: Streaming) -> Stream[UnitResult]:
+def stream(step_id: str, up: Stream[Polled], streaming: Streaming) -> Stream[StreamResult]:
     """Judge messages and commit what comes of them, where they were fetched. Results come once that is durable."""
     return op.flat_map("step", up, streaming.step)

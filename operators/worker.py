@@ -12,12 +12,14 @@ from gossip.engine.decode.content import Policy
 from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import FindingMaker, item_of
+from gossip.engine.memory.records import Records
 from gossip.operators.rounds import Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
+from gossip.schemas.memory import Memory
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
-from gossip.schemas.protocols import Commits, Head, HistorySource, Memory, RememberedSource, Source, SourceFactory
+from gossip.schemas.protocols import Commits, Head, HistorySource, RememberedSource, Source, SourceFactory
 from gossip.schemas.units import Place, Target
 
 if TYPE_CHECKING:
@@ -182,6 +184,10 @@ class Tools:
     def name(self, target: int) -> str:
         """What the user called a target."""
         return self.config.targets[target].name
+
+    def records(self, target: int) -> Records:
+        """What makes the ledger's rows of a target."""
+        return Records(self.name(target), self.item(target))
 
     def path_findings(self, target: int, path: bytes, object_id: str, place: Place | None = None) -> list[Finding]:
         """What rules without a regex say about a document at a path."""

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Protocol
 
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
-from gossip.schemas.units import UnitResult
+from gossip.schemas.results import Result, UnitResult
 
 Headers = Sequence[tuple[str, bytes | None]]
 
@@ -71,7 +71,7 @@ class Outgoing(NamedTuple):
 
 
 @dataclass(slots=True)
-class Judged:
+class JudgedMessages:
     """What became of some messages: to be made durable all at once, together with the position after them."""
 
     position: Position
@@ -79,11 +79,29 @@ class Judged:
     result: UnitResult
     forwards: list[Outgoing] = field(default_factory=list)
     dead: list[Outgoing] = field(default_factory=list)
+    latest: int = 0
+    """As `StreamResult.latest`."""
+
+    def committed(self) -> StreamResult:
+        """What the writer is told once all of this is durable."""
+        result = self.result
+        return StreamResult(
+            0, result.findings, result.losses, result.totals, position=self.position, latest=self.latest
+        )
 
     @property
     def findings(self) -> list[Finding]:
         """What was found, in the order of the messages."""
         return self.result.findings
+
+
+@dataclass(kw_only=True)
+class StreamResult(Result):
+    """A run of messages was judged and committed."""
+
+    position: Position
+    latest: int
+    """When the last of the messages was written, in milliseconds since 1970; 0 where there was none."""
 
 
 class Channel(Protocol):
@@ -99,7 +117,7 @@ class Channel(Protocol):
     def poll(self) -> Polled | None:
         """Some messages; None where there are none now. Waits for a few milliseconds at most."""
 
-    def commit(self, judged: Judged) -> None:
+    def commit(self, judged: JudgedMessages) -> None:
         """Make it durable, once: what is committed again after a failure is told by its position."""
 
     def settle(self, *, now: bool = False) -> None:

@@ -33,14 +33,10 @@ class Loss:
     """Why, in a few words. Never document bytes."""
 
 
-@dataclass(slots=True)
-class Summary:
-    """Totals of one run. Mutable while the run adds to it; `to_record` freezes it into the output form."""
+@dataclass(kw_only=True)
+class Totals:
+    """The counters of scanned content: of one unit, a round, a run or a service."""
 
-    targets: list[str] = field(default_factory=list)
-    findings: int = 0
-    unreachable: int = 0
-    """Findings in objects that no ref leads to; counted in `findings` too."""
     units: int = 0
     documents: int = 0
     """Files or blobs whose content was scanned."""
@@ -48,8 +44,6 @@ class Summary:
     """Content bytes scanned, after decompression by Git."""
     skipped: Counter[str] = field(default_factory=Counter)
     """Left out by policy (`binary`, `symlink`, `special`, `ignored`, ...): no loss, the run stays complete."""
-    losses: Counter[str] = field(default_factory=Counter)
-    losses_named: list[Loss] = field(default_factory=list)
     suppressed: Counter[str] = field(default_factory=Counter)
     """Candidates rejected, by gate; shown with --debug."""
     whole: Counter[str] = field(default_factory=Counter)
@@ -57,6 +51,28 @@ class Summary:
     notes: Counter[str] = field(default_factory=Counter)
     """What is worth knowing of the content, though all that is there was scanned (`shallow`, `lfs`, ...): the run stays
     complete."""
+
+    def add(self, other: Totals) -> None:
+        """Count another's content too."""
+        self.units += other.units
+        self.documents += other.documents
+        self.bytes += other.bytes
+        self.skipped.update(other.skipped)
+        self.suppressed.update(other.suppressed)
+        self.whole.update(other.whole)
+        self.notes.update(other.notes)
+
+
+@dataclass
+class Summary(Totals):
+    """Totals of one run. Mutable while the run adds to it; `to_record` freezes it into the output form."""
+
+    targets: list[str] = field(default_factory=list)
+    findings: int = 0
+    unreachable: int = 0
+    """Findings in objects that no ref leads to; counted in `findings` too."""
+    losses: Counter[str] = field(default_factory=Counter)
+    losses_named: list[Loss] = field(default_factory=list)
     secrets: int = 0
     """Different secrets so far, those included that wait for their place in a history. For who watches the run."""
     policy_hash: str = ""

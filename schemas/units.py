@@ -1,18 +1,17 @@
-"""What travels through the dataflow: descriptors and results, never content. All of it can be pickled.
+"""What travels through the dataflow before it is scanned or placed: descriptors, never content. All of it can be
+pickled.
 
 What travels by the thousand is a named tuple: it is pickled several times faster than a dataclass with slots.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from gossip.schemas.finding import Finding, Part, Validation
+    from gossip.schemas.finding import Part, Validation
     from gossip.schemas.ledger import UnitRecord
-    from gossip.schemas.stream import Position
     from gossip.schemas.summary import Loss
 
 
@@ -80,7 +79,7 @@ class WalkBatch:
 
 @dataclass(frozen=True, slots=True)
 class PlanReport:
-    """Sent once by a target's lane when all its units have been sent."""
+    """Sent once by a target's planner when all its units have been sent."""
 
     target: int
     units: int
@@ -97,11 +96,11 @@ class PlanReport:
     opening: tuple[UnitRecord, ...] = ()
     """What a remembered scan commits before anything else of the target."""
     closing: tuple[UnitRecord, ...] = ()
-    """What it commits once all of the target was scanned."""
+    """What a remembered scan commits once all of the target was scanned."""
     policy: str = ""
-    """As that of its units."""
+    """The policy of its units."""
     news: bool = False
-    """The target is not what it was when that was done last; else it is done only if something was found."""
+    """The target has changed since its last complete scan. Else `closing` is committed only if something was found."""
     notes: tuple[tuple[str, int], ...] = ()
     """As `Summary.notes`."""
 
@@ -165,40 +164,3 @@ class WalkResult:
     losses: tuple[Loss, ...] = ()
     path_only: tuple[BlobPlace, ...] = ()
     """Blobs that a rule without a regex reports because of their path."""
-
-
-@dataclass(slots=True)
-class UnitResult:
-    """What became of one unit. `sightings` wait for their place; `findings` are final."""
-
-    target: int
-    findings: list[Finding] = field(default_factory=list)
-    sightings: list[Sighting] = field(default_factory=list)
-    units: int = 0
-    documents: int = 0
-    bytes: int = 0
-    planned_units: int = 0
-    """Added to the run's expected total, for progress."""
-    skipped: Counter[str] = field(default_factory=Counter)
-    losses: list[Loss] = field(default_factory=list)
-    suppressed: Counter[str] = field(default_factory=Counter)
-    whole: Counter[str] = field(default_factory=Counter)
-    """Blobs scanned whole, not by what tells them from another one: by reason."""
-    notes: Counter[str] = field(default_factory=Counter)
-    """As `Summary.notes`."""
-    unplaced: frozenset[str] = frozenset()
-    """Hashes of the secrets in `sightings`; set in the copy for the writer, which does not get those."""
-    record: UnitRecord | None = None
-    """What a remembered scan commits of it. Its findings are those of this result."""
-    after: int = 0
-    """The result says that the whole target was scanned: it holds once so many records of content were committed."""
-    if_found: bool = False
-    """The record is of interest only if something new was found in the target."""
-    ends: bool = False
-    """The target's last result in a remembered scan: everything about it was committed."""
-    position: Position | None = None
-    """Of a stream: how far its partition is done with this result."""
-    latest: int = 0
-    """Of a stream: when its last message was written, in milliseconds since 1970; 0 where there was none."""
-    marks: int = 0
-    """Of the last result: how many records there are that are not about content."""

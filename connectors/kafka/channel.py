@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from gossip.connectors.kafka.client import BLOCK_MS, let_go, told, within
 from gossip.schemas.errors import PermanentError
-from gossip.schemas.stream import EVENT_HEADERS, Judged, Outgoing, Polled, Position
+from gossip.schemas.stream import EVENT_HEADERS, JudgedMessages, Outgoing, Polled, Position
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -177,7 +177,7 @@ class KafkaChannel:
             return {}
         return found
 
-    def commit(self, judged: Judged) -> None:
+    def commit(self, judged: JudgedMessages) -> None:
         """Make it durable. Raises errors of ours; after one, the channel is of no more use."""
         if judged.position.offset <= self.position.offset:
             return  # was only read to know
@@ -226,7 +226,7 @@ class KafkaChannel:
         self._pending = None
         self._settled = self._clock()
 
-    def _outgoing(self, judged: Judged) -> Iterator[tuple[Topic, Outgoing]]:
+    def _outgoing(self, judged: JudgedMessages) -> Iterator[tuple[Topic, Outgoing]]:
         outputs = self._route.outputs
         if outputs.findings is not None:
             for finding in judged.findings:

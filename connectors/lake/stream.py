@@ -8,7 +8,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from gossip.connectors.lake.lane import CommitLane, half_committed
+from gossip.connectors.lake.fence import half_committed
+from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.schemas.tables import LEDGER
 
@@ -60,7 +61,7 @@ class StreamLane:
         lane = self._open()
         lane.add(record)
         lane.commit()
-        lane.forget([(self._context.policy_hash, record.unit_id)])
+        lane.written.forget([(self._context.policy_hash, record.unit_id)])
 
     def _open(self) -> CommitLane:
         if self._lane is None:

@@ -14,7 +14,9 @@ from collections import Counter
 from typing import Any
 
 from gossip.schemas.finding import Part
-from gossip.schemas.units import Sighting, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.summary import Totals
+from gossip.schemas.units import Sighting
 
 FOLDER = "pending"
 _BYTES = ("secret_hash", "version_id")
@@ -79,10 +81,10 @@ def _plain(result: UnitResult) -> dict[str, Any]:
             values[name] = values[name].hex()
         sightings.append(values)
     return {
-        "documents": result.documents,
-        "bytes": result.bytes,
-        "skipped": dict(result.skipped),
-        "suppressed": dict(result.suppressed),
+        "documents": result.totals.documents,
+        "bytes": result.totals.bytes,
+        "skipped": dict(result.totals.skipped),
+        "suppressed": dict(result.totals.suppressed),
         "sightings": sightings,
     }
 
@@ -91,11 +93,13 @@ def _result(values: dict[str, Any], target: int) -> UnitResult:
     return UnitResult(
         target,
         sightings=[_sighting(each) for each in values["sightings"]],
-        units=1,
-        documents=values["documents"],
-        bytes=values["bytes"],
-        skipped=Counter(values["skipped"]),
-        suppressed=Counter(values["suppressed"]),
+        totals=Totals(
+            units=1,
+            documents=values["documents"],
+            bytes=values["bytes"],
+            skipped=Counter(values["skipped"]),
+            suppressed=Counter(values["suppressed"]),
+        ),
     )
 
 

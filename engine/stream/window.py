@@ -25,7 +25,7 @@ PARTS_MAX = 10_000
 """Of all keys of one partition."""
 
 
-class Seen(NamedTuple):
+class MessageText(NamedTuple):
     """A message, as far as its matches need it later."""
 
     offset: int
@@ -39,7 +39,7 @@ class Seen(NamedTuple):
 class _Part:
     """A match that may be a component, or one that waits for its own."""
 
-    seen: Seen
+    seen: MessageText
     match: Match
     lone: Lone | None = None
 
@@ -65,7 +65,7 @@ class PairWindow:
         """By a number that ascends."""
         self._by_key: dict[bytes, list[int]] = {}
         self._next = 0
-        self._found: deque[tuple[Seen, int]] = deque(maxlen=total)
+        self._found: deque[tuple[MessageText, int]] = deque(maxlen=total)
         """What became whole with an earlier message, and the offset of that: who reads on from between the two would
         wait for it again, and find it twice.
         """
@@ -91,7 +91,7 @@ class PairWindow:
                 return
             self._drop(number, "component-missing")
 
-    def add(self, seen: Seen, matches: Sequence[Match]) -> list[tuple[Match, Seen]]:
+    def add(self, seen: MessageText, matches: Sequence[Match]) -> list[tuple[Match, MessageText]]:
         """What is found with a message: its own matches, and earlier ones that waited for a component in it."""
         joined, alone = self._joiner.split(matches)
         found = [(match, seen) for match in self._joiner.unshadowed(joined)]
@@ -113,7 +113,7 @@ class PairWindow:
         found.extend(self._awaited(seen))
         return found
 
-    def _awaited(self, seen: Seen) -> list[tuple[Match, Seen]]:
+    def _awaited(self, seen: MessageText) -> list[tuple[Match, MessageText]]:
         """Earlier matches of the same key that are whole now."""
         found = []
         for number in tuple(self._by_key.get(seen.key or b"", ())):
@@ -126,7 +126,7 @@ class PairWindow:
                 found.append((whole, part.seen))
         return found
 
-    def _completed(self, seen: Seen, lone: Lone) -> Match | None:
+    def _completed(self, seen: MessageText, lone: Lone) -> Match | None:
         """The match with components of other messages where its own lacks them: the nearest, the earlier of two."""
         parts = list(lone.parts)
         held = [self._parts[number] for number in self._by_key.get(seen.key or b"", ())]
@@ -144,7 +144,7 @@ class PairWindow:
             self._found.append((seen, needed))
         return whole
 
-    def _near(self, one: Seen, other: Seen) -> bool:
+    def _near(self, one: MessageText, other: MessageText) -> bool:
         return abs(one.time_ms - other.time_ms) <= self._reach_ms
 
     def _keep(self, key: bytes, part: _Part) -> None:

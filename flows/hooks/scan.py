@@ -11,7 +11,8 @@ from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit
 from gossip.operators.novelty import new_secrets
 from gossip.operators.worker import Worker
-from gossip.schemas.units import ScanUnit, UnitResult
+from gossip.schemas.results import Result
+from gossip.schemas.units import ScanUnit
 
 if TYPE_CHECKING:
     from gossip.engine.rules.cache import Compiling
@@ -29,6 +30,6 @@ def scan_target(config: ScanConfig, reporter: Reporter, known: KnownSecrets | No
         if isinstance(item, ScanUnit):
             report.write(scan_unit(worker.tools, item))
         else:
-            report.write(UnitResult(0, losses=list(getattr(item, "losses", ()))))
+            report.write(Result(0, losses=list(getattr(item, "losses", ()))))
     report.close()
     return report.summary

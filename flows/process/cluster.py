@@ -34,7 +34,7 @@ from gossip.schemas.protocols import ResultWriter
 if TYPE_CHECKING:
     from multiprocessing.process import BaseProcess
 
-    from gossip.schemas.units import UnitResult
+    from gossip.schemas.results import Result
 
 _PORTS = range(10240, 32000)
 """Below the range from which systems hand out ports of their own accord."""
@@ -93,7 +93,7 @@ class PipeWriter:
     def __init__(self, pipe: Connection) -> None:
         self._pipe = pipe
 
-    def write(self, result: UnitResult) -> None:
+    def write(self, result: Result) -> None:
         """Blocks while the parent is behind: an output that is slow slows the scan, memory stays bounded."""
         self._pipe.send(("result", result))
 
@@ -128,7 +128,7 @@ def run_single(flow: Dataflow) -> None:
 def run_cluster(
     processes: int,
     make_flow: FlowFactory,
-    on_result: Callable[[UnitResult], None],
+    on_result: Callable[[Result], None],
     started: Callable[[], None] = lambda: None,
     tick: Callable[[], None] | None = None,
     farewell: Farewell | None = None,
@@ -326,7 +326,7 @@ def root_cause(err: BaseException) -> BaseException:
 
 def _follow(
     children: list[_Child],
-    on_result: Callable[[UnitResult], None],
+    on_result: Callable[[Result], None],
     tick: Callable[[], None] | None,
     farewell: Farewell | None,
 ) -> None:

@@ -12,6 +12,7 @@ from gossip.operators.novelty import is_change
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import level_of
 from gossip.schemas.observer import OUTPUT, UNOBSERVED, Observer
+from gossip.schemas.results import PlanResult, UnplacedResult
 from gossip.schemas.summary import Loss, Summary
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import KnownSecrets, Reporter
-    from gossip.schemas.units import UnitResult
+    from gossip.schemas.results import Result
 
 
 class Watcher(Protocol):
@@ -79,28 +80,24 @@ class RunReport:
         """The first error of an output."""
         self._reader_left: BrokenPipeError | None = None
 
-    def write(self, result: UnitResult) -> None:
+    def write(self, result: Result) -> None:
         """Add one result."""
         summary = self.summary
         if result.findings and result.target in self._changes:
             self._changes[result.target] += result.findings
         elif result.findings:
             self._hand_out(result.findings)
-        summary.units += result.units
-        summary.documents += result.documents
-        summary.bytes += result.bytes
-        summary.skipped.update(result.skipped)
-        summary.suppressed.update(result.suppressed)
-        summary.whole.update(result.whole)
-        summary.notes.update(result.notes)
-        if result.findings or result.unplaced:
+        summary.add(result.totals)
+        unplaced = result.secrets if isinstance(result, UnplacedResult) else frozenset()
+        if result.findings or unplaced:
             placed = {finding.secret_hash for finding in result.findings}
-            self._seen.update(map(hash, placed | result.unplaced))
-            self._unplaced |= result.unplaced
+            self._seen.update(map(hash, placed | unplaced))
+            self._unplaced |= unplaced
             self._unplaced -= placed
             summary.secrets = len(self._seen)
         summary.add_losses(result.losses, result.target)
-        self._planned_units += result.planned_units
+        if isinstance(result, PlanResult):
+            self._planned_units += result.planned_units
         if self._watcher is not None:
             self._watcher.update(summary, self._planned_units)
 
@@ -213,7 +210,7 @@ class DirectWriter:
         self._report = report
         self._close = owner
 
-    def write(self, result: UnitResult) -> None:
+    def write(self, result: Result) -> None:
         """Add one result. Raises what an output raises."""
         try:
             self._write(result)

@@ -23,33 +23,19 @@ if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
     from gossip.engine.rules.model import RuleSet
     from gossip.schemas.config import ScanConfig
-    from gossip.schemas.protocols import Outbox
+    from gossip.schemas.memory import Outbox
     from gossip.schemas.summary import Summary
 
 _NO_KEY = bytes(32)
 _RUN_ID_BYTES = 16
 
 
-class SessionMemory:
-    """A `Memory`: the truth in the lake, and what is pending beside it."""
-
-    def __init__(self, lake: LakeMemory, pending: Pending) -> None:
-        self.lanes = lake.lanes
-        self.known = lake.known
-        self.lane = lake.lane
-        self.outbox = lake.outbox
-        self.settle = lake.settle
-        self.pending = pending
-        self.keep = pending.keep
-        self.find = pending.find
-        self.drop = pending.drop
-
-
 class Session:
     """One run on a state. Nothing of the Delta library may be used in this process before the run has forked."""
 
     context: LaneContext
-    memory: SessionMemory
+    memory: LakeMemory
+    pending: Pending
 
     def __init__(self, state: State, to: EventTopic | None = None) -> None:
         self.state = state
@@ -57,7 +43,7 @@ class Session:
         self._started = datetime.now(UTC)
 
     def begin(self, config: ScanConfig, detector: Detector) -> None:
-        """Say what will run."""
+        """Fix the policy of the run, and make its memory."""
         from gossip.connectors.lake.memory import LakeMemory
         from gossip.connectors.state.pending import Pending
         from gossip.engine.memory.policies import Running
@@ -71,9 +57,16 @@ class Session:
         running = Running(rules, sheet_of(rules, wordless), options)
         run_id = secrets.token_hex(_RUN_ID_BYTES)
         self.context = LaneContext(config.tenant, policy, rules.digest.hex(), run_id)
-        self.memory = SessionMemory(
-            LakeMemory(self.state.lake, self.context, self.state.lanes, self.state.unparked, running, self._outbox()),
-            Pending(self.state.folder, policy),
+        state = self.state
+        self.pending = Pending(state.folder, policy)
+        self.memory = LakeMemory(
+            state.lake,
+            self.context,
+            state.lanes,
+            self.pending,
+            unparked=state.unparked,
+            running=running,
+            outbox=self._outbox(),
         )
 
     def _outbox(self) -> Callable[[int, Callable[[int, int], set[str]]], Outbox] | None:
@@ -115,7 +108,7 @@ class Session:
         self.memory.settle()
         write_run(self.state.lake, run, summary)
         if not keep_pending and "interrupted" not in summary.losses:
-            self.memory.pending.clear()
+            self.pending.clear()
 
 
 def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:

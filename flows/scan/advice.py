@@ -16,11 +16,11 @@ from gossip.connectors.git.detect import small_text
 from gossip.connectors.report.display import counted, shell_line, visible
 from gossip.connectors.report.formats import format_of
 from gossip.connectors.report.places import from_here
+from gossip.engine.memory.decision import PARKED
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import is_pipe
 from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
 from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
-from gossip.operators.remember import PARKED
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.options import options_of
 

@@ -10,11 +10,12 @@ format='jsonl')"`.
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from bytewax import operators as op
 from bytewax.dataflow import Dataflow, Stream
 
+from gossip.engine.memory.order import plan_results
 from gossip.flows.run.detector import build_detector, load_rules
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import open_source
@@ -28,7 +29,8 @@ from gossip.operators.planners import LaneSource
 from gossip.operators.scan import scan
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,7 +54,11 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
         "plans", planned, lambda item: None if isinstance(item, ScanUnit) else item
     )
     scanned = scan("scan", units, worker)
-    reports = op.flat_map("reports", plans, lambda item: _plan_results(item, ends=item.target not in placed))
+    reports = op.flat_map(
+        "reports",
+        plans,
+        lambda item: plan_results(item, ends=item.target not in placed) if isinstance(item, PlanReport) else (),
+    )
 
     histories = op.filter_map("histories", plans, lambda item: item if isinstance(item, HistoryUnit) else None)
     to_place: Stream[Incoming] = op.merge(
@@ -64,48 +70,14 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
     keyed: KeyedStream[Incoming] = op.key_on("by_target", to_place, lambda item: str(item.target))
     attributed = attribute("attribute", keyed, worker)
 
-    results = op.merge("results", op.map("strip", scanned, _without_sightings), reports, attributed)
+    results: Stream[Any] = op.merge("results", op.map("strip", scanned, UnitResult.for_writer), reports, attributed)
     if worker.memory is not None:
-        made = cast("Stream[UnitResult]", results)
-        results = commit("commit", made, worker, worker.memory, lambda err: writer().failed(err))
+        results = commit("commit", results, worker, worker.memory, lambda err: writer().failed(err))
     if worker.units is not None:
         op.output("write", results, LocalSink(writer))
     else:
         op.output("write", op.key_on("to_writer", results, lambda _result: PARTITION), ResultSink(writer))
     return flow
-
-
-def _plan_results(item: HistoryUnit | PlanReport, *, ends: bool) -> list[UnitResult]:
-    """What a plan adds to the totals, and the records of its target; and the target's end, where no history follows."""
-    if isinstance(item, HistoryUnit):
-        return []
-    result = UnitResult(item.target, planned_units=item.units, losses=[*item.losses, *item.known])
-    result.skipped.update(dict(item.skipped))
-    result.notes.update(dict(item.notes))
-    after = item.units + bool(item.histories)
-    closing = (UnitResult(item.target, record=r, after=after, if_found=not item.news) for r in item.closing)
-    results = [result, *(UnitResult(item.target, record=record) for record in item.opening), *closing]
-    marks = len(item.opening) + len(item.closing)
-    return [*results, UnitResult(item.target, after=after, marks=marks, ends=True)] if ends else results
-
-
-def _without_sightings(result: UnitResult) -> UnitResult:
-    """The same result for the writer. A copy: the placing step holds the original, and its record with it."""
-    if not result.sightings:
-        return result
-    return UnitResult(
-        target=result.target,
-        findings=[] if result.record else result.findings,
-        units=result.units,
-        documents=result.documents,
-        bytes=result.bytes,
-        skipped=result.skipped,
-        losses=result.losses,
-        suppressed=result.suppressed,
-        whole=result.whole,
-        notes=result.notes,
-        unplaced=frozenset(sighting.secret_hash.hex() for sighting in result.sightings),
-    )
 
 
 def flow(*paths: str, format: str | None = None, output: str | None = None, **options: Any) -> Dataflow:  # noqa: A002

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Literal
 
 from gossip.connectors.report.display import counted, json_utf8, visible
 from gossip.flows.process.stdio import say
-from gossip.schemas.summary import LOSSES_REMEMBERED_MAX
+from gossip.schemas.results import TargetEnd
+from gossip.schemas.summary import LOSSES_REMEMBERED_MAX, Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -19,8 +20,8 @@ if TYPE_CHECKING:
     from gossip.flows.service.metrics import Metrics
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
+    from gossip.schemas.results import Result
     from gossip.schemas.summary import Summary
-    from gossip.schemas.units import UnitResult
 
 LOSSES_SAID_MAX = 5
 """Of one round; the lake has them all."""
@@ -72,8 +73,7 @@ class Lasting:
 @dataclass(slots=True)
 class _Round:
     began: float
-    documents: int = 0
-    bytes: int = 0
+    totals: Totals = field(default_factory=Totals)
     findings: int = 0
     losses: set[tuple[str, str]] = field(default_factory=set)
 
@@ -99,7 +99,7 @@ class Journal:
         self._lost: defaultdict[int, set[tuple[str, str]]] = defaultdict(set)
         """By target: what the last round lost."""
 
-    def write(self, result: UnitResult) -> None:
+    def write(self, result: Result) -> None:
         """Take one result. Raises what the outputs raise, once none is left."""
         target = result.target
         current = self._rounds.setdefault(target, _Round(self._clock()))
@@ -113,28 +113,28 @@ class Journal:
             log(f"{name}: not scanned: {loss.kind} {loss.where}{detail}", "warning", target=name, kind=loss.kind)
         if self._metrics is not None:
             self._metrics.take(result)
-        current.documents += result.documents
-        current.bytes += result.bytes
+        current.totals.add(result.totals)
         before = self._report.levels.copy()
         self._report.write(result)
         new = self._report.levels - before
         current.findings += new.total()
         if self._metrics is not None:
             self._metrics.findings.update(new)
-        if result.ends:
+        if isinstance(result, TargetEnd):
             self._ended(target, self._rounds.pop(target))
 
     def _ended(self, target: int, ended: _Round) -> None:
         self._lost[target] = ended.losses
-        if self._quiet or not ended.documents:
+        totals = ended.totals
+        if self._quiet or not totals.documents:
             return
         spent = self._clock() - ended.began
         log(
-            f"{self._names[target]}: {counted(ended.documents, 'document')}, {counted(ended.bytes, 'byte')}, "
+            f"{self._names[target]}: {counted(totals.documents, 'document')}, {counted(totals.bytes, 'byte')}, "
             f"{counted(ended.findings, 'finding')} in {spent:.1f} s",
             target=self._names[target],
-            documents=ended.documents,
-            bytes=ended.bytes,
+            documents=totals.documents,
+            bytes=totals.bytes,
             findings=ended.findings,
             seconds=round(spent, 3),
         )

@@ -15,13 +15,15 @@ from typing import TYPE_CHECKING, Any
 
 import gossip
 from gossip.engine.identity import TAG_DISPLAY, derive
+from gossip.schemas.stream import StreamResult
+from gossip.schemas.summary import Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from gossip.connectors.state.folder import State
     from gossip.operators.rounds import Rounds
-    from gossip.schemas.units import UnitResult
+    from gossip.schemas.results import Result
 
 TARGETS_LABELLED_MAX = 1000
 """Series of single targets end there: a monitoring system pays for each. Totals go on."""
@@ -95,12 +97,9 @@ class Metrics:
     """A cluster runs."""
     restarts: int = 0
     rejected_settings: int = 0
-    units: int = 0
-    documents: int = 0
-    bytes: int = 0
+    totals: Totals = field(default_factory=Totals)
     findings: Counter[str] = field(default_factory=Counter)
     losses: Counter[str] = field(default_factory=Counter)
-    skipped: Counter[str] = field(default_factory=Counter)
     absent: int = 0
     rules: int = 0
     partitions: dict[int, tuple[int, float]] = field(default_factory=dict)
@@ -132,14 +131,11 @@ class Metrics:
             self._before = self._before[0] + count, self._before[1] + seconds
         self._commits = self._rounds = None
 
-    def take(self, result: UnitResult) -> None:
+    def take(self, result: Result) -> None:
         """Count what a result says of content. Findings are counted as they are reported."""
-        self.units += result.units
-        self.documents += result.documents
-        self.bytes += result.bytes
-        self.skipped.update(result.skipped)
+        self.totals.add(result.totals)
         self.losses.update(loss.kind for loss in result.losses)
-        if result.position is not None:
+        if isinstance(result, StreamResult):
             _, late = self.partitions.get(result.position.partition, (0, 0.0))
             late = round(max(0.0, self.wall() - result.latest / 1000), 3) if result.latest else late
             self.partitions[result.position.partition] = result.position.offset, late
@@ -172,12 +168,12 @@ class Metrics:
         page.one("gossip_rules", "gauge", "Rules in force.", self.rules)
         page.one("gossip_targets", "gauge", "Targets that are followed.", len(self._targets))
         page.one("gossip_targets_absent", "gauge", "Targets of the settings that are not there.", self.absent)
-        page.one("gossip_units_total", "counter", "Units scanned.", self.units)
-        page.one("gossip_documents_total", "counter", "Documents scanned.", self.documents)
-        page.one("gossip_scanned_bytes_total", "counter", "Bytes of content scanned.", self.bytes)
+        page.one("gossip_units_total", "counter", "Units scanned.", self.totals.units)
+        page.one("gossip_documents_total", "counter", "Documents scanned.", self.totals.documents)
+        page.one("gossip_scanned_bytes_total", "counter", "Bytes of content scanned.", self.totals.bytes)
         page.counted("gossip_findings_total", "New findings, by level.", "level", self.findings)
         page.counted("gossip_losses_total", "What should have been scanned and was not, by kind.", "kind", self.losses)
-        page.counted("gossip_skipped_total", "Documents left out by policy, by reason.", "reason", self.skipped)
+        page.counted("gossip_skipped_total", "Documents left out by policy, by reason.", "reason", self.totals.skipped)
         self._commit_page(page)
         self._target_page(page)
         when, parked, files, size = self.standing.get()

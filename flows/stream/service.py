@@ -27,6 +27,7 @@ from gossip.operators.messages import Judging, PartitionJudge, read_version
 from gossip.operators.rounds import Rounds
 from gossip.operators.stream import Streaming, StreamSource, stream
 from gossip.schemas.errors import GossipError, RetryableError
+from gossip.schemas.stream import StreamResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -36,9 +37,9 @@ if TYPE_CHECKING:
     from gossip.flows.service.endpoint import Board
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Reporter, ResultWriter
+    from gossip.schemas.results import Result
     from gossip.schemas.stream import Channel, StreamLedger
     from gossip.schemas.summary import Summary
-    from gossip.schemas.units import UnitResult
 
 DRAIN_SECONDS = 8.0
 """How long what is under way may take to be committed after a stop. What is not is done again by the next one."""
@@ -209,9 +210,9 @@ class StreamRun:
         self._show()
         journal = Journal(self.report, (config.targets[0].name,), quiet=plan.quiet, metrics=self._metrics)
 
-        def on_result(result: UnitResult) -> None:
+        def on_result(result: Result) -> None:
             journal.write(result)
-            if self._keeper is not None and result.position is not None:
+            if self._keeper is not None and isinstance(result, StreamResult):
                 self._keeper.note(result.position)
 
         give_back()

@@ -151,7 +151,7 @@ class Watch:
         session = Session(self._state, self._topic(settings))
         session.begin(config, detector)
         session.send_rest()
-        session.memory.pending.clear_others()
+        session.pending.clear_others()
         self._drain_until = None
         self._rounds = Rounds(len(config.targets), twins(config.targets, settings.remotes))
         worker = Worker(

@@ -53,7 +53,9 @@ def many(folder: Path, occurrences: int) -> None:
         writer.add(record)
     writer.commit()
     seconds = time.perf_counter() - begun
-    print(f"write: {occurrences} occurrences in {seconds:.2f} s, {occurrences / seconds:,.0f} rows/s, seq {writer.seq}")
+    print(
+        f"write: {occurrences} occurrences in {seconds:.2f} s, {occurrences / seconds:,.0f} rows/s, seq {writer.tables.seq}"
+    )
     size = sum(path.stat().st_size for path in folder.rglob("*.parquet"))
     print(f"size: {size / occurrences:.0f} bytes an occurrence")
     begun = time.perf_counter()

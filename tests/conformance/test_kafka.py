@@ -17,9 +17,11 @@ from gossip.connectors.kafka.source import TopicSource
 from gossip.connectors.lake.lane import HOOK_POINTS
 from gossip.connectors.lake.memory import LakeMemory, lane_name
 from gossip.connectors.lake.storage import location
-from gossip.schemas.stream import Judged, Position
+from gossip.connectors.state.pending import Pending
+from gossip.schemas.results import UnitResult
+from gossip.schemas.stream import JudgedMessages, Position
 from gossip.schemas.summary import Summary
-from gossip.schemas.units import Target, UnitResult
+from gossip.schemas.units import Target
 from tests.conformance.sinks import ITEMS, Sink, SinkContract
 from tests.support.lake import context, finding, lane, unit
 
@@ -93,7 +95,7 @@ class LaneRun:
     """A commit lane with its outbox: what is committed to the lake is sent."""
 
     def __init__(self, to: EventTopic, folder: Path, hook: Callable[[str], None] = lambda _point: None) -> None:
-        memory = LakeMemory(location(str(folder / "lake")), context(), 1)
+        memory = LakeMemory(location(str(folder / "lake")), context(), 1, Pending(str(folder), "policy"))
         self.outbox = Outbox(to, str(folder), 0, memory.written, hook)
         self.lane: CommitLane = lane(folder / "lake", lane_name(0), outbox=self.outbox, hook=hook)
 
@@ -180,7 +182,7 @@ class ChannelRun:
     def commit(self) -> None:
         """What was found, and the position."""
         if self._end > self._done:
-            self._channel.commit(Judged(Position(0, self._end, self._end), self._done, self._result))
+            self._channel.commit(JudgedMessages(Position(0, self._end, self._end), self._done, self._result))
         self.die()
 
     def die(self) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.lake.lane import FencedError
+from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.maintain import compact, vacuum, verify
 from gossip.connectors.lake.storage import LakeMissingError, Location, location
 from gossip.connectors.lake.views import query

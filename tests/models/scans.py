@@ -11,17 +11,21 @@ import tempfile
 from collections import Counter
 from functools import cache
 from pathlib import Path
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gossip.connectors.lake import memory as lake_memory
+from gossip.connectors.lake.memory import LakeMemory
+from gossip.engine.memory.order import plan_results
+from gossip.engine.memory.plan import remembered_plan
 from gossip.engine.memory.policies import Running
+from gossip.engine.memory.records import Records
 from gossip.engine.memory.rule_changes import sheet_of
 from gossip.engine.rules.loader import load_file
-from gossip.flows.scan.dataflow import _plan_results
-from gossip.operators import attribute, commit, remember
+from gossip.operators import attribute, commit
 from gossip.schemas.ledger import LaneContext
-from gossip.schemas.summary import Loss
-from gossip.schemas.units import PlanReport, ScanUnit, UnitResult
+from gossip.schemas.results import Mark, Result, UnitResult
+from gossip.schemas.summary import Loss, Totals
+from gossip.schemas.units import PlanReport, ScanUnit
 from tests.models.tables import START, Asked, Commits, Lake, Library, Question
 from tests.support.lake import digest, finding
 
@@ -108,42 +112,32 @@ class _Source:
 
 
 class _Tools:
-    """A `Worker`, its `Tools` and their detector: what of them the planner and the placing step need."""
+    """`Tools` with their detector and settings: what of them the planner and the placing step need."""
 
     reachable_only = True
     path_rules = ()
 
     def __init__(self, scan: Scan) -> None:
-        self.tools = self.detector = self.config = self
+        self.detector = self.config = self
         self.suppressed: Counter[str] = Counter()
         self._source = _Source(scan)
 
     def source(self, target: int) -> _Source:
         return self._source
 
-    def item(self, target: int) -> bytes:
-        return ITEM
-
-    def name(self, target: int) -> str:
-        return "repo"
-
-
-class _Memory(lake_memory.LakeMemory):
-    """The lake's, with nothing pending beside it."""
-
-    def drop(self, unit_id: str) -> None:
-        """Nothing was kept."""
+    def records(self, target: int) -> Records:
+        return Records("repo", ITEM)
 
 
 def _scanned(scan: Scan, tools: _Tools, unit: ScanUnit) -> UnitResult:
     letter, rules = str(unit.payload), scan.rules
     looking = rules if unit.again is None else [rules[number] for number in sorted(unit.again)]
     found = [_finding(place, rule) for rule in looking for place in FOUND[letter.lower()].get(rule, ())]
-    result = UnitResult(0, found, units=1)
+    result = UnitResult(0, found, totals=Totals(units=1))
     if letter.isupper():
         result.findings = [] if scan.damaged else found[:1]
         result.losses = [Loss("damaged" if scan.damaged else "unreadable", letter)]
-    result.record = remember.unit_record(tools, unit, result, START)  # type: ignore[arg-type]
+    result.record = tools.records(0).unit(unit, result, START)
     return result
 
 
@@ -152,9 +146,9 @@ def run(scan: Scan, library: Library) -> None:
     rules = rule_set(scan.rules)
     running = Running(rules, sheet_of(rules, frozenset()), "options")
     context = LaneContext("default", digest("policy", scan.rules), digest(scan.rules), "run")
-    memory = _Memory(library.place, context, 1, running=running)
+    memory = LakeMemory(library.place, context, 1, SimpleNamespace(drop=lambda _unit: None), running=running)
     tools = _Tools(scan)
-    plan = list(remember.remembered_plan(tools, memory, 0))  # type: ignore[arg-type]
+    plan = list(remembered_plan(tools.source(0), tools.records(0), memory.known(ITEM.hex(), 0)))  # type: ignore[arg-type]
     logic = commit.CommitLogic(memory, lambda _target: tools.source(0), clock=lambda: START)  # type: ignore[arg-type]
     for results in _results(scan, tools, plan):
         logic.on_batch(results)
@@ -164,17 +158,17 @@ def run(scan: Scan, library: Library) -> None:
     memory.settle()
 
 
-def _results(scan: Scan, tools: _Tools, plan: list[Any]) -> Iterator[list[UnitResult]]:
+def _results(scan: Scan, tools: _Tools, plan: list[Any]) -> Iterator[list[Result | Mark]]:
     """What comes to the commit step: what the plan says, which no scan of a unit holds up, and unit by unit."""
     if not scan.long:
-        yield _plan_results(plan[-1], ends=not scan.history)
+        yield plan_results(plan[-1], ends=not scan.history)
     collect = attribute.CollectLogic()
     for unit in plan[:-1]:
         result = _scanned(scan, tools, unit)
         collect.on_batch([result])
         yield [result]
     if scan.long:
-        yield _plan_results(plan[-1], ends=not scan.history)
+        yield plan_results(plan[-1], ends=not scan.history)
     if scan.history:
         for gathered in collect.on_batch([plan[-1]])[0]:
             yield attribute.resolve_units(tools, gathered, [])  # type: ignore[arg-type]

@@ -2,17 +2,27 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import product
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+from unittest import mock
 
 import pytest
 from deltalake.exceptions import CommitFailedError
 
+from gossip.connectors.lake import written
+from gossip.connectors.lake.fence import FencedTables
+from gossip.connectors.lake.memory import RememberedLane
 from gossip.connectors.lake.storage import Location, location
 from gossip.connectors.lake.table import LakeTable
+from gossip.engine.memory.order import TargetProgress
+from gossip.engine.memory.target import TargetMemory
+from gossip.operators import attribute
+from gossip.operators.commit import CommitLogic
+from gossip.schemas.ledger import KIND_HEAD
 from gossip.schemas.tables import LEDGER, arrow_schema
 from tests.models.commits import Model
-from tests.models.guards import Guard, without
+from tests.models.faults import Fault
 from tests.models.scans import Scan
 from tests.models.search import CounterexampleError
 from tests.models.tables import Commits, Lake, Library, Question, in_memory
@@ -37,93 +47,65 @@ MODELS = {
 LARGE = {"race": (RACE, 103_453)}
 """Each with the number of its states: a search that sees fewer has lost some."""
 
-_LANE, _MEMORY = "gossip.connectors.lake.lane", "gossip.connectors.lake.memory"
-_COMMIT, _ATTRIBUTE = "gossip.operators.commit", "gossip.operators.attribute"
+
+def ledger_first(write: Any, tables: Any, table: Any, rows: Any, seq: int, promise: Any = None) -> None:
+    """Tables that take the two writes of a commit in the wrong order."""
+    if promise is not None:
+        write(tables, tables.ledger, promise, seq)
+        write(tables, table, rows, seq, promise)
 
 
-def guard(name: str, module: str, old: str, new: str) -> Guard:
-    """A guard of one piece."""
-    return Guard(name, module, ((old, new),))
+def without_earlier_rows(rows: Any, table: LakeTable, columns: tuple[str, ...], *rest: Any) -> Any:
+    """A table that hides from a lane what failed attempts wrote."""
+    return () if columns[:2] == ("unit_id", "kind") else rows(table, columns, *rest)
 
 
-GUARDS = (
+def without_attempts(rows: Any, table: LakeTable, columns: tuple[str, ...], *rest: Any) -> Any:
+    """A ledger that tells a lane that no unit was tried."""
+    return ((*row[:-1], 0) if columns[-1] == "attempts" else row for row in rows(table, columns, *rest))
+
+
+def uncommitted(compare: Any, *given: Any) -> None:
+    """A lane that does not commit when the head is compared."""
+    with mock.patch.object(RememberedLane, "commit"):
+        compare(*given)
+
+
+def never_refused(perform: Any, commits: Commits, lake: Lake, question: Question) -> Any:
+    """Delta, taking every writer for up to date."""
+    return perform(commits, lake, question._replace(seen=getattr(lake, question.table)))
+
+
+FAULTS = (
+    (Fault("occurrences before the ledger", FencedTables, "write", ledger_first), ONCE),
+    (Fault("a commit promises its ledger rows", FencedTables, "write", lambda write, *given, **_: write(*given)), ONCE),
+    (Fault("the next execution keeps the promise", FencedTables, "keep_promises", lambda *_: None), ONCE),
+    (Fault("a place has one unit", TargetMemory, "claim", lambda _claim, _target, record: record.findings), ONCE),
+    (Fault("the end waits for all units", TargetProgress, "is_due", lambda *_: True), ONCE),
+    (Fault("an occurrence is written once", written, "_new", lambda new, *given: new(*given) is not None), PARTLY),
+    (Fault("what an attempt wrote is read", LakeTable, "rows", without_earlier_rows), PARTLY),
+    (Fault("attempts are counted on", LakeTable, "rows", without_attempts), PARTLY),
     (
-        Guard(
-            "occurrences before the ledger",
-            _LANE,
-            (
-                (
-                    "self._write(self._occurrences, occurrences, seq, promise=rows)",
-                    "self._write(self._ledger, rows, seq)",
-                ),
-                (
-                    'self._write(self._ledger, rows, seq)\n        self._hook("after-ledger")',
-                    "self._write(self._occurrences, occurrences, seq, promise=rows)",
-                ),
-            ),
-        ),
-        ONCE,
-    ),
-    (guard("a commit promises its ledger rows", _LANE, "seq, promise=rows)", "seq)"), ONCE),
-    (
-        guard(
-            "the next execution keeps the promise",
-            _LANE,
-            "for seq, rows in _unkept(",
-            "for seq, rows in () and _unkept(",
-        ),
-        ONCE,
-    ),
-    (
-        guard(
-            "a place has one unit",
-            _MEMORY,
-            "if owners.setdefault(name, unit) == unit]",
-            "if owners.setdefault(name, unit)]",
-        ),
-        ONCE,
-    ),
-    (
-        guard(
-            "the end waits for all units", _COMMIT, "x.after <= progress.taken and x.marks <= progress.marks", "True"
-        ),
-        ONCE,
-    ),
-    (guard("an occurrence is written once", _LANE, "    if key in keys:\n        return False", "    pass"), PARTLY),
-    (guard("what an attempt wrote is read", _LANE, "past.keys.add((kind, occurrence or fingerprint))", "pass"), PARTLY),
-    (
-        guard("attempts are counted on", _LANE, "tried[unit] = max(attempts, tried.get(unit, 0))", "tried[unit] = 0"),
-        PARTLY,
-    ),
-    (
-        guard(
+        Fault(
             "tips are covered if nothing was lost",
-            _ATTRIBUTE,
-            "if gathered.complete and missing is not None",
-            "if missing is not None",
+            attribute,
+            "Gathered",
+            lambda make, *given: replace(make(*given), complete=True),
         ),
         PARTLY,
     ),
     (
-        guard(
+        Fault(
             "a change of rules is said before anything else",
-            _MEMORY,
-            "if record.kind == KIND_HEAD else (opening,)",
-            "if record.kind == KIND_HEAD else ()",
+            TargetMemory,
+            "marks_before",
+            lambda marks, target, record: marks(target, record) if record.kind == KIND_HEAD else [],
         ),
         BACK,
     ),
-    (guard("the head is compared with what is durable", _COMMIT, "            lane.commit()\n", ""), RULES),
-    (guard("a unit is done once", _LANE, "return (policy, unit_id) in self._done", "return False"), DAMAGE),
-    (
-        guard(
-            "Delta refuses the second of two",
-            "tests.models.tables",
-            "if any(self._all[number]",
-            "if 0 and any(self._all[number]",
-        ),
-        RACE,
-    ),
+    (Fault("the head is compared with what is durable", CommitLogic, "compare_head", uncommitted), RULES),
+    (Fault("a unit is done once", written.Written, "is_done", lambda *_: False), DAMAGE),
+    (Fault("Delta refuses the second of two", Commits, "perform", never_refused), RACE),
 )
 
 
@@ -143,10 +125,10 @@ def test_every_end_is_mended(model: Model, states: int) -> None:
     assert search(model) == states
 
 
-@pytest.mark.parametrize(("missing", "model"), GUARDS, ids=[guard.name for guard, _ in GUARDS])
-def test_every_guard_is_needed(missing: Guard, model: Model) -> None:
+@pytest.mark.parametrize(("fault", "model"), FAULTS, ids=[fault.guard for fault, _ in FAULTS])
+def test_every_guard_is_needed(fault: Fault, model: Model) -> None:
     """Without any one of them, the search finds a trace."""
-    with without(missing), pytest.raises(CounterexampleError):
+    with fault.injected(), pytest.raises(CounterexampleError):
         search(model)
 
 

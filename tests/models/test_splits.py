@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import product
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import pytest
 
 from gossip.engine.identity import op_id, tenant_id
+from gossip.engine.shards import cursor, splits
+from gossip.engine.shards import shard as transitions
 from gossip.engine.shards.book import Book, Snapshot, StartCall
-from gossip.engine.shards.cursor import Cursor
+from gossip.engine.shards.cursor import INITIAL, Cursor
 from gossip.engine.shards.errors import InvariantBrokenError
 from gossip.engine.shards.hints import ShardSpec
 from gossip.engine.shards.ranges import EVERYTHING
@@ -17,7 +20,7 @@ from gossip.engine.shards.records import Shard, ShardStatus
 from gossip.engine.shards.run import RunConfig, ShardInit
 from gossip.engine.shards.splits import plan_replace
 from gossip.schemas.errors import GossipError
-from tests.models.guards import Guard, without
+from tests.models.faults import Fault
 from tests.models.search import CounterexampleError, Reached, explore
 
 if TYPE_CHECKING:
@@ -157,26 +160,30 @@ def search(bounds: Bounds) -> int:
     return len(model.reached)
 
 
-def guard(name: str, module: str, old: str, new: str) -> Guard:
-    """A guard of one piece."""
-    return Guard(name, f"gossip.engine.shards.{module}", ((old, new),))
+def taken_for_active(acquire: Any, shard: Shard, *rest: Any) -> Any:
+    """`acquire`, blind to the end of a shard."""
+    outcome, lease = acquire(replace(shard, status=ShardStatus.ACTIVE), *rest)
+    return replace(outcome, shard=replace(outcome.shard, status=shard.status)), lease
 
 
-GUARDS = (
-    guard("a lease has the last fence", "shard", "if lease.fence != shard.fence or shard.hold is None:", "if False:"),
-    guard("a lease ends", "shard", "if now >= shard.hold.deadline:", "if False:"),
-    guard(
-        "nobody takes an ended shard",
-        "shard",
-        "    _check_active(shard)\n    if shard.hold is not",
-        "    if shard.hold is not",
+FAULTS = (
+    Fault(
+        "a lease has the last fence",
+        transitions,
+        "_check_lease",
+        lambda check, shard, lease, now: check(shard, replace(lease, fence=shard.fence), now),
     ),
-    guard(
-        "a cut is beyond the cursor", "splits", "if cursor.key is not None and cursor.key not in spans[0]:", "if False:"
+    Fault("a lease ends", transitions, "_check_lease", lambda check, shard, lease, _now: check(shard, lease, 0)),
+    Fault("nobody takes an ended shard", transitions, "acquire", taken_for_active),
+    Fault(
+        "a cut is beyond the cursor",
+        transitions,
+        "check_replace",
+        lambda check, spec, _cursor, parts: check(spec, INITIAL, parts),
     ),
-    guard("the first child goes on", "shard", "replace(born[0], cursor=first_cursor(shard.cursor))", "born[0]"),
-    guard("children cover their parent", "splits", "or not tiles(spec.range, spans)", ""),
-    guard("a cursor stays in its range", "cursor", "    check_place(new, span)\n", ""),
+    Fault("the first child goes on", transitions, "first_cursor", lambda *_: INITIAL),
+    Fault("children cover their parent", splits, "tiles", lambda *_: True),
+    Fault("a cursor stays in its range", cursor, "check_place", lambda *_: None),
 )
 
 
@@ -193,8 +200,8 @@ def test_every_key_is_handled_once(bounds: Bounds, states: int) -> None:
     assert search(bounds) == states
 
 
-@pytest.mark.parametrize("missing", GUARDS, ids=[guard.name for guard in GUARDS])
-def test_every_guard_is_needed(missing: Guard) -> None:
+@pytest.mark.parametrize("fault", FAULTS, ids=[fault.guard for fault in FAULTS])
+def test_every_guard_is_needed(fault: Fault) -> None:
     """Without any one of them, the search finds a trace."""
-    with without(missing), pytest.raises(CounterexampleError):
+    with fault.injected(), pytest.raises(CounterexampleError):
         search(Bounds(shards=3))

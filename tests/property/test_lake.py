@@ -9,7 +9,8 @@ from pathlib import Path
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane, FencedError
+from gossip.connectors.lake.fence import FencedError
+from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane
 from gossip.connectors.lake.maintain import compact, verify
 from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import query

@@ -20,7 +20,8 @@ from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit
 from gossip.operators.worker import Tools
 from gossip.schemas.config import ScanConfig
-from gossip.schemas.units import ScanUnit, Target, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.units import ScanUnit, Target
 from tests.property.test_relative import PROGRAM, RULES, Step, chains
 from tests.unit.git.handmade import REF_DELTA, Item, blob, object_id, varint, write_pack
 
@@ -58,11 +59,7 @@ def scanned(target: Target, *, whole_blobs: bool) -> UnitResult:
             result = scan_unit(tools, unit)
             total.sightings += result.sightings
             total.losses += result.losses
-            total.documents += result.documents
-            total.bytes += result.bytes
-            total.skipped += result.skipped
-            total.suppressed += result.suppressed
-            total.whole += result.whole
+            total.totals.add(result.totals)
     total.sightings.sort(key=repr)
     return total
 
@@ -86,8 +83,8 @@ def test_blobs_of_packs(
         patch.setattr(reader, "RESULT_BYTES_MIN", 1)
         patch.setattr(reader, "DELTA_SHARE", 1)
         ours, wanted = scanned(target, whole_blobs=False), scanned(target, whole_blobs=True)
-    assert wanted.whole == Counter()
-    ours.whole.clear()
+    assert wanted.totals.whole == Counter()
+    ours.totals.whole.clear()
     assert ours == wanted
 
 
@@ -100,9 +97,9 @@ def test_most_versions_of_a_long_file_are_not_read_whole(tmp_path: Path) -> None
         versions.append(b"".join(lines))
     target = packed(tmp_path / "repo", versions)
     ours, wanted = scanned(target, whole_blobs=False), scanned(target, whole_blobs=True)
-    assert (set(ours.whole) <= {"no-delta", "base"}, ours.whole.total() <= 20) == (True, True)
+    assert (set(ours.totals.whole) <= {"no-delta", "base"}, ours.totals.whole.total() <= 20) == (True, True)
     assert len(ours.sightings) == 100 * 101 // 2
-    ours.whole.clear()
+    ours.totals.whole.clear()
     assert ours == wanted
 
 

@@ -130,7 +130,7 @@ def _records() -> Iterator[str]:
     metrics, board = Metrics(partitions={0: (1, 0.5)}), Board()
     metrics.begin(["one"], Rounds(1), CommitClock(1), rules=1, absent=0)
     metrics.standing.put(parked=0, files=0, size=0)
-    for counted in (metrics.findings, metrics.losses, metrics.skipped):
+    for counted in (metrics.findings, metrics.losses, metrics.totals.skipped):
         counted["some"] = 1
     board.put(metrics.text(), ready=True)
     for line in _metrics(board)[1].decode().splitlines():

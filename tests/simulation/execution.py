@@ -12,8 +12,9 @@ from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from gossip.connectors.kafka.events import Outbox, staged_lanes
+from gossip.connectors.lake.memory import LakeMemory
 from gossip.flows.run.report import RunReport
-from gossip.flows.run.session import Session, SessionMemory
+from gossip.flows.run.session import Session
 from gossip.flows.scan.dataflow import build_flow
 from gossip.operators.follow import FollowPartition, FollowSource
 from gossip.operators.planners import LaneSource
@@ -32,8 +33,9 @@ if TYPE_CHECKING:
     from gossip.connectors.state.folder import State
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import RememberedSource, Source
+    from gossip.schemas.results import Result
     from gossip.schemas.summary import Summary
-    from gossip.schemas.units import Target, UnitResult
+    from gossip.schemas.units import Target
     from tests.simulation.processes import Clock
     from tests.simulation.scenario import Scan
 
@@ -46,7 +48,7 @@ class Seat:
     def __init__(self, shape: Any, workers: int, me: int, targets: tuple[Target, ...]) -> None:
         self.shape = shape
         self.execution: Execution
-        self.memory = SessionMemory.__new__(SessionMemory)
+        self.memory = LakeMemory.__new__(LakeMemory)
         config = replace(rules.config(0), targets=targets)
         self.worker = Worker(config, _no_source, lambda: rules.detector(0), self.memory)
         if workers > 1:
@@ -80,7 +82,7 @@ class Seat:
         return seat
 
     # What follows is a `ResultWriter`.
-    def write(self, result: UnitResult) -> None:
+    def write(self, result: Result) -> None:
         """To the parent."""
         self.execution.report.write(result)
 
@@ -156,7 +158,7 @@ class Execution:
 
     def _send_to(self, topic: EventTopic, folder: str) -> None:
         """Give lanes an outbox that lets others go on where it could be killed; first send what earlier runs left."""
-        lake = cast("Any", self.session.memory.lane).__self__
+        lake = self.session.memory
         lake._outbox = lambda lane, written: Outbox(topic, folder, lane, written, lambda _point: pause())
         for lane in staged_lanes(folder):
             lake.outbox(lane)

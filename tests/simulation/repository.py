@@ -10,8 +10,9 @@ import pygit2
 from pygit2.enums import SortMode
 
 from gossip.connectors.git.source import GitSource
-from gossip.operators.attribute import Gathered, Sighted, batches, resolve, walk_batch
+from gossip.operators.attribute import batches, walk_batch
 from gossip.operators.content import scan_unit
+from gossip.operators.resolve import Gathered, Sighted, resolve
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 from tests.support.repo_base import RepoWriter
 

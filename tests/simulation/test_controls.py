@@ -10,10 +10,16 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from gossip.connectors.kafka.events import Outbox
-from gossip.connectors.lake import lane
+from gossip.connectors.lake import lane, written
+from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.lane import CommitLane
-from gossip.connectors.lake.memory import LakeMemory, RememberedLane
-from gossip.operators import commit, remember
+from gossip.connectors.lake.memory import LakeMemory
+from gossip.connectors.lake.written import Written
+from gossip.engine.memory import plan, retractions
+from gossip.engine.memory.decision import Decided, Decision
+from gossip.engine.memory.head import HeadVersion
+from gossip.engine.memory.target import TargetMemory
+from gossip.operators import commit
 from gossip.operators.planners import LanePartition
 from gossip.schemas.tables import LEDGER
 from tests.simulation import observer, world
@@ -23,7 +29,6 @@ from tests.simulation.scenario import Put, Scan, Scenario, Step
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gossip.schemas.ledger import UnitRecord
 
 Patch = pytest.MonkeyPatch
 
@@ -39,34 +44,34 @@ UNREAD = tuple(Scan(seed=seed, unread=400_000) for seed in range(4))
 
 def numbers(patch: Patch) -> None:
     """Lanes that leave out a number."""
-    patch.setattr(CommitLane, "seq", property(lambda self: max(self._seen) + 2))
+    patch.setattr(FencedTables, "seq", property(lambda self: max(self._seen) + 2))
 
 
 def promise(patch: Patch) -> None:
     """A ledger that gets other rows than were promised."""
-    write = CommitLane._write
+    write = FencedTables.write
 
-    def worse(self: CommitLane, table: Any, rows: Any, *rest: Any, **more: Any) -> None:
+    def worse(self: FencedTables, table: Any, rows: Any, *rest: Any, **more: Any) -> None:
         if table.name == LEDGER:
             rows = rows | {"findings": [count + 1 for count in rows["findings"]]}
         write(self, table, rows, *rest, **more)
 
-    patch.setattr(CommitLane, "_write", worse)
+    patch.setattr(FencedTables, "write", worse)
 
 
 def zombie(patch: Patch) -> None:
     """A lane that, where another execution has committed, takes the next number and goes on."""
 
-    def worse(self: CommitLane, _seq: int) -> None:
-        for table in (self._occurrences, self._ledger):
+    def worse(self: FencedTables) -> None:
+        for table in (self.occurrences, self.ledger):
             table.refresh()
-        self._seen = self._occurrences.lane_version(self.lane), self._ledger.lane_version(self.lane)
+        self._seen = self.occurrences.lane_version(self.lane), self.ledger.lane_version(self.lane)
 
-    patch.setattr(CommitLane, "_check_fence", worse)
+    patch.setattr(FencedTables, "check", worse)
     commits = CommitLane.commit
 
     def again(self: CommitLane) -> int:
-        worse(self, 0)
+        worse(self.tables)
         return commits(self)
 
     patch.setattr(CommitLane, "commit", again)
@@ -74,24 +79,24 @@ def zombie(patch: Patch) -> None:
 
 def replay(patch: Patch) -> None:
     """A lane that writes what is there already."""
-    patch.setattr(lane, "_new", lambda keys, key: keys.add(key) is None)
+    patch.setattr(written, "_new", lambda keys, key: keys.add(key) is None)
 
 
 def downgrade(patch: Patch) -> None:
     """Nobody remembers what is done."""
-    patch.setattr(remember, "_answered", lambda *_: None)
-    patch.setattr(CommitLane, "is_done", lambda *_: False)
+    patch.setattr(plan, "decide", lambda name, *_: Decided(Decision.SCAN, name))
+    patch.setattr(Written, "is_done", lambda *_: False)
 
 
 def attempts(patch: Patch) -> None:
     """A lane that forgets how often a unit was tried."""
-    load = CommitLane._load
+    load = Written._load
 
-    def worse(self: CommitLane, policy: str) -> None:
+    def worse(self: Written, policy: str) -> None:
         load(self, policy)
         self._past = {unit: past._replace(attempts=0) for unit, past in self._past.items()}
 
-    patch.setattr(CommitLane, "_load", worse)
+    patch.setattr(Written, "_load", worse)
 
 
 def order(patch: Patch) -> None:
@@ -119,10 +124,10 @@ def orphan(patch: Patch) -> None:
 def error(patch: Patch) -> None:
     """A lane that sees others where there are none."""
 
-    def worse(self: CommitLane, seq: int) -> None:
-        raise self._fenced(seq, "so it seems")
+    def worse(self: FencedTables) -> None:
+        raise self.fenced("so it seems")
 
-    patch.setattr(CommitLane, "_check_fence", worse)
+    patch.setattr(FencedTables, "check", worse)
 
 
 def hang(patch: Patch) -> None:
@@ -133,18 +138,12 @@ def hang(patch: Patch) -> None:
 def restless(patch: Patch) -> None:
     """A target that is never the same."""
     count = itertools.count()
-    patch.setattr(remember._State, "text", lambda _self: str(next(count)))
+    patch.setattr(HeadVersion, "text", lambda _self: str(next(count)))
 
 
 def owners(patch: Patch) -> None:
     """A lane that does not know what other units have."""
-    load = RememberedLane._load
-
-    def worse(self: RememberedLane, record: UnitRecord) -> None:
-        load(self, record)
-        self._owners[record.target_id].clear()
-
-    patch.setattr(RememberedLane, "_load", worse)
+    patch.setattr(TargetMemory, "claim", lambda _self, record: record.findings)
 
 
 def events(patch: Patch) -> None:
@@ -159,12 +158,12 @@ def head(patch: Patch) -> None:
 
 def rules(patch: Patch) -> None:
     """A lane that says which rules there are, and not what that means for what others had found."""
-    patch.setattr(LakeMemory, "_events", lambda *_: ([], []))
+    patch.setattr(retractions, "rule_events", lambda *_: ([], []))
 
 
 def truth(patch: Patch) -> None:
     """A plan that takes everything for done."""
-    patch.setattr(remember, "_answered", lambda *_: [])
+    patch.setattr(plan, "decide", lambda name, *_: Decided(Decision.DONE, name))
 
 
 CONTROLS: dict[Callable[[Patch], None], list[tuple[Step, ...]]] = {

@@ -12,7 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.kafka import client
-from gossip.connectors.lake.lane import FencedError
+from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.state.folder import State
 from gossip.operators.worker import Tools
 from gossip.schemas.errors import GossipError, RetryableError

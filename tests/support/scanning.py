@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
     from gossip.schemas.detection import DecodeMode
     from gossip.schemas.finding import Finding
-    from gossip.schemas.units import UnitResult
+    from gossip.schemas.results import UnitResult
 
 
 class Place(NamedTuple):
@@ -47,10 +47,8 @@ def scan_folder(folder: Path, mode: DecodeMode = "anchors") -> UnitResult:
     first = results[0]
     for more in results[1:]:
         first.findings += more.findings
-        first.documents += more.documents
         first.losses += more.losses
-        first.skipped += more.skipped
-        first.suppressed += more.suppressed
+        first.totals.add(more.totals)
     return first
 
 

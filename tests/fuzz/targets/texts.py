@@ -19,7 +19,8 @@ from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted, stand_in
 from gossip.flows.watch.settings import _parsed
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.units import Sighting, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.units import Sighting
 from tests.fuzz.harness import target
 from tests.fuzz.targets.rules import folder
 

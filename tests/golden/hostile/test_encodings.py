@@ -24,7 +24,7 @@ began = time.process_time()
 got = scan_folder(Path(sys.argv[1]))
 peak = high_water_kib()
 losses = [[loss.where, loss.kind] for loss in got.losses]
-print(json.dumps([time.process_time() - began, peak, losses, got.documents]))
+print(json.dumps([time.process_time() - began, peak, losses, got.totals.documents]))
 """
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from gossip.engine.rules.model import RuleSet
 from gossip.flows.run.baseline import Collected
 from gossip.flows.run.report import RunReport
-from gossip.flows.scan.dataflow import _without_sightings
 from gossip.schemas.config import ScanConfig
-from gossip.schemas.units import Sighting, Target, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.units import Sighting, Target
 from tests.unit.report.examples import finding
 
 
@@ -26,7 +26,7 @@ def test_secrets_of_a_history_count_before_their_places_are_known() -> None:
     """Each once, in however many blobs it is; a stopped run says how many have no place."""
     run = report()
     for numbers in ((1, 2), (2, 3)):
-        run.write(_without_sightings(UnitResult(0, sightings=[sighting(number) for number in numbers])))
+        run.write(UnitResult(0, sightings=[sighting(number) for number in numbers]).for_writer())
     assert (run.summary.secrets, run.summary.findings) == (3, 0)
     run.write(UnitResult(0, [finding(1, secret_hash="01" * 32)]))
     assert (run.summary.secrets, run.summary.findings) == (3, 1)

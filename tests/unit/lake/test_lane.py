@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane, FencedError, half_committed, ledger_rows
+from gossip.connectors.lake.fence import FencedError, half_committed, ledger_rows
+from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane
 from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import query
@@ -40,7 +41,7 @@ def test_idle_lane_writes_nothing(tmp_path: Path) -> None:
     """A commit without units leaves both tables as they were."""
     writer = lane(tmp_path)
     assert writer.commit() == 0
-    assert writer.seq == 1
+    assert writer.tables.seq == 1
     assert list(tmp_path.rglob("*.parquet")) == []
 
 
@@ -72,7 +73,7 @@ def test_another_policy_scans_again(tmp_path: Path) -> None:
     first.add(unit(1))
     first.commit()
     second = lane(tmp_path, context=context(policy="other"))
-    assert not second.is_done("unit-1")
+    assert not second.written.is_done("unit-1")
     assert second.add(unit(1))
     assert second.commit() == 2
     assert rows(tmp_path, "SELECT places FROM findings") == [(1,)]
@@ -142,7 +143,7 @@ def test_a_commit_holds_whole_or_not_at_all(tmp_path: Path, point: str) -> None:
     assert sorted(ledger_rows(place, ("unit_id", "findings"), "lane-00", wanted)) == held
     assert list(ledger_rows(place, ("unit_id",), "lane-00", {"target_id": "another"})) == []
     assert half_committed(place, ["lane-00", "lane-01"]) == (["lane-00"] if held and point != "after-ledger" else [])
-    assert lane(tmp_path).seq == 1 + bool(held)
+    assert lane(tmp_path).tables.seq == 1 + bool(held)
     assert rows(tmp_path, "SELECT unit_id, findings FROM ledger_rows ORDER BY ALL") == held
     assert half_committed(place, ["lane-00"]) == []
     assert verify(place).violations == ()

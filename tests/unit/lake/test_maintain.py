@@ -238,7 +238,7 @@ def test_place_with_odd_characters(tmp_path: Path) -> None:
     writer.add(unit(1))
     writer.commit()
     assert list(query(location(str(folder)), "SELECT unit_id FROM ledger").rows()) == [("unit-1",)]
-    assert lane(folder).is_done("unit-1")
+    assert lane(folder).written.is_done("unit-1")
     with pytest.raises(MisuseError, match="percent sign"):
         location(str(tmp_path / "a%20b"))
 

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from gossip.connectors.lake.news import Place
+from gossip.engine.memory.news import StoredPlace
 from tests.support.lake import digest, finding
 
 
@@ -23,5 +23,5 @@ def test_what_stands_where_something_was_known(known: tuple[int, int], found: tu
     """It is the same if half of it was known: a judged user name says nothing of the address around it. A rule for
     paths, whose secret has no bytes, is about another thing than one for content.
     """
-    place = Place(digest("rule"), digest("secret"), *known, object_id="", path="a", finding_id="", former_id=None)
+    place = StoredPlace(digest("rule"), digest("secret"), *known, object_id="", path="a", finding_id="", former_id=None)
     assert place.holds(finding(1)._replace(start=found[0], end=found[1])) is same

@@ -9,14 +9,13 @@ import pytest
 
 from gossip.operators.commit import COMMIT_INTERVAL, CommitLogic
 from gossip.operators.rounds import Rounds
-from gossip.schemas.protocols import News
+from gossip.schemas.memory import News
+from gossip.schemas.results import Mark, TargetEnd, UnitResult
 from gossip.schemas.summary import Loss
-from gossip.schemas.units import UnitResult
 from tests.support.lake import unit
 
 if TYPE_CHECKING:
     from gossip.schemas.ledger import UnitRecord
-    from gossip.schemas.protocols import Known
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 
@@ -47,15 +46,7 @@ class _Memory:
 
     def __init__(self) -> None:
         self.said: list[str] = []
-
-    def known(self, target_id: str, lane: int) -> Known:
-        raise NotImplementedError
-
-    def keep(self, unit_id: str, result: UnitResult) -> None:
-        raise NotImplementedError
-
-    def find(self, unit_id: str, target: int) -> UnitResult | None:
-        raise NotImplementedError
+        self.pending = self
 
     def drop(self, unit_id: str) -> None:
         self.said.append("drop")
@@ -80,12 +71,9 @@ def memory() -> _Memory:
     return _Memory()
 
 
-def result(
-    kind: str, *, after: int = 0, marks: int = 0, target: int = 0, ends: bool = False, losses: tuple[Loss, ...] = ()
-) -> UnitResult:
-    """A result with a record, unless it is the end."""
-    record = None if ends else unit(1, kind=kind)
-    return UnitResult(target, record=record, after=after, marks=marks, ends=ends, losses=list(losses))
+def result(kind: str, *, target: int = 0, losses: tuple[Loss, ...] = ()) -> UnitResult:
+    """A result with a record."""
+    return UnitResult(target, record=unit(1, kind=kind), losses=list(losses))
 
 
 def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
@@ -121,8 +109,8 @@ def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
     rounds.begin(0)
     rounds.begin(1)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
-    end = result("", after=2, marks=1, ends=True)
-    logic.on_batch([end, result("covered", after=2), result("other", target=1), result("a")])
+    end = TargetEnd(0, content_records=2, marks=1)
+    logic.on_batch([end, Mark(0, unit(1, kind="covered"), 2), result("other", target=1), result("a")])
     assert memory.said == ["open", "add other", "add a"]
     assert len(list(logic.on_notify()[0])) == 2
     assert (rounds.running(0), rounds.running(1)) == (True, True)
@@ -140,7 +128,7 @@ def test_the_next_round_counts_anew(memory: _Memory) -> None:
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
     for losses, lost in (((Loss("unreadable", "x"),), True), ((Loss("budget-time", "x"),), False)):
         rounds.begin(0)
-        logic.on_batch([result("", after=1, ends=True)])
+        logic.on_batch([TargetEnd(0, content_records=1, marks=0)])
         logic.on_notify()
         assert rounds.running(0)
         logic.on_batch([result("a", losses=losses)])
@@ -153,7 +141,7 @@ def test_twins_are_not_forgotten(memory: _Memory) -> None:
     rounds = Rounds(2, frozenset({0, 1}))
     rounds.begin(0)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
-    logic.on_batch([result("a"), result("", after=1, ends=True)])
+    logic.on_batch([result("a"), TargetEnd(0, content_records=1, marks=0)])
     logic.on_eof()
     assert memory.said == ["open", "add a", "commit", "drop"]
 
@@ -163,8 +151,8 @@ def test_an_end_without_records(memory: _Memory) -> None:
     rounds = Rounds(1)
     rounds.begin(0)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
-    logic.on_batch([result("", ends=True)])
-    assert [x.ends for x in logic.on_notify()[0]] == [True]
+    logic.on_batch([TargetEnd(0, content_records=0, marks=0)])
+    assert [type(x) for x in logic.on_notify()[0]] == [TargetEnd]
     assert (memory.said, rounds.running(0)) == ([], False)
 
 

@@ -9,8 +9,7 @@ import pytest
 from gossip.operators.rounds import Rounds
 from gossip.operators.stream import Streaming
 from gossip.schemas.errors import RetryableError
-from gossip.schemas.stream import Judged, Polled, Position
-from gossip.schemas.units import UnitResult
+from gossip.schemas.stream import JudgedMessages, Polled, Position, StreamResult
 from tests.unit.stream.messages import TOKEN, Sent, judge, polled
 
 
@@ -32,7 +31,7 @@ class Memory:
         """The next one."""
         return self.polls.pop(0) if self.polls else None
 
-    def commit(self, judged: Judged) -> None:
+    def commit(self, judged: JudgedMessages) -> None:
         """Note it."""
         if judged.position.offset == self.fails:
             raise RetryableError("the broker is away")
@@ -48,12 +47,12 @@ class Memory:
         self.log.append("closed")
 
 
-def run(channel: Memory, failed: list[BaseException] | None = None) -> list[UnitResult]:
+def run(channel: Memory, failed: list[BaseException] | None = None) -> list[StreamResult]:
     """Drive one partition to its end."""
     told = [] if failed is None else failed
     streaming = Streaming(1, Rounds(0), lambda _: channel, lambda _: judge(), told.append, once=True)
     streaming.open(0)
-    results: list[UnitResult] = []
+    results: list[StreamResult] = []
     deadline = time.monotonic() + 10
     while time.monotonic() < deadline:
         try:
@@ -69,7 +68,10 @@ def test_results_come_once_they_are_durable_and_in_order() -> None:
     """Each run of messages is committed before the next is fetched; then the channel is settled and closed."""
     channel = Memory([polled(Sent(0, TOKEN)), None, polled(Sent(1, b"x"), Sent(2, TOKEN))], Position(0, 0, 0))
     results = run(channel)
-    assert [(r.documents, len(r.findings), r.position) for r in results] == [(1, 1, (0, 1, 1)), (2, 1, (0, 3, 3))]
+    assert [(r.totals.documents, len(r.findings), r.position) for r in results] == [
+        (1, 1, (0, 1, 1)),
+        (2, 1, (0, 3, 3)),
+    ]
     assert channel.log == [1, 3, "settled", "closed"]
 
 

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.state.pending import Pending
 from gossip.schemas.finding import Part
-from gossip.schemas.summary import Loss
-from gossip.schemas.units import Sighting, UnitResult
+from gossip.schemas.results import UnitResult
+from gossip.schemas.summary import Loss, Totals
+from gossip.schemas.units import Sighting
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -23,11 +24,7 @@ def made(**changes: object) -> UnitResult:
     )  # fmt: skip
     values: dict[str, object] = {
         "sightings": [sighting],
-        "units": 1,
-        "documents": 2,
-        "bytes": 3,
-        "skipped": Counter(binary=1),
-        "suppressed": Counter(entropy=4),
+        "totals": Totals(units=1, documents=2, bytes=3, skipped=Counter(binary=1), suppressed=Counter(entropy=4)),
     }
     return UnitResult(5, **(values | changes))  # type: ignore[arg-type]
 

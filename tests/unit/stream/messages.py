@@ -10,7 +10,7 @@ from gossip.engine.findings import FindingMaker
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Component, Rule, RuleSet
 from gossip.operators.messages import Judging, PartitionJudge
-from gossip.schemas.stream import Judged, Polled
+from gossip.schemas.stream import JudgedMessages, Polled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -52,6 +52,6 @@ def polled(*messages: Sent) -> Polled:
     return Polled(0, messages[0].offset, messages[-1].offset + 1, messages)
 
 
-def places(judged: Judged) -> list[tuple[str, str]]:
+def places(judged: JudgedMessages) -> list[tuple[str, str]]:
     """Rule and path of each finding, in order."""
     return [(found.rule_id, found.path) for found in judged.findings]

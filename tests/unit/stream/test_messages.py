@@ -31,7 +31,7 @@ def test_every_part_of_a_message_is_scanned_and_redacted() -> None:
         Outgoing(b"gone", None, (), 0),
         Outgoing(None, b"plain", (), 0),
     ]
-    assert (judged.position, judged.result.documents, judged.result.bytes) == (Position(0, 13, 13), 3, 19)
+    assert (judged.position, judged.result.totals.documents, judged.result.totals.bytes) == (Position(0, 13, 13), 3, 19)
 
 
 def test_a_field_alone_is_scanned() -> None:
@@ -60,7 +60,7 @@ def test_poison_is_scanned_as_it_is_and_told(value: bytes) -> None:
 def test_a_field_that_is_missing_is_no_loss() -> None:
     """Such messages are counted and sent on."""
     judged = judge(field_path=("a",), forward=True).judge(polled(Sent(0, b'{"b": 1}')))
-    assert (dict(judged.result.skipped), judged.result.losses, len(judged.forwards)) == ({"no-field": 1}, [], 1)
+    assert (dict(judged.result.totals.skipped), judged.result.losses, len(judged.forwards)) == ({"no-field": 1}, [], 1)
 
 
 def test_compressed_messages_are_looked_into() -> None:

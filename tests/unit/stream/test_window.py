@@ -66,14 +66,14 @@ def test_a_match_that_nothing_came_to_is_counted() -> None:
     used = judge()
     used.judge(polled(Sent(0, b"sec_0001", b"k")))
     told = used.judge(polled(Sent(1, b"id_0001", b"k", 61 * SECOND)))
-    assert dict(told.result.suppressed) == {"component-missing": 1}
+    assert dict(told.result.totals.suppressed) == {"component-missing": 1}
 
 
 def test_parts_are_bounded() -> None:
     """Of one key only so many are kept: the oldest go first, and are counted."""
     used = judge()
     flood = used.judge(polled(*(Sent(n, b"id_%04d" % n, b"k") for n in range(100))))
-    assert dict(flood.result.suppressed) == {"pair-window-full": 36}
+    assert dict(flood.result.totals.suppressed) == {"pair-window-full": 36}
     assert flood.position.rewind == 36
 
 

@@ -1,0 +1,62 @@
+"""A target's head: whether it is what it was, and which occurrences have come to it or left it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+
+from blake3 import blake3
+
+from gossip.schemas.errors import GossipError
+from gossip.schemas.ledger import Event
+from gossip.schemas.protocols import Head, RememberedSource, Seen
+from gossip.schemas.units import ScanUnit
+
+
+class HeadVersion:
+    """What a target was when it was planned: if it is the same again, nothing has come or gone."""
+
+    def __init__(self, source: RememberedSource) -> None:
+        self._head: Head | None = None
+        with suppress(GossipError, OSError):  # a loss of the plan
+            self._head = source.head()
+        self._files = blake3()
+        self._any = False
+        self._all = not source.reach
+        """Every unit is of what is there now; of a repository, only those of its checkout are."""
+
+    def add(self, unit: ScanUnit) -> None:
+        """Take one of the target's units."""
+        if self._all or unit.kind == "files":
+            self._any = True
+            self._files.update(unit.id.encode())
+
+    def text(self) -> str:
+        """The version of a `head` mark."""
+        commit = "unknown" if self._head is None else self._head.commit
+        return " ".join(part for part in (commit, self._files.hexdigest() if self._any else "") if part) or "empty"
+
+
+def presence(head: Head, seen: Iterable[Seen]) -> tuple[list[Event], bool]:
+    """What has changed in a target's head, compared with what the lake says, and whether all of it could be read.
+
+    What could not stays as it was, and is there if nothing was said of it yet.
+    """
+    events, whole = [], True
+    for one in seen:
+        now = head.holds(one)
+        if now is None:
+            now, whole = one.present is not False, False
+        if now is not one.present:
+            events.append(
+                Event(
+                    "present" if now else "absent",
+                    finding_id=one.finding_id,
+                    occurrence_id=one.occurrence_id,
+                    commit=head.commit,
+                    author=head.author,
+                    email=head.email,
+                    date=head.date,
+                )
+            )
+    return events, whole

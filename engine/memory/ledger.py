@@ -1,0 +1,60 @@
+"""What a target's rows in the ledger add up to."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from gossip.engine.memory.policies import LedgerRow, Standing
+from gossip.schemas.ledger import KIND_COVERED, KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, Status, read_coverage
+from gossip.schemas.memory import Failure, LedgerState
+
+_FAILED = (Status.FAILED_RETRYABLE, Status.FAILED_PERMANENT)
+
+
+def ledger_state(rows: list[LedgerRow], stands: Standing, unparked: Mapping[str, int]) -> LedgerState:
+    """What is done, failed and covered where the target stands. `unparked`: attempts that are forgiven, by unit."""
+    base = _under(rows, stands.inherited(stands.base), unparked) if stands.base and stands.again else None
+    head = max((row for row in rows if row.kind == KIND_HEAD), default=None)
+    end = last_end(rows, stands)
+    return replace(
+        _under(rows, stands.inherited(stands.policy), unparked),
+        policy=stands.policy,
+        base=base,
+        again=stands.again,
+        opened=stands.opened,
+        head=end.version if end else "",
+        head_unit=head.unit if head else "",
+        unheaded=head is None or any(row.findings and row.moment > head.moment for row in rows),
+    )
+
+
+def last_end(rows: list[LedgerRow], stands: Standing) -> LedgerRow | None:
+    """The mark that ended the last complete scan of a target, if its rules were not changed since."""
+    last = max((row for row in rows if row.kind in (KIND_RULES, KIND_HEAD)), default=None)
+    return last if last is not None and last.kind == KIND_HEAD and last.policy == stands.policy else None
+
+
+def _under(rows: list[LedgerRow], policies: Iterable[str], unparked: Mapping[str, int]) -> LedgerState:
+    wanted = set(policies)
+    best: dict[str, tuple[Status, int, list[str]]] = {}
+    coverage: list[tuple[tuple[int, int], str]] = []
+    for row in rows:
+        if row.policy in wanted:
+            status = STATUS_OF_LABEL[row.status]
+            if row.kind == KIND_COVERED and status.done:
+                coverage.append((row.moment, row.version))
+            found = (status, row.attempts, row.losses)
+            best[row.unit] = max(best.get(row.unit, found), found)
+    failed = {
+        unit: Failure(attempts - unparked.get(unit, 0), status is Status.FAILED_PERMANENT, tuple(losses))
+        for unit, (status, attempts, losses) in best.items()
+        if status in _FAILED
+    }
+    done = frozenset(unit for unit, (status, _, _) in best.items() if status.done)
+    tips: set[str] = set()
+    missing: tuple[tuple[str, str], ...] = ()
+    for _, version in sorted(coverage):
+        more, missing = read_coverage(version)
+        tips.update(more)
+    return LedgerState(done, failed, frozenset(tips), missing)

@@ -1,0 +1,113 @@
+"""The rows that a remembered scan gives the ledger. Every record of a scan is made here."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import replace
+from datetime import datetime
+from typing import NamedTuple
+
+from gossip.engine.identity import unit_id
+from gossip.engine.memory.decision import for_reach
+from gossip.schemas.ledger import KIND_COVERED, KIND_WALK, Outcome, UnitRecord, coverage_text
+from gossip.schemas.results import Result, UnitResult
+from gossip.schemas.summary import Loss
+from gossip.schemas.units import PlanReport, ScanUnit
+
+PASSING_LOSSES = frozenset({"changed", "missing-object", "unreadable", "vanished"})
+"""What another run may be able to read. Every other loss is of the content itself, and content does not change."""
+_OBJECT_ID = re.compile("[0-9a-f]{40}|[0-9a-f]{64}")
+
+
+def lane_of(target_id: str, lanes: int) -> int:
+    """The commit lane of a target: always the same one."""
+    return int(target_id[:8], 16) % lanes
+
+
+class Records(NamedTuple):
+    """Makes the records of one target."""
+
+    name: str
+    """What the user called the target."""
+    item: bytes
+    """Its item id."""
+
+    def unit(self, unit: ScanUnit, result: Result, started: datetime) -> UnitRecord:
+        """The record of a scanned unit. It shares its findings with the result."""
+        record, totals = self._of_result(unit.id, unit.kind, unit.policy, result), result.totals
+        record.documents, record.bytes, record.skipped = totals.documents, totals.bytes, totals.skipped
+        record.started_at = started
+        return record
+
+    def walk(self, plan: PlanReport, result: Result, missing: dict[str, str] | None) -> UnitRecord:
+        """The record of the target's history, as it is without the missing objects."""
+        name = self._id(KIND_WALK, "".join((plan.reach, *sorted(missing or ()))))
+        record = self._of_result(name, KIND_WALK, plan.policy, result)
+        record.version = plan.reach
+        if result.losses and missing is not None:
+            record.outcome = "failed_permanent"
+        return record
+
+    def covered(self, plan: PlanReport, missing: dict[str, str]) -> UnitRecord:
+        """The mark that the plan's tips were scanned completely, but for what is missing."""
+        still = {loss.where: loss.detail for loss in plan.known if loss.kind == "missing-object"}
+        version = coverage_text(plan.reached, {**still, **missing}.items())
+        return UnitRecord(
+            self._id(KIND_COVERED, version), self.name, self.item.hex(), KIND_COVERED, version, policy=plan.policy
+        )
+
+    def mark(self, kind: str, policy: str, cause: str, version: str = "") -> UnitRecord:
+        """Any other mark. Its id follows from kind, policy and `cause`, so that a second attempt gives the same."""
+        return UnitRecord(self._id(kind, f"{policy} {cause}"), self.name, self.item.hex(), kind, version, policy=policy)
+
+    def _id(self, kind: str, content: str) -> str:
+        return unit_id(self.item, kind, content.encode()).hex()
+
+    def _of_result(self, name: str, kind: str, policy: str, result: Result) -> UnitRecord:
+        outcome, code, detail = _outcome(result.losses)
+        return UnitRecord(
+            unit_id=name,
+            target=self.name,
+            target_id=self.item.hex(),
+            kind=kind,
+            outcome=outcome,
+            code=code,
+            detail=detail,
+            findings=result.findings,
+            suppressed=result.totals.suppressed,
+            losses=result.losses,
+            policy=policy,
+        )
+
+
+def missing_in(losses: Iterable[Loss]) -> dict[str, str] | None:
+    """Ids of missing objects, and where they belong; None if something else was lost.
+
+    A missing object does not keep a target from being complete: what is complete is what is there, and the object is
+    looked for in every run.
+    """
+    found: dict[str, str] = {}
+    for loss in losses:
+        if loss.kind != "missing-object" or not _OBJECT_ID.fullmatch(loss.where):
+            return None
+        found.setdefault(loss.where, loss.detail)
+    return found
+
+
+def placed_record(record: UnitRecord, result: UnitResult, reach: str, *, all_placed: bool) -> UnitRecord:
+    """A unit's record once its sightings have become the result's findings.
+
+    Where some have not, or only an unreachable place, a later history may lead to them: then the unit is done for this
+    history only.
+    """
+    name = record.unit_id if all_placed else for_reach(record.unit_id, reach)
+    return replace(record, unit_id=name, findings=result.findings)
+
+
+def _outcome(losses: list[Loss]) -> tuple[Outcome, str, str]:
+    if not losses:
+        return "scanned", "", ""
+    passing = [loss for loss in losses if loss.kind in PASSING_LOSSES]
+    first = (passing or losses)[0]
+    return "failed_retryable" if passing else "failed_permanent", first.kind, first.detail
