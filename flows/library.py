@@ -156,7 +156,7 @@ class Scanner:
         """Run the dataflow in this thread. Signals, standard streams and the heap stay the program's."""
         from bytewax._bytewax import run_main
 
-        from gossip.flows.process.cluster import root_cause
+        from gossip.flows.process.errors import root_cause
         from gossip.flows.scan.dataflow import build_flow
 
         name = os.fspath(path)

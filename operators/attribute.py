@@ -48,7 +48,7 @@ def attribute(step_id: str, up: KeyedStream[Incoming], worker: Worker) -> Stream
 
 
 def _workers(worker: Worker) -> int:
-    return 1 if worker.walks is None else worker.walks.board.workers
+    return 1 if worker.walks is None else worker.walks.queue.workers
 
 
 def _measured_walk(worker: Worker, batch: WalkBatch) -> WalkResult:

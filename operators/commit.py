@@ -45,9 +45,8 @@ def commit(
     keyed = op.key_on("to_lane", up, lambda result: _lane_key(worker, memory, result))
 
     def lane(_state: None) -> CommitLogic:
-        took = None if worker.commits is None else partial(worker.commits.add, worker.number)
         logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.clock, worker.observer)
-        logic.took = took
+        logic.took = partial(worker.committed, worker.number)
         return logic
 
     committed = op.stateful_batch("lane", keyed, lane)
@@ -76,7 +75,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         clock: Callable[[], datetime] = lambda: datetime.now(UTC),
         observer: Observer = UNOBSERVED,
     ) -> None:
-        self.took: Callable[[float], None] | None = None
+        self.took: Callable[[float], None] = lambda _seconds: None
         """Told how many seconds each commit took."""
         self._observer = observer
         self._memory = memory
@@ -162,7 +161,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             started = time.perf_counter()
             with reported(self._failed), self._observer.phase(COMMIT):
                 self._lane.commit()
-            if self.took is not None and (self._waiting or self._added):
+            if self._waiting or self._added:
                 self.took(time.perf_counter() - started)
         for name in self._added:
             self._memory.pending.drop(name)

@@ -1,4 +1,4 @@
-"""Source lanes without an end: each looks at its targets from time to time, and plans those that have changed.
+"""Planners without an end: each looks at its targets from time to time, and plans those that have changed.
 
 A look is a source's fingerprint, taken on a thread beside the dataflow: it may wait for a network, and an epoch is a
 barrier for the whole cluster. A target with another fingerprint than at its last round is planned; what is done is told
@@ -18,7 +18,7 @@ from itertools import islice
 
 from bytewax.inputs import FixedPartitionedSource, StatefulSourcePartition
 
-from gossip.operators.planners import BATCH_UNITS, LANES_MAX, Planned, planned, reason_of
+from gossip.operators.planners import BATCH_UNITS, PLANNERS_MAX, Planned, planned, reason_of
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
@@ -41,7 +41,7 @@ _IDLE = timedelta(seconds=1)
 
 @dataclass(slots=True)
 class _Followed:
-    """What a lane knows of one of its targets."""
+    """What a planner knows of one of its targets."""
 
     index: int
     interval: float
@@ -56,7 +56,7 @@ class _Followed:
 
 
 class FollowSource(FixedPartitionedSource[Planned, None]):
-    """One partition a lane; target i belongs to lane i modulo the number of lanes. Ends when the rounds are stopped."""
+    """One partition a planner; target i belongs to planner i modulo their number. Ends when the rounds are stopped."""
 
     def __init__(self, worker: Worker, rounds: Rounds) -> None:
         self._worker = worker
@@ -64,21 +64,21 @@ class FollowSource(FixedPartitionedSource[Planned, None]):
         self._pool: ThreadPoolExecutor | None = None
 
     def list_parts(self) -> list[str]:
-        """As many lanes as targets, up to LANES_MAX."""
-        return [f"lane-{n:02d}" for n in range(min(LANES_MAX, len(self._worker.config.targets)))]
+        """As many planners as targets, up to PLANNERS_MAX."""
+        return [f"planner-{n:02d}" for n in range(min(PLANNERS_MAX, len(self._worker.config.targets)))]
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> FollowPartition:
-        """The lane of one partition. Lanes of a process share its threads, which begin here: it was forked before."""
+        """The planner of one partition. Those of a process share its threads, which begin here, after the fork."""
         if self._pool is None:
             self._pool = ThreadPoolExecutor(LOOKS_AT_ONCE, thread_name_prefix="look")
         targets = self._worker.config.targets
-        lane = int(for_part.removeprefix("lane-"))
-        own = targets[lane :: min(LANES_MAX, len(targets))]
+        planner = int(for_part.removeprefix("planner-"))
+        own = targets[planner :: min(PLANNERS_MAX, len(targets))]
         return FollowPartition(self._worker, self._rounds, own, self._pool.submit)
 
 
 class FollowPartition(StatefulSourcePartition[Planned, None]):
-    """Follows the targets of one lane. `submit` runs a function on another thread; `clock` is monotonic, in seconds."""
+    """A planner without an end. `submit` runs a function on another thread; `clock` is monotonic, in seconds."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""Source lanes: each plans its targets one after the other and emits their units."""
+"""Planners: each plans its targets one after the other and emits their units."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from gossip.schemas.protocols import RememberedSource
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
-LANES_MAX = 64
+PLANNERS_MAX = 64
 BATCH_UNITS = 8
 """Few, so that units reach the other workers while planning goes on."""
 AHEAD_UNITS_MAX = 4096
@@ -26,31 +26,31 @@ AHEAD_UNITS_MAX = 4096
 Planned = ScanUnit | HistoryUnit | PlanReport
 
 
-class LaneSource(FixedPartitionedSource[Planned, None]):
-    """One partition a lane; target i belongs to lane i modulo the number of lanes.
+class PlannerSource(FixedPartitionedSource[Planned, None]):
+    """One partition a planner; target i belongs to planner i modulo the number of planners.
 
-    Bounded, and without recovery: a lane that is built again plans from the beginning.
+    Bounded, and without recovery: a planner that is built again plans from the beginning.
     """
 
     def __init__(self, worker: Worker) -> None:
         self._worker = worker
 
     def list_parts(self) -> list[str]:
-        """As many lanes as targets, up to LANES_MAX."""
-        return [f"lane-{n:02d}" for n in range(min(LANES_MAX, len(self._worker.config.targets)))]
+        """As many planners as targets, up to PLANNERS_MAX."""
+        return [f"planner-{n:02d}" for n in range(min(PLANNERS_MAX, len(self._worker.config.targets)))]
 
-    def build_part(self, step_id: str, for_part: str, resume_state: None) -> LanePartition:
-        """The lane of one partition."""
-        return LanePartition(self._worker, int(for_part.removeprefix("lane-")))
+    def build_part(self, step_id: str, for_part: str, resume_state: None) -> Planner:
+        """The planner of one partition."""
+        return Planner(self._worker, int(for_part.removeprefix("planner-")))
 
 
-class LanePartition(StatefulSourcePartition[Planned, None]):
-    """Plans the targets of one lane."""
+class Planner(StatefulSourcePartition[Planned, None]):
+    """Plans the targets of one planner."""
 
-    def __init__(self, worker: Worker, lane: int) -> None:
+    def __init__(self, worker: Worker, planner: int) -> None:
         self._worker = worker
-        lanes = min(LANES_MAX, len(worker.config.targets))
-        self._items = self._plan(range(lane, len(worker.config.targets), lanes))
+        planners = min(PLANNERS_MAX, len(worker.config.targets))
+        self._items = self._plan(range(planner, len(worker.config.targets), planners))
         if worker.units is not None:
             worker.units.givers += 1
 
@@ -65,7 +65,7 @@ class LanePartition(StatefulSourcePartition[Planned, None]):
         taken: when nothing more can come, the runtime has workers do all that is left in one go, and send nothing
         meanwhile.
         """
-        waiting = 0 if self._worker.units is None else self._worker.units.board.left
+        waiting = 0 if self._worker.units is None else self._worker.units.queue.left
         if waiting >= AHEAD_UNITS_MAX:
             return []
         with self._worker.observer.phase(ENUMERATE):

@@ -1,18 +1,13 @@
 """Rounds of targets that are scanned again and again, known to all processes of one machine.
 
-A dataflow has no way back: the lane that planned a target never hears that its last unit was committed. So both look at
+A dataflow has no way back: the planner of a target never hears that its last unit was committed. So both look at
 one piece of shared memory. A target's next round begins after its last one ended; the operators that gather what
 belongs to a target therefore never see two of its rounds at once.
 """
 
 from __future__ import annotations
 
-import mmap
-from struct import calcsize
-
-_CELL = calcsize("q")
-_STOP, _HEADER = 0, 1
-_BEGUN, _ENDED, _LOST, _CALLED, _PER_TARGET = 0, 1, 2, 3, 4
+from gossip.operators.shared import shared_counters
 
 
 class Rounds:
@@ -23,47 +18,43 @@ class Rounds:
 
     def __init__(self, targets: int, twins: frozenset[int] = frozenset()) -> None:
         self.twins = twins
-        self._memory = mmap.mmap(-1, _CELL * (_HEADER + _PER_TARGET * targets))
-        self._cells = memoryview(self._memory).cast("q")
+        self._begun, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(4))
+        self._stop = shared_counters(1)
 
     def begin(self, target: int) -> None:
-        """The lane of a target plans it. What sources of it know is out of date."""
-        self._cells[_at(target, _BEGUN)] += 1
+        """A target is planned anew: what its open sources know is out of date."""
+        self._begun[target] += 1
 
     def end(self, target: int, *, lost: bool = False) -> None:
         """All that the round gave was committed. `lost`: another round may be able to read more."""
-        self._cells[_at(target, _LOST)] = lost
-        self._cells[_at(target, _ENDED)] = self.current(target)
+        self._lost[target] = lost
+        self._ended[target] = self.current(target)
 
     def current(self, target: int) -> int:
         """Number of the target's last round, from 1; 0 before the first."""
-        return self._cells[_at(target, _BEGUN)]
+        return self._begun[target]
 
     def running(self, target: int) -> bool:
         """Whether the target's last round has not ended."""
-        return self._cells[_at(target, _ENDED)] != self.current(target)
+        return self._ended[target] != self.current(target)
 
     def lost(self, target: int) -> bool:
-        """What `end` was told last."""
-        return bool(self._cells[_at(target, _LOST)])
+        """Whether the target's last round left something unread."""
+        return bool(self._lost[target])
 
     def call(self, target: int) -> None:
         """Something happened to a target: it is to be looked at now. From one process only."""
-        self._cells[_at(target, _CALLED)] += 1
+        self._called[target] += 1
 
     def called(self, target: int) -> int:
         """How often `call` was called."""
-        return self._cells[_at(target, _CALLED)]
+        return self._called[target]
 
     def stop(self) -> None:
-        """Let lanes plan nothing more: what was planned is scanned and committed, then the flow ends."""
-        self._cells[_STOP] = 1
+        """Let planners plan nothing more: what was planned is scanned and committed, then the flow ends."""
+        self._stop[0] = 1
 
     @property
     def stopping(self) -> bool:
         """Whether `stop` was called, in whatever process."""
-        return bool(self._cells[_STOP])
-
-
-def _at(target: int, cell: int) -> int:
-    return _HEADER + _PER_TARGET * target + cell
+        return bool(self._stop[0])

@@ -9,22 +9,21 @@ to it. Should a later version route differently, work is spread less evenly, and
 
 from __future__ import annotations
 
-import mmap
 import multiprocessing
 from collections import deque
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime
-from struct import calcsize
 from typing import Generic, NamedTuple, TypeVar
 
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
+from gossip.operators.shared import shared_counters
+
 X = TypeVar("X")
 Y = TypeVar("Y")
 
-_CELL = calcsize("q")
 _MASK = (1 << 64) - 1
 _TERMINATOR = b"\xff"
 """What Rust's string hashing appends."""
@@ -80,16 +79,14 @@ def worker_keys(workers: int) -> tuple[str, ...]:
     return tuple(found[worker] for worker in range(workers))
 
 
-class Board:
+class WorkQueue:
     """How many items each worker offered, and how many of these were taken, in memory that forked processes share. Make
     it before they are forked.
     """
 
     def __init__(self, workers: int) -> None:
         self.workers = workers
-        self._memory = mmap.mmap(-1, 2 * _CELL * workers)
-        cells = memoryview(self._memory).cast("q")
-        self._offered, self._taken = cells[:workers], cells[workers:]
+        self._offered, self._taken = shared_counters(workers), shared_counters(workers)
         self._lock = multiprocessing.get_context("fork").Lock()
 
     def offer(self, giver: int) -> int:
@@ -124,24 +121,24 @@ class Offer(NamedTuple, Generic[X]):
 
 
 class Spread:
-    """A board as one worker of the cluster sees it."""
+    """A queue as one worker of the cluster sees it."""
 
-    def __init__(self, board: Board, me: int) -> None:
-        self.board = board
+    def __init__(self, queue: WorkQueue, me: int) -> None:
+        self.queue = queue
         self.me = me
-        self.keys = worker_keys(board.workers)
+        self.keys = worker_keys(queue.workers)
         self.givers = 0
         """Of this worker: who has more to offer."""
 
     def offer(self, item: X) -> list[tuple[str, Offer[X]]]:
         """An item for every worker, under its key."""
-        offer = Offer(self.me, self.board.offer(self.me), item)
+        offer = Offer(self.me, self.queue.offer(self.me), item)
         return [(key, offer) for key in self.keys]
 
     @property
     def gives(self) -> bool:
         """Whether others need this worker to offer more before it takes anything."""
-        return self.givers > 0 and self.board.left < _ENOUGH * self.board.workers
+        return self.givers > 0 and self.queue.left < _ENOUGH * self.queue.workers
 
 
 class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
@@ -161,7 +158,7 @@ class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
         """The result of the next item that nobody else has taken, if there is one."""
         while self._offers and not self._spread.gives:
             giver, number, item = self._offers.popleft()
-            if self._spread.board.take(giver, number):
+            if self._spread.queue.take(giver, number):
                 return (self._work(item),), StatefulBatchLogic.RETAIN
         return (), StatefulBatchLogic.RETAIN
 

@@ -19,11 +19,11 @@ from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.memory import Memory
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
-from gossip.schemas.protocols import Commits, Head, HistorySource, RememberedSource, Source, SourceFactory
+from gossip.schemas.protocols import Head, HistorySource, RememberedSource, Source, SourceFactory
 from gossip.schemas.units import Place, Target
 
 if TYPE_CHECKING:
-    from gossip.operators.spread import Board, Spread
+    from gossip.operators.spread import Spread, WorkQueue
 
 FirstLook = Callable[[frozenset[int]], Detector]
 
@@ -38,7 +38,7 @@ class Worker:
     A detector owns a scratch space and sources own caches, so each thread gets its own set.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - the last three are a watch's
         self,
         config: ScanConfig,
         sources: SourceFactory,
@@ -46,25 +46,29 @@ class Worker:
         memory: Memory | None = None,
         first_look: FirstLook = _no_first_look,
         observer: Observer = UNOBSERVED,
+        *,
+        rounds: Rounds | None = None,
+        look: Callable[[Target], bytes] | None = None,
+        committed: Callable[[int, float], None] = lambda _worker, _seconds: None,
     ) -> None:
         self.config = config
         self.observer = observer
         self.memory = memory
         """What earlier runs did; None for a scan that remembers nothing."""
-        self.rounds: Rounds | None = None
+        self.rounds = rounds
         """Of targets that are scanned again and again; None where each is scanned once."""
-        self.look: Callable[[Target], bytes] | None = None
-        """How such a target is looked at: its fingerprint, on whatever thread."""
+        self.look = look
+        """Gives the fingerprint of such a target, on whatever thread."""
+        self.committed = committed
+        """Is told the number of a worker, and the seconds that one of its commits took."""
         self.units: Spread | None = None
         """How units are spread over processes of this machine, and walks."""
         self.walks: Spread | None = None
-        self._boards: tuple[Board, Board] | None = None
+        self._queues: tuple[WorkQueue, WorkQueue] | None = None
         self._sources = sources
         self._detector = detector
         self._first_look = first_look
         """Builds the detector that tells whether some rules, by index, find anything in a document."""
-        self.commits: Commits | None = None
-        """Told what each commit took."""
         self.number = 0
         """Of this process in its cluster."""
         self.clock: Callable[[], datetime] = lambda: datetime.now(UTC)
@@ -73,17 +77,17 @@ class Worker:
 
     def for_cluster(self, processes: int) -> None:
         """Say how many processes will be forked, each with one worker."""
-        from gossip.operators.spread import Board  # and with it the dataflow, which not every scan needs
+        from gossip.operators.spread import WorkQueue  # and with it the dataflow, which not every scan needs
 
-        self._boards = (Board(processes), Board(processes))
+        self._queues = (WorkQueue(processes), WorkQueue(processes))
 
     def in_cluster(self, number: int) -> None:
         """Say which of them this one is."""
-        assert self._boards is not None, "shared before the fork"
+        assert self._queues is not None, "shared before the fork"
         self.number = number
         from gossip.operators.spread import Spread
 
-        self.units, self.walks = (Spread(board, number) for board in self._boards)
+        self.units, self.walks = (Spread(queue, number) for queue in self._queues)
 
     def head(self, target: int) -> Head | None:
         """A target as it is now; None where that cannot be known, or nothing is remembered of it."""

@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal
 
-from gossip.connectors.kafka.client import BLOCK_MS, let_go, told, within
+from gossip.connectors.kafka.client import BLOCK_MS, kafka_errors, let_go, within
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.stream import EVENT_HEADERS, JudgedMessages, Outgoing, Polled, Position
 
@@ -90,7 +90,7 @@ class KafkaChannel:
         self._lost: tuple[str, ...] = ()
         self._known = self._ledger.resume() if self._ledger is not None else None
         """How far the ledger came: at most one run of messages beyond the position."""
-        with told(self._address, route.client.security):
+        with kafka_errors(self._address, route.client.security):
             last = self._end()
             self.position = self._within(self._stored(), last)
             self._consumer.assign([self._part])
@@ -117,7 +117,7 @@ class KafkaChannel:
         """Whether all was read that was there when the channel was opened."""
         if self._held:
             return False
-        with told(self._address, self._route.client.security):
+        with kafka_errors(self._address, self._route.client.security):
             return bool(self._consumer.position(self._part) >= self._last)
 
     def _end(self) -> int:
@@ -140,7 +140,7 @@ class KafkaChannel:
 
     def poll(self) -> Polled | None:
         """Some messages, cut where the position is, and where the ledger's last run ended. Raises errors of ours."""
-        with told(self._address, self._route.client.security):
+        with kafka_errors(self._address, self._route.client.security):
             polled = self._polled()
         found = self._worth(polled.get(self._part, []))
         if not found and not self._lost:
@@ -212,7 +212,7 @@ class KafkaChannel:
 
         position = self._pending
         assert position is not None
-        with told(self._address, self._route.client.security):
+        with kafka_errors(self._address, self._route.client.security):
             self._producer.begin_transaction()
             for topic, message in outgoing:
                 send(self._producer, topic, message, position.partition)

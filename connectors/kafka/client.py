@@ -59,7 +59,7 @@ class Client:
 
     def consumer(self, group: str | None) -> Any:
         """A consumer that commits nothing by itself and sees only what was committed. Raises errors of ours."""
-        with told(self.address, self.security), _library(self) as kafka:
+        with kafka_errors(self.address, self.security), _library(self) as kafka:
             return kafka.KafkaConsumer(
                 **self._common(),
                 group_id=group,
@@ -74,7 +74,7 @@ class Client:
 
     def producer(self, transactional_id: str) -> Any:
         """A producer of transactions; what another one of the same id had begun is ended. Raises errors of ours."""
-        with told(self.address, self.security), _library(self) as kafka:
+        with kafka_errors(self.address, self.security), _library(self) as kafka:
             producer = kafka.KafkaProducer(
                 **self._common(),
                 transactional_id=transactional_id,
@@ -96,7 +96,7 @@ class Client:
 
     def topic(self, address: Address) -> Topic:
         """What the cluster knows of one of its topics. Raises MisuseError where it has none of that name."""
-        with told(address, self.security), _library(self, first=True) as kafka:
+        with kafka_errors(address, self.security), _library(self, first=True) as kafka:
             admin = kafka.KafkaAdminClient(**self._common())
             try:
                 found = admin.describe_topics([address.topic])[0]
@@ -218,7 +218,7 @@ def _refused(brokers: str, user: str | None, why: str) -> MisuseError:
 
 
 @contextmanager
-def told(address: Address, security: Security | None = None) -> Iterator[None]:
+def kafka_errors(address: Address, security: Security | None = None) -> Iterator[None]:
     """Turn errors of the client library into errors of ours that name the topic."""
     try:
         yield

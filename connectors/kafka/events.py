@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.kafka.channel import check_size, event_of, send
-from gossip.connectors.kafka.client import BLOCK_MS, FencedError, let_go, told, within
+from gossip.connectors.kafka.client import BLOCK_MS, FencedError, kafka_errors, let_go, within
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.stream import EVENT_HEADERS, Outgoing
 
@@ -66,10 +66,10 @@ class EventTopic:
             send(producer, self.topic, event, int(event.key[:_HASH_CHARS], 16))
 
     @contextlib.contextmanager
-    def told(self) -> Iterator[None]:
+    def kafka_errors(self) -> Iterator[None]:
         """Errors of the client library as errors of ours."""
         try:
-            with told(self.topic.address, self.client.security):
+            with kafka_errors(self.topic.address, self.client.security):
                 yield
         except FencedError as err:
             raise FencedError(
@@ -114,7 +114,7 @@ class EventReporter:
     def _commit(self) -> None:
         if not self._waiting:
             return
-        with self._to.told():
+        with self._to.kafka_errors():
             if self._producer is None:
                 self._producer = self._to.producer(f"gossip-scan-{secrets.token_hex(_ID_BYTES)}")
             self._producer.begin_transaction()
@@ -147,7 +147,7 @@ class Outbox:
         self._producer: Any = None
         self._staged: tuple[str, list[Outgoing]] | None = None
         try:
-            with to.told():
+            with to.kafka_errors():
                 self._producer = to.producer(self._name)
                 self._recover(written)
         except BaseException:
@@ -177,7 +177,7 @@ class Outbox:
     def publish(self) -> None:
         """Send what was staged: its commit is in the lake. Raises errors of ours; what is not sent is sent later."""
         if self._staged is not None:
-            with self._to.told():
+            with self._to.kafka_errors():
                 self._send(*self._staged)
             self._staged = None
 

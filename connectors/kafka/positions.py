@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.kafka.channel import rewind_text
-from gossip.connectors.kafka.client import told
+from gossip.connectors.kafka.client import kafka_errors
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.client import Client
@@ -42,7 +42,7 @@ class PositionKeeper:
             TopicPartition(address.topic, at.partition): OffsetAndMetadata(at.offset, rewind_text(at), -1)
             for at in self._waiting.values()
         }
-        with told(address, self._client.security):
+        with kafka_errors(address, self._client.security):
             self._consumer.commit(offsets)
         self._waiting.clear()
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.kafka.address import parse_address
-from gossip.connectors.kafka.client import Client, told
+from gossip.connectors.kafka.client import Client, kafka_errors
 from gossip.connectors.kafka.security import used_security
 from gossip.schemas.errors import PermanentError, RetryableError
 from gossip.schemas.protocols import Document
@@ -142,7 +142,7 @@ class TopicSource:
         client = self._client()
         consumer = client.consumer(None)
         try:
-            with told(self._address, client.security):
+            with kafka_errors(self._address, client.security):
                 yield consumer
         finally:
             consumer.close(autocommit=False)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.kafka.client import told
+from gossip.connectors.kafka.client import kafka_errors
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.client import Client
@@ -48,8 +48,8 @@ def _texts(value: dict[str, Any], fields: tuple[str, ...]) -> Iterator[str]:
         yield html["href"]
 
 
-def bodies(client: Client, going_on: Callable[[], bool]) -> Iterator[bytes]:
-    """Values of a topic's messages from now on, while `going_on` says so. Raises errors of ours.
+def bodies(client: Client) -> Iterator[bytes]:
+    """Values of a topic's messages from now on. Raises errors of ours.
 
     No position is kept: events only say where to look first, and whoever starts looks everywhere.
     """
@@ -58,13 +58,13 @@ def bodies(client: Client, going_on: Callable[[], bool]) -> Iterator[bytes]:
     topic = client.topic(client.address)
     consumer = client.consumer(None)
     try:
-        with told(client.address, client.security):
+        with kafka_errors(client.address, client.security):
             parts = [TopicPartition(client.address.topic, number) for number in range(topic.partitions)]
             consumer.assign(parts)
             for part, end in consumer.end_offsets(parts).items():
                 consumer.seek(part, end)
-        while going_on():
-            with told(client.address, client.security):
+        while True:
+            with kafka_errors(client.address, client.security):
                 polled = consumer.poll(timeout_ms=_POLL_MS)
             for messages in polled.values():
                 yield from (message.value for message in messages if message.value)

@@ -17,7 +17,7 @@ from gossip.schemas.rows import Columns
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 
 class FencedError(PermanentError):

@@ -21,7 +21,7 @@ from gossip.connectors.lake.views import ROWS_PER_BATCH, Explained, connect
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 ID_CHARS = 64
 ID_CHARS_MIN = 8

@@ -23,7 +23,7 @@ from gossip.schemas.ledger import (
 from gossip.schemas.rows import Accepted, Stamp, ledger_columns, occurrence_columns
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.schemas.memory import Outbox
 
 BUFFER_ROWS_MAX = 50_000

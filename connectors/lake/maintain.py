@@ -14,7 +14,7 @@ from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.tables import LEDGER, OCCURRENCES, TABLES
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 SMALL_FILE_BYTES = 32 * 1024 * 1024
 SMALL_FILES_MAX = 64

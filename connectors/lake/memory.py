@@ -35,7 +35,7 @@ from gossip.schemas.tables import (
 if TYPE_CHECKING:
     from typing import Any
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.schemas.memory import Outbox
 
 

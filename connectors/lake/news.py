@@ -12,7 +12,7 @@ from gossip.schemas.tables import TRIAGE
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.connectors.lake.table import LakeTable
 
 

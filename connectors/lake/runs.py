@@ -8,7 +8,7 @@ from gossip.schemas.rows import run_columns
 from gossip.schemas.tables import RUNS
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.schemas.ledger import RunRecord
     from gossip.schemas.summary import Summary
 

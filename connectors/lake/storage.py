@@ -11,18 +11,11 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import unquote, urlsplit
 
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
-
-if TYPE_CHECKING:
-    from gossip.connectors.lake.table import LakeTable
-
-LAKE_FOLDER = "lake"
-"""Name of the lake inside a state folder."""
 
 _REASON_CHARS_MAX = 300
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
@@ -43,7 +36,7 @@ class LakeMissingError(MisuseError):
 
 
 @dataclass(frozen=True)
-class Location:
+class Storage:
     """A lake's place. `options` are the object store's own (region, endpoint, keys); they are in no message."""
 
     uri: str
@@ -66,12 +59,6 @@ class Location:
     def table_uri(self, table: str) -> str:
         """URI of one table."""
         return f"{self.uri}/{table}"
-
-    def table(self, name: str, *, create: bool = False) -> LakeTable:
-        """One of the lake's tables, as `LakeTable.open` gives it, or `open_or_create`."""
-        from gossip.connectors.lake.table import LakeTable
-
-        return LakeTable.open_or_create(self, name) if create else LakeTable.open(self, name)
 
     @contextmanager
     def alone(self) -> Iterator[None]:
@@ -101,34 +88,6 @@ class Location:
                 f"{self.shown}: cannot read a lake there ({reason(err)}); use a folder, s3://, gs:// or abfs://"
             ) from err
         return system, folder
-
-
-def location(place: str, options: Mapping[str, str] | None = None) -> Location:
-    """The lake at a folder or URI. Raises MisuseError where Delta could not name it."""
-    if "://" in place and not place.startswith("file://"):
-        return Location(place.rstrip("/"), dict(options or {}))
-    path = unquote(urlsplit(place).path) if place.startswith("file://") else os.path.abspath(place)
-    if "%" in path:
-        # The Delta library decodes a path twice, and then reads from another place than it wrote to.
-        raise MisuseError(f"{path}: a lake's path cannot hold a percent sign; choose another folder")
-    try:
-        return Location(Path(path).as_uri().rstrip("/"), dict(options or {}))
-    except UnicodeEncodeError as err:
-        raise MisuseError(f"{path!a}: a lake's path must be UTF-8; choose another folder") from err
-
-
-def location_of_state(folder: str) -> Location:
-    """The lake of a `--state` folder."""
-    return location(os.path.join(folder, LAKE_FOLDER))
-
-
-def find_location(place: str, options: Mapping[str, str] | None = None) -> Location:
-    """The lake that a user means by a folder or URI: the place itself, or the lake inside a state folder."""
-    found = location(place, options)
-    if found.local is None:
-        return found
-    inside = os.path.join(found.local, LAKE_FOLDER)
-    return location(inside, options) if os.path.isdir(inside) else found
 
 
 def reason(err: BaseException) -> str:

@@ -16,7 +16,7 @@ from gossip.schemas.tables import LEDGER
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.schemas.ledger import LaneContext, UnitRecord
     from gossip.schemas.stream import Position
 

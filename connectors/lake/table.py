@@ -9,10 +9,20 @@ from base64 import b64decode, b64encode
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.storage import Location, NewerFormatError, classed, guarded
+from gossip.connectors.lake.renaming import NAMING, renamed
+from gossip.connectors.lake.storage import NewerFormatError, Storage, classed, guarded
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.rows import Columns, arrow_table
-from gossip.schemas.tables import FORMER_ID, LEDGER, META_TABLE, META_VERSION, TABLE_VERSION, TABLES, arrow_schema
+from gossip.schemas.tables import (
+    FORMER_ID,
+    KIND_FOUND,
+    LEDGER,
+    META_TABLE,
+    META_VERSION,
+    TABLE_VERSION,
+    TABLES,
+    arrow_schema,
+)
 
 if TYPE_CHECKING:
     from deltalake import DeltaTable
@@ -36,7 +46,7 @@ class LakeTable:
     caller knows what a lost race means.
     """
 
-    def __init__(self, location: Location, name: str, delta: DeltaTable) -> None:
+    def __init__(self, location: Storage, name: str, delta: DeltaTable) -> None:
         self.location = location
         self.name = name
         self.delta = delta
@@ -47,7 +57,7 @@ class LakeTable:
         return f"table {self.name} of the lake {self.location.shown}"
 
     @classmethod
-    def open(cls, location: Location, name: str) -> LakeTable:
+    def open(cls, location: Storage, name: str) -> LakeTable:
         """An existing table.
 
         Raises LakeMissingError; NewerFormatError for one that a later version wrote; PermanentError for one that is
@@ -66,7 +76,7 @@ class LakeTable:
         return found
 
     @classmethod
-    def open_or_create(cls, location: Location, name: str) -> LakeTable:
+    def open_or_create(cls, location: Storage, name: str) -> LakeTable:
         """The table, made first if need be; several processes may do that at once."""
         from deltalake import DeltaTable
         from deltalake.exceptions import CommitFailedError
@@ -91,7 +101,7 @@ class LakeTable:
         return found if found.version == TABLE_VERSION else cls._upgraded(location, name)
 
     @classmethod
-    def _upgraded(cls, location: Location, name: str) -> LakeTable:
+    def _upgraded(cls, location: Storage, name: str) -> LakeTable:
         """The table, brought to the present format by this process or another one of its run."""
         with location.alone():
             for _ in range(_UPGRADES_MAX):
@@ -118,12 +128,10 @@ class LakeTable:
         from deltalake import Schema
         from deltalake.exceptions import CommitFailedError
 
-        from gossip.connectors.lake import renaming
-
         missing = self._missing()
         with contextlib.suppress(CommitFailedError):
             if FORMER_ID in missing:
-                renaming.rename(self)
+                self.replace(renamed(self.rows(NAMING, None, {"kind": KIND_FOUND}), self.batches))
             elif missing:
                 fields = Schema.from_arrow(arrow_schema(self.name)).fields
                 self.delta.alter.add_columns([field for field in fields if field.name in missing])

@@ -17,7 +17,7 @@ from gossip.schemas.rows import triage_columns
 from gossip.schemas.tables import TRIAGE
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.schemas.triage import Verdict
 
 TURNS_MAX = 50

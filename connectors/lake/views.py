@@ -12,8 +12,9 @@ from datetime import UTC, datetime
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.location import Location
 from gossip.connectors.lake.sql import VIEWS
-from gossip.connectors.lake.storage import LakeMissingError, Location, reason
+from gossip.connectors.lake.storage import LakeMissingError, reason
 from gossip.connectors.lake.table import LakeTable
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.tables import LEDGER, OCCURRENCES, RUNS, TRIAGE, arrow_schema

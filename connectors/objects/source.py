@@ -12,9 +12,10 @@ from blake3 import blake3
 from gossip.connectors.files.presence import ReadHead
 from gossip.connectors.objects.access import endpoint_of
 from gossip.connectors.objects.entries import Entry
+from gossip.connectors.objects.kinds import open_store
 from gossip.connectors.objects.names import check_protocol, parse_url
 from gossip.connectors.objects.reading import Reader
-from gossip.connectors.objects.stores import Store, open_store
+from gossip.connectors.objects.stores import Store
 from gossip.schemas.errors import GossipError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target

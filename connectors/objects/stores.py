@@ -150,18 +150,3 @@ class Store:
         """
         if entry.version and not entry.strong and self.info(entry.key).version != entry.version:
             raise ChangedError(f"{self.shown(entry.key)}: changed while it was read; the next scan reads it anew")
-
-
-def open_store(place: Place, policy: RetryPolicy | None = None) -> Store:
-    """The store of a place. Nothing is connected yet."""
-    from gossip.connectors.objects import buckets, web
-
-    kinds: dict[str, type[Store]] = {
-        "abfs": buckets.AzureStore,
-        "gcs": buckets.GcsStore,
-        "http": web.WebStore,
-        "https": web.WebStore,
-        "s3": buckets.S3Store,
-    }
-    chained = "::" in place.url
-    return kinds.get("" if chained else place.protocol, Store)(place, policy)

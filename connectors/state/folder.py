@@ -23,7 +23,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.storage import LAKE_FOLDER, location
+from gossip.connectors.lake.location import LAKE_FOLDER, location
 from gossip.engine.identity import HASH_BYTES, tenant_key_id
 from gossip.schemas.config import parsed_key
 from gossip.schemas.credentials import without_credentials
@@ -32,7 +32,7 @@ from gossip.schemas.errors import MisuseError, PermanentError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 FORMAT_VERSION = 1
 LANES = 16

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from inspect import cleandoc
 
 import click
 
 import gossip
-from gossip.flows.cli.completion import walk
 from gossip.flows.cli.main import cli
 
 EXIT_CODES = (
@@ -87,3 +87,18 @@ def escaped(text: str) -> str:
     """
     text = text.replace("\\", "\\e").replace("-", "\\-")
     return "\\&" + text if text.startswith((".", "'")) else text
+
+
+def walk(
+    command: click.Command, name: str, context: click.Context, visit: Callable[[str, click.Context], None]
+) -> None:
+    """Call `visit` with the full name and a context of a command and of every command below it, in order."""
+    here = click.Context(
+        command, context if context.command is not command else None, info_name=name.rsplit(" ", maxsplit=1)[-1]
+    )
+    visit(name, here)
+    if isinstance(command, click.Group):
+        for inner in command.list_commands(here):
+            found = command.get_command(here, inner)
+            if found is not None and not found.hidden:
+                walk(found, f"{name} {inner}", here, visit)

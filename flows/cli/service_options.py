@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 import click
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from gossip.flows.service.endpoint import Board
+    from collections.abc import Callable
 
 
-def lasting_options(command: Callable[..., Any]) -> Callable[..., Any]:
+def service_options(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add `--metrics` and `--log-format`."""
     for option in (
         click.option(
@@ -28,8 +25,8 @@ def lasting_options(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def logged(run: Callable[[], int], log_format: str, *, debug: bool) -> int:
-    """The exit code of a run. With lines for machines, what it raises is one too. Raises what it raises, else."""
-    from gossip.flows.service.journal import log, log_as_json
+    """The exit code of a run. With JSON logs an error becomes a JSON line and a code; otherwise it is raised."""
+    from gossip.flows.service.log import log, log_as_json
     from gossip.schemas.errors import GossipError, MisuseError
     from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
 
@@ -43,26 +40,3 @@ def logged(run: Callable[[], int], log_format: str, *, debug: bool) -> int:
             raise
         log(str(err), "error")
         return EXIT_MISUSE if isinstance(err, MisuseError) else EXIT_INTERNAL
-
-
-@contextmanager
-def served(place: str | None, *, quiet: bool) -> Iterator[Board | None]:
-    """A board that is served at `HOST:PORT`; None for no place. Raises MisuseError.
-
-    To be made before a state is held: a process that shares the lock would keep it for a moment after this one is
-    killed.
-    """
-    from gossip.flows.service.endpoint import Board, Endpoint
-    from gossip.flows.service.journal import log
-
-    if place is None:
-        yield None
-        return
-    board = Board()
-    endpoint = Endpoint(place, board)
-    try:
-        if not quiet:
-            log(f"metrics at {endpoint.url}/metrics")
-        yield board
-    finally:
-        endpoint.close()

@@ -17,9 +17,13 @@ def completion(shell: str) -> None:
     zsh:   eval "$(gossip completion zsh)"                    in ~/.zshrc, after compinit
     fish:  gossip completion fish >~/.config/fish/completions/gossip.fish
     """
-    from gossip.flows.cli.completion import source
+    from click.shell_completion import get_completion_class
 
-    click.echo(source(shell))
+    from gossip.flows.cli.main import VARIABLE, cli
+
+    made = get_completion_class(shell)
+    assert made is not None, "click knows the shells that the command takes"
+    click.echo(made(cli, {}, "gossip", VARIABLE).source())
 
 
 @click.command()

@@ -17,7 +17,7 @@ from gossip.flows.run.lake_names import lake_named
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 
 def write_report(values: Mapping[str, Any]) -> None:

@@ -1,9 +1,7 @@
 """A local cluster: the flow on N processes of this machine, watched by the one that started them.
 
-The children are forked after rules and detector were built, so they start in milliseconds and share that memory. Each
-has a pipe on which it reports: results (from the one that owns the results partition), its error, or its regular end.
-All of them also hold the reading end of one pipe that nobody writes to: when the parent is gone, however it ended, that
-pipe closes and they exit. When one child dies the others would panic or wait for ever, so the parent ends all of them.
+Each child has a pipe on which it reports its results, its error, or its regular end. When one child dies the others
+would panic or wait for ever, so the parent ends all of them.
 """
 
 from __future__ import annotations
@@ -26,7 +24,9 @@ from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
 from bytewax.dataflow import Dataflow
 
+from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.connections import guarded
+from gossip.flows.process.errors import ClusterError, Interrupted, describe, root_cause
 from gossip.flows.process.tuning import leave_worker_alone, settle_heap
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError
 from gossip.schemas.protocols import ResultWriter
@@ -60,25 +60,6 @@ class Farewell(NamedTuple):
     """Called in the parent with what a child said."""
 
 
-class ClusterError(GossipError):
-    """A process of the cluster failed. The text is that process's own error.
-
-    `lasting`: it says of itself that the same would happen again.
-    """
-
-    def __init__(self, text: str, *, lasting: bool = False) -> None:
-        super().__init__(text)
-        self.lasting = lasting
-
-
-class Interrupted(Exception):
-    """A signal asked the run to stop."""
-
-    def __init__(self, number: int) -> None:
-        super().__init__(signal.Signals(number).name)
-        self.number = number
-
-
 @dataclass(slots=True)
 class _Child:
     process: BaseProcess
@@ -100,7 +81,7 @@ class PipeWriter:
     def failed(self, err: BaseException) -> None:
         """Say at once what went wrong: the runtime hides it behind the panic of its own threads."""
         with contextlib.suppress(OSError):
-            self._pipe.send(("error", _told(err)))
+            self._pipe.send(("error", _error_message(err)))
 
     def close(self) -> None:
         """The end is reported by the process, not by its writer."""
@@ -144,20 +125,17 @@ def run_cluster(
     """
     settle_heap()
     addresses = [f"{_LOOPBACK}:{port}" for port in free_ports(processes)]
-    lifeline = os.pipe()
     children: list[_Child] = []
     with _signals() if tick is None else contextlib.nullcontext():
         try:
             for number in range(processes):
-                children.append(_start(number, addresses, make_flow, lifeline, children, farewell))
+                children.append(_start(number, addresses, make_flow, children, farewell))
                 if number < processes - 1:  # the last one connects to all others, and nobody to it
                     _await_listener(children[-1], addresses[number])
             started()
             _follow(children, on_result, tick, farewell)
         finally:
             _end(children)
-            for handle in lifeline:
-                os.close(handle)
 
 
 @contextlib.contextmanager
@@ -222,36 +200,22 @@ def _signals() -> Iterator[None]:
 
 
 def _start(
-    number: int,
-    addresses: list[str],
-    make_flow: FlowFactory,
-    lifeline: tuple[int, int],
-    before: list[_Child],
-    farewell: Farewell | None,
+    number: int, addresses: list[str], make_flow: FlowFactory, before: list[_Child], farewell: Farewell | None
 ) -> _Child:
-    context = multiprocessing.get_context("fork")
-    ours, theirs = context.Pipe(duplex=False)
+    ours, theirs = multiprocessing.Pipe(duplex=False)
     stderr = _scratch()  # closed with its child
 
-    def main() -> None:
-        os.close(lifeline[1])
-        for child in before:
-            child.pipe.close()
-        ours.close()
+    def work() -> None:
+        for pipe in (ours, *(child.pipe for child in before)):
+            pipe.close()
         os.dup2(stderr.fileno(), 2)
         # The runtime writes there when a process comes late; the parent's findings go to the same place.
         os.dup2(stderr.fileno(), 1)
-        _child_main(number, addresses, make_flow, theirs, lifeline[0], farewell)
+        _child_main(number, addresses, make_flow, PipeWriter(theirs))
+        theirs.send(("end", farewell.say(number) if farewell else None))
 
-    process = context.Process(target=main, name=f"gossip-{number}", daemon=True)
-    # A signal between the fork and the child's own handlers would be taken for the parent's: it waits.
-    before_fork = signal.pthread_sigmask(signal.SIG_BLOCK, _STOPPING)
-    try:
-        process.start()
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before_fork)
-    theirs.close()
-    return _Child(process, ours, stderr)
+    with theirs:
+        return _Child(start_child(f"gossip-{number}", work, PipeWriter(theirs).failed), ours, stderr)
 
 
 def _await_listener(child: _Child, address: str) -> None:
@@ -272,56 +236,17 @@ def _await_listener(child: _Child, address: str) -> None:
         time.sleep(0.002)
 
 
-def _child_main(
-    number: int,
-    addresses: list[str],
-    make_flow: FlowFactory,
-    pipe: Connection,
-    lifeline: int,
-    farewell: Farewell | None,
-) -> None:
+def _child_main(number: int, addresses: list[str], make_flow: FlowFactory, writer: PipeWriter) -> None:
     from bytewax._bytewax import cluster_main
 
-    # A terminal, or who stops a service, signals every process; only the parent decides what it means.
-    for each in (*_STOPPING, signal.SIGHUP):
-        signal.signal(each, signal.SIG_IGN)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, _STOPPING)
     leave_worker_alone()
-    threading.Thread(target=_exit_with_parent, args=(lifeline,), daemon=True).start()
-    try:
-        flow = guarded(make_flow(lambda: PipeWriter(pipe), number), addresses, PipeWriter(pipe).failed)
-        cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
-        pipe.send(("end", farewell.say(number) if farewell else None))
-    except BaseException as err:
-        with contextlib.suppress(OSError):
-            pipe.send(("error", _told(err)))
-        os._exit(1)
-    # Skips the runtime's own threads, which have nothing left to do and may not end by themselves.
-    os._exit(0)
+    flow = guarded(make_flow(lambda: writer, number), addresses, writer.failed)
+    cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
 
 
-def _exit_with_parent(lifeline: int) -> None:
-    os.read(lifeline, 1)
-    os._exit(1)
-
-
-def describe(err: BaseException) -> str:
-    """One line for an exception of a flow: what our own code raised, not the runtime's wrapping of it."""
-    err = root_cause(err)
-    text = str(err) if isinstance(err, GossipError) else f"{type(err).__name__}: {err}"
-    return " ".join(text.split())
-
-
-def _told(err: BaseException) -> tuple[str, bool]:
+def _error_message(err: BaseException) -> tuple[str, bool]:
     """What a child says of its error: one line, and whether it would happen again."""
     return describe(err), isinstance(root_cause(err), PermanentError | MisuseError)
-
-
-def root_cause(err: BaseException) -> BaseException:
-    """What our own code raised, under the layers that the runtime put around it."""
-    while err.__cause__ is not None and not isinstance(err, GossipError):
-        err = err.__cause__
-    return err
 
 
 def _follow(
@@ -383,10 +308,7 @@ def _end(children: list[_Child]) -> None:
         if child.process.is_alive() and not child.ended:
             child.process.kill()
     for child in children:
-        child.process.join(_END_SECONDS)
-        if child.process.is_alive():
-            child.process.kill()
-            child.process.join()
+        end_child(child.process, _END_SECONDS)
         child.pipe.close()
         child.stderr.close()
 

@@ -15,6 +15,10 @@ import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from bytewax import operators as op
+from bytewax.inputs import DynamicSource, StatelessSourcePartition
+
+from gossip.operators.failures import reported
 from gossip.schemas.errors import RetryableError
 
 if TYPE_CHECKING:
@@ -37,24 +41,29 @@ class _End(NamedTuple):
     inode: str
 
 
+class _Guard(DynamicSource[None], StatelessSourcePartition[None]):
+    """A source of nothing, for the moment at which it is built: between connecting and receiving."""
+
+    def __init__(self, addresses: Sequence[str], failed: Callable[[BaseException], None]) -> None:
+        self._addresses = addresses
+        self._failed = failed
+
+    def build(self, step_id: str, worker_index: int, worker_count: int) -> _Guard:
+        with reported(self._failed):
+            check(self._addresses)
+        return self
+
+    def next_batch(self) -> list[None]:
+        raise StopIteration
+
+
 def guarded(flow: Dataflow, addresses: Sequence[str], failed: Callable[[BaseException], None]) -> Dataflow:
-    """The flow of a worker of a cluster whose processes have these addresses.
+    """The flow of a worker, with a first step that checks its connections to the processes at these addresses.
 
-    Asks before the first source says what it has: the runtime builds a flow between connecting and receiving. `failed`
-    is told at once what is wrong: the runtime waits for the stranger before it lets an error through.
+    `failed` is told at once what is wrong: the runtime waits for the stranger before it lets an error through.
     """
-    source = next(step.source for step in flow.substeps if hasattr(step, "source"))
-    listed = source.list_parts
-
-    def list_parts() -> list[str]:
-        try:
-            check(addresses)
-        except RetryableError as err:
-            failed(err)
-            raise
-        return listed()
-
-    source.list_parts = list_parts
+    op.input("guard", flow, _Guard(addresses, failed))
+    flow.substeps.insert(0, flow.substeps.pop())
     return flow
 
 

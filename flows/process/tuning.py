@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import gc
+import os
 import sys
 from pathlib import Path
 
@@ -40,3 +41,8 @@ def set_slack(nanoseconds: int) -> None:
     """
     with contextlib.suppress(OSError):
         Path("/proc/self/timerslack_ns").write_text(str(nanoseconds))
+
+
+def usable_cpus() -> int:
+    """Processors that this process may run on: at most so many processes are of use."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 VARIABLE = "GOSSIP_STATE"
 STORAGE_HELP = "Option of the object store, such as AWS_REGION=eu-north-1; may be given again."
@@ -45,7 +45,7 @@ def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Lo
 
 def find_lake(place: str, options: Iterable[str]) -> Location:
     """The lake that a user named, with the options of its store. Raises MisuseError; options are in no message."""
-    from gossip.connectors.lake.storage import find_location
+    from gossip.connectors.lake.location import find_location
 
     return find_location(place, storage_options(options))
 

@@ -85,11 +85,11 @@ class Session:
         if self._to is None:
             return
         from gossip.connectors.kafka.events import staged_lanes
-        from gossip.flows.run.topic import apart
+        from gossip.flows.process.child import run_in_child
 
         lanes = staged_lanes(self.state.folder)
         if lanes:
-            apart(lambda: [self.memory.outbox(lane) for lane in lanes])
+            run_in_child(lambda: [self.memory.outbox(lane) for lane in lanes])
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
         """Write the run's row; what is pending is over then, unless it is to be kept. Raises errors of the storage."""

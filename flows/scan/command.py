@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import visible
 from gossip.engine.rules.model import RuleSet
-from gossip.flows.process.cluster import Interrupted
+from gossip.flows.process.errors import Interrupted
 from gossip.flows.process.stdio import say, say_compiling, tell
 from gossip.flows.run.detector import build_first_look, detector_maker
 from gossip.flows.run.report import RunReport

@@ -1,6 +1,6 @@
 """The bounded scan as a dataflow.
 
-    lanes -> units -> redistribute -> open, decode, detect -> results -> sink
+    plans -> units -> spread -------> open, decode, detect -> results -> sink
       \\-> history, plan -> ahead -------------> attribute --/
 
 Run it by `gossip scan`, or, as any Bytewax flow, by `python -m bytewax.run "gossip.flows.scan:flow('PATH',
@@ -25,7 +25,7 @@ from gossip.operators.commit import commit
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
 from gossip.operators.follow import FollowSource
 from gossip.operators.novelty import new_secrets
-from gossip.operators.planners import LaneSource
+from gossip.operators.planners import PlannerSource
 from gossip.operators.scan import scan
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import MisuseError
@@ -47,8 +47,8 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
     targets = worker.config.targets
     placed = frozenset(target.index for target in targets if target.option("mode") == "history")
     flow = Dataflow("gossip_scan")
-    lanes = LaneSource(worker) if worker.rounds is None else FollowSource(worker, worker.rounds)
-    planned = op.input("lanes", flow, lanes)
+    planners = PlannerSource(worker) if worker.rounds is None else FollowSource(worker, worker.rounds)
+    planned = op.input("planners", flow, planners)
     units = op.filter_map("units", planned, lambda item: item if isinstance(item, ScanUnit) else None)
     plans: Stream[HistoryUnit | PlanReport] = op.filter_map(
         "plans", planned, lambda item: None if isinstance(item, ScanUnit) else item

@@ -20,7 +20,7 @@ from gossip.schemas.errors import GossipError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
     from gossip.schemas.units import Target

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
+from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.targets.naming import STDIN
 from gossip.flows.targets.urls import is_elsewhere
 
@@ -15,11 +16,6 @@ ONE_PROCESS_BYTES_MAX = 8 * 1024 * 1024
 """Smaller inputs are done before a second process has started."""
 _PACK_INFLATION = 6
 """Content bytes in a byte of pack, at least; to tell small repositories from others."""
-
-
-def usable_cpus() -> int:
-    """Processors that this process may run on: at most so many processes are of use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def processes_for(config: ScanConfig) -> int:

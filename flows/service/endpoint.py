@@ -5,22 +5,20 @@ A thread would not do: the watch forks workers, and a watch that hangs must stil
 
 from __future__ import annotations
 
-import contextlib
-import mmap
-import multiprocessing
-import os
-import signal
-import threading
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from struct import Struct
 from typing import TYPE_CHECKING
 
+from gossip.flows.process.child import child
 from gossip.flows.process.http import Handler, Server, listen, url_of
+from gossip.flows.service.log import log, log_failure
+from gossip.operators.shared import shared_bytes
 
 if TYPE_CHECKING:
     import socket
     from collections.abc import Callable, Mapping
-    from multiprocessing.process import BaseProcess
 
 STALE_SECONDS = 60.0
 """A watch that has said nothing for so long hangs: it says something every half second."""
@@ -30,11 +28,11 @@ _HEAD = Struct("qdqq")
 _TEXT = "text/plain; version=0.0.4; charset=utf-8"
 
 
-class Board:
+class MetricsPage:
     """A page in memory that forked processes share. One writes, the others read."""
 
     def __init__(self) -> None:
-        self._memory = mmap.mmap(-1, _HEAD.size + PAGE_BYTES_MAX)
+        self._memory = shared_bytes(_HEAD.size + PAGE_BYTES_MAX)
         self._sequence = 0
         self.put("", ready=False)
 
@@ -50,51 +48,36 @@ class Board:
         """The page, seconds since the last sign of life, whether the watch is ready."""
         while True:
             before, when, ready, size = _HEAD.unpack_from(self._memory, 0)
-            data = self._memory[_HEAD.size : _HEAD.size + size]
+            data = bytes(self._memory[_HEAD.size : _HEAD.size + size])
             after = _HEAD.unpack_from(self._memory, 0)[0]
             if before == after and not before % 2:
                 return data, time.monotonic() - when, bool(ready)
             time.sleep(0.001)
 
 
-class Endpoint:
-    """Serves a board until it is closed, or the process that made it is gone."""
+@contextmanager
+def served(place: str | None, *, quiet: bool) -> Iterator[MetricsPage | None]:
+    """A page that is served at `HOST:PORT`; None for no place. Raises MisuseError where nobody can listen there.
 
-    def __init__(self, place: str, board: Board) -> None:
-        """Listens at once. Raises MisuseError where that is not possible, or `place` is no HOST:PORT."""
-        listener = listen(place, "--metrics")
-        self.url = url_of(listener)
-        self._lifeline = os.pipe()
-        context = multiprocessing.get_context("fork")
-        self._process: BaseProcess = context.Process(target=self._serve, args=(listener, board), daemon=True)
-        self._process.start()
+    To be entered before a state is held: a process that shares the lock would keep it for a moment after this one is
+    killed.
+    """
+    if place is None:
+        yield None
+        return
+    page, listener = MetricsPage(), listen(place, "--metrics")
+    url = url_of(listener)
+    with child("gossip-metrics", lambda: _Server(listener, page).serve_forever(), log_failure("serve metrics")):
         listener.close()
-        os.close(self._lifeline[0])
-
-    def close(self) -> None:
-        """End it. Never raises."""
-        with contextlib.suppress(OSError):
-            os.close(self._lifeline[1])
-        self._process.kill()
-        self._process.join()
-
-    def _serve(self, listener: socket.socket, board: Board) -> None:
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            signal.signal(number, signal.SIG_IGN)
-        os.close(self._lifeline[1])
-        threading.Thread(target=_exit_with, args=(self._lifeline[0],), daemon=True).start()
-        _Server(listener, board).serve_forever()
-
-
-def _exit_with(lifeline: int) -> None:
-    os.read(lifeline, 1)
-    os._exit(0)
+        if not quiet:
+            log(f"metrics at {url}/metrics")
+        yield page
 
 
 class _Server(Server):
-    def __init__(self, listener: socket.socket, board: Board) -> None:
+    def __init__(self, listener: socket.socket, shown: MetricsPage) -> None:
         super().__init__(listener, _Handler)
-        self.board = board
+        self.shown = shown
 
 
 class _Handler(Handler):
@@ -103,26 +86,30 @@ class _Handler(Handler):
     def respond(self) -> tuple[int, bytes, Mapping[str, str]]:
         """The page of a path."""
         page = _PAGES.get(self.path.partition("?")[0])
-        code, text = (404, b"there are /metrics, /healthz and /readyz\n") if page is None else page(self.server.board)
+        code, text = (404, b"there are /metrics, /healthz and /readyz\n") if page is None else page(self.server.shown)
         return code, text, {"Content-Type": _TEXT}
 
 
-def _metrics(board: Board) -> tuple[int, bytes]:
-    page, age, _ = board.get()
+def _metrics(shown: MetricsPage) -> tuple[int, bytes]:
+    page, age, _ = shown.get()
     extra = "# HELP gossip_heartbeat_age_seconds Seconds since the watch's last sign of life.\n"
     extra += f"# TYPE gossip_heartbeat_age_seconds gauge\ngossip_heartbeat_age_seconds {age:.3f}\n"
     return 200, page + extra.encode()
 
 
-def _alive(board: Board) -> tuple[int, bytes]:
-    _, age, _ = board.get()
+def _alive(shown: MetricsPage) -> tuple[int, bytes]:
+    _, age, _ = shown.get()
     return (200, b"ok\n") if age < STALE_SECONDS else (503, f"no sign of life for {age:.0f} s\n".encode())
 
 
-def _ready(board: Board) -> tuple[int, bytes]:
-    _, _, ready = board.get()
-    code, text = _alive(board)
+def _ready(shown: MetricsPage) -> tuple[int, bytes]:
+    _, _, ready = shown.get()
+    code, text = _alive(shown)
     return (code, text) if code != 200 or ready else (503, b"the workers do not run\n")
 
 
-_PAGES: dict[str, Callable[[Board], tuple[int, bytes]]] = {"/healthz": _alive, "/metrics": _metrics, "/readyz": _ready}
+_PAGES: dict[str, Callable[[MetricsPage], tuple[int, bytes]]] = {
+    "/healthz": _alive,
+    "/metrics": _metrics,
+    "/readyz": _ready,
+}

@@ -1,15 +1,14 @@
-"""What a watch says while it runs: findings to its outputs, a line on stderr for whatever else happens."""
+"""What a service makes of results: findings to its outputs, counts to its metrics, a line for losses and rounds."""
 
 from __future__ import annotations
 
 import time
 from collections import defaultdict
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
-from gossip.connectors.report.display import counted, json_utf8, visible
-from gossip.flows.process.stdio import say
+from gossip.connectors.report.display import counted
+from gossip.flows.service.log import log
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.summary import LOSSES_REMEMBERED_MAX, Totals
 
@@ -25,32 +24,6 @@ if TYPE_CHECKING:
 
 LOSSES_SAID_MAX = 5
 """Of one round; the lake has them all."""
-
-
-Level = Literal["info", "warning", "error"]
-
-
-@dataclass(slots=True)
-class _Form:
-    json: bool = False
-
-
-_FORM = _Form()
-
-
-def log_as_json() -> None:
-    """From now on, in this process and those that it forks, a line is a JSON object."""
-    _FORM.json = True
-
-
-def log(text: str, level: Level = "info", **fields: str | float) -> None:
-    """One line with the time on stderr. `fields` say the same in pieces, for machines."""
-    now = datetime.now(UTC)
-    if _FORM.json:
-        record = {"time": f"{now:%Y-%m-%dT%H:%M:%S}.{now.microsecond // 1000:03d}Z", "level": level, "message": text}
-        say(json_utf8(record | fields).decode() + "\n")
-    else:
-        say(f"{now:%Y-%m-%dT%H:%M:%SZ} gossip: {visible(text)}\n")
 
 
 class Lasting:
@@ -88,7 +61,7 @@ class Journal:
         *,
         quiet: bool,
         clock: Callable[[], float] = time.monotonic,
-        metrics: Metrics | None = None,
+        metrics: Metrics,
     ) -> None:
         self._metrics = metrics
         self._report = report
@@ -111,15 +84,13 @@ class Journal:
             detail = f": {loss.detail}" if loss.detail else ""
             name = self._names[target]
             log(f"{name}: not scanned: {loss.kind} {loss.where}{detail}", "warning", target=name, kind=loss.kind)
-        if self._metrics is not None:
-            self._metrics.take(result)
+        self._metrics.take(result)
         current.totals.add(result.totals)
         before = self._report.levels.copy()
         self._report.write(result)
         new = self._report.levels - before
         current.findings += new.total()
-        if self._metrics is not None:
-            self._metrics.findings.update(new)
+        self._metrics.findings.update(new)
         if isinstance(result, TargetEnd):
             self._ended(target, self._rounds.pop(target))
 

@@ -1,46 +1,139 @@
-"""What watches and streams do when a cluster of workers has failed: wait, longer each time, and begin anew."""
+"""The loop of a watch and of a stream: one cluster after the other, until a signal.
+
+The first signal drains: sources give nothing more, and what is under way is committed. The second ends at once. A
+cluster that fails is followed by another, after a pause that grows. Nothing is handed from one to the next: what was
+not committed is done again, as after a crash.
+"""
 
 from __future__ import annotations
 
 import random
+import signal
 import time
-from typing import TYPE_CHECKING
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
 
-from gossip.flows.service.journal import log
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from gossip.flows.process.cluster import ClusterError
+from gossip.flows.process.cluster import FlowFactory, run_cluster
+from gossip.flows.process.errors import ClusterError
+from gossip.flows.service.endpoint import MetricsPage
+from gossip.flows.service.journal import Lasting
+from gossip.flows.service.log import log
+from gossip.flows.service.metrics import Metrics
+from gossip.operators.rounds import Rounds
+from gossip.schemas.protocols import Reporter
+from gossip.schemas.results import Result
 
 RESTARTS_MAX = 10
 """Failures in a row after which a watch or a stream gives up."""
 RESTART_SECONDS, RESTART_SECONDS_MAX = 1.0, 60.0
 HEALTHY_SECONDS = 300.0
 """A cluster that lived so long did not fail in a row with the one before."""
+DRAIN_SECONDS = 8.0
+"""How long what is under way may take to be committed after a stop. What is not is done again by the next one."""
 
 
-def in_a_row(failures: int, lived: float) -> int:
-    """How many failures there are in a row with one more, of a cluster that lived so many seconds."""
-    return 1 if lived > HEALTHY_SECONDS else failures + 1
+class _Late(Exception):
+    """A drain took too long."""
 
 
-def is_hopeless(err: ClusterError, failures: int) -> bool:
-    """Whether another attempt would be of no use."""
-    return err.lasting or failures > RESTARTS_MAX
+class Service(ABC):
+    """Runs the clusters that its heir makes. One object a process: it owns the signals."""
 
+    def __init__(self, reporters: Sequence[Reporter], page: MetricsPage | None, *, quiet: bool) -> None:
+        self.stopped: signal.Signals | None = None
+        """The signal that ended the service."""
+        self.failures = 0
+        """Of clusters, in a row."""
+        self.metrics = Metrics()
+        self.reporters = [Lasting(reporter) for reporter in reporters]
+        self.page = page
+        self.quiet = quiet
+        self._rounds: Rounds | None = None
+        self._drain_until: float | None = None
 
-def wait_for_restart(
-    err: ClusterError,
-    failures: int,
-    going_on: Callable[[], bool],
-    clock: Callable[[], float],
-    meanwhile: Callable[[], None] = lambda: None,
-) -> None:
-    """Say what failed, and wait before the next attempt as long as `going_on` says so."""
-    wait = min(RESTART_SECONDS * 2 ** (failures - 1), RESTART_SECONDS_MAX) * random.uniform(0.8, 1.2)  # noqa: S311
-    log(f"{err}; starting again in {wait:.0f} s; nothing is lost", "error", failures=failures)
-    deadline = clock() + wait
-    while going_on() and clock() < deadline:
-        meanwhile()
-        time.sleep(0.1)
+    @abstractmethod
+    def cluster(self) -> bool:
+        """Make one cluster and `supervise` it; whether another is to follow. Raises ClusterError."""
+
+    @abstractmethod
+    def tick(self, now: float) -> None:
+        """Called about twice a second while a cluster runs; what it raises ends the cluster."""
+
+    def take_signals(self) -> None:
+        """From now on SIGINT and SIGTERM drain."""
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, self._on_signal)
+
+    def loop(self) -> None:
+        """Until a signal, or the last cluster. Raises ClusterError once restarts do not help, and errors of outputs."""
+        while self.stopped is None:
+            began = time.monotonic()
+            try:
+                if not self.cluster():
+                    return
+            except _Late:
+                self.say("not everything that was under way was committed in time; the next start goes on with it")
+            except ClusterError as err:
+                self.failures = 1 if time.monotonic() - began > HEALTHY_SECONDS else self.failures + 1
+                if err.lasting or self.failures > RESTARTS_MAX:
+                    raise
+                self._pause(err)
+                continue
+            self.failures = 0
+
+    def supervise(
+        self, processes: int, rounds: Rounds, make_flow: FlowFactory, on_result: Callable[[Result], None]
+    ) -> None:
+        """Run a cluster whose sources end when `rounds` are stopped. Raises what `run_cluster` does."""
+        self._drain_until, self._rounds = None, rounds
+        try:
+            if self.stopped is None:  # a signal may have come before there was anything to drain
+                run_cluster(processes, make_flow, on_result, tick=self._tick)
+        finally:
+            self.metrics.end()
+            self.show()
+
+    @property
+    def draining(self) -> bool:
+        """Whether the cluster was asked to end."""
+        return self._drain_until is not None
+
+    def drain(self) -> None:
+        """Let the cluster end once what is under way was committed."""
+        if self._rounds is not None and not self._rounds.stopping:
+            self._rounds.stop()
+            self._drain_until = time.monotonic() + DRAIN_SECONDS
+
+    def show(self) -> None:
+        """Put the metrics on their page, which is a sign of life too."""
+        if self.page is not None:
+            self.metrics.look()
+            self.page.put(self.metrics.text(), ready=self.metrics.running)
+
+    def say(self, text: str) -> None:
+        """Log a line that is no problem."""
+        if not self.quiet:
+            log(text)
+
+    def _on_signal(self, number: int, _frame: object) -> None:
+        if self.stopped is not None:
+            raise _Late
+        self.stopped = signal.Signals(number)
+        self.drain()
+
+    def _tick(self) -> None:
+        self.show()
+        now = time.monotonic()
+        if self._drain_until is not None and now > self._drain_until:
+            raise _Late
+        self.tick(now)
+
+    def _pause(self, err: ClusterError) -> None:
+        self.metrics.restarts += 1
+        wait = min(RESTART_SECONDS * 2 ** (self.failures - 1), RESTART_SECONDS_MAX)
+        wait *= random.uniform(0.8, 1.2)  # noqa: S311 - spreads load
+        log(f"{err}; starting again in {wait:.0f} s; nothing is lost", "error", failures=self.failures)
+        deadline = time.monotonic() + wait
+        while self.stopped is None and time.monotonic() < deadline:
+            self.show()
+            time.sleep(0.1)

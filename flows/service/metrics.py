@@ -1,4 +1,4 @@
-"""What a watch measures of itself, in the text format of Prometheus.
+"""What a watch or a stream measures of itself, in the text format of Prometheus.
 
 No label is a path, a URL or a name: targets are labelled by a short hash, which `gossip status` translates. Counters
 begin at 0 with the process; what outlives it is in the lake.
@@ -6,31 +6,26 @@ begin at 0 with the process; what outlives it is in the lake.
 
 from __future__ import annotations
 
-import mmap
 import time
 from collections import Counter
 from dataclasses import dataclass, field
-from struct import Struct, calcsize
 from typing import TYPE_CHECKING, Any
 
 import gossip
 from gossip.engine.identity import TAG_DISPLAY, derive
+from gossip.operators.shared import shared_counters
 from gossip.schemas.stream import StreamResult
 from gossip.schemas.summary import Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from gossip.connectors.state.folder import State
     from gossip.operators.rounds import Rounds
     from gossip.schemas.results import Result
 
 TARGETS_LABELLED_MAX = 1000
 """Series of single targets end there: a monitoring system pays for each. Totals go on."""
 LABEL_CHARS = 12
-_CELL = calcsize("q")
-_COMMITS, _NANOSECONDS, _LAST, _PER_WORKER = 0, 1, 2, 3
-_STANDING = Struct("qqqq")
 
 
 def label_of(name: str) -> str:
@@ -39,40 +34,36 @@ def label_of(name: str) -> str:
 
 
 class CommitClock:
-    """What commits cost, in memory that forked workers share. Each worker has cells of its own."""
+    """What commits cost, in counters that forked workers share. Each worker writes its own."""
 
     def __init__(self, workers: int) -> None:
-        self._cells = memoryview(mmap.mmap(-1, _CELL * _PER_WORKER * workers)).cast("q")
-        self._workers = workers
+        self._commits, self._nanoseconds, self._last = (shared_counters(workers) for _ in range(3))
 
     def add(self, worker: int, seconds: float) -> None:
-        """A worker has committed."""
-        at, spent = worker * _PER_WORKER, int(seconds * 1e9)
-        self._cells[at + _NANOSECONDS] += spent
-        self._cells[at + _LAST] = spent
-        self._cells[at + _COMMITS] += 1
+        """Count a commit of the worker with this number."""
+        self._last[worker] = int(seconds * 1e9)
+        self._nanoseconds[worker] += self._last[worker]
+        self._commits[worker] += 1
 
     def totals(self) -> tuple[int, float, float]:
         """Commits, the seconds that they took, and the longest of the last ones."""
-        ats = [worker * _PER_WORKER for worker in range(self._workers)]
-        last = max(self._cells[at + _LAST] for at in ats)
-        spent = sum(self._cells[at + _NANOSECONDS] for at in ats)
-        return sum(self._cells[at + _COMMITS] for at in ats), spent / 1e9, last / 1e9
+        return sum(self._commits), sum(self._nanoseconds) / 1e9, max(self._last) / 1e9
 
 
-class Standing:
+class LakeGauges:
     """What a process beside measures of the lake from time to time, in memory that it shares with this one."""
 
     def __init__(self) -> None:
-        self._memory = mmap.mmap(-1, _STANDING.size)
+        self._values = shared_counters(4)
 
     def put(self, *, parked: int, files: int, size: int) -> None:
         """Units that are parked, files of the lake's tables, and their bytes."""
-        _STANDING.pack_into(self._memory, 0, int(time.time()), parked, files, size)
+        for number, value in enumerate((parked, files, size, int(time.time()))):  # the time last: it says "measured"
+            self._values[number] = value
 
     def get(self) -> tuple[int, int, int, int]:
         """Time of the measurement (0: none yet), parked units, files, bytes."""
-        when, parked, files, size = _STANDING.unpack_from(self._memory, 0)
+        parked, files, size, when = self._values
         return when, parked, files, size
 
 
@@ -92,7 +83,7 @@ class Metrics:
 
     clock: Callable[[], float] = time.monotonic
     wall: Callable[[], float] = time.time
-    standing: Standing = field(default_factory=Standing)
+    gauges: LakeGauges = field(default_factory=LakeGauges)
     running: bool = False
     """A cluster runs."""
     restarts: int = 0
@@ -176,7 +167,7 @@ class Metrics:
         page.counted("gossip_skipped_total", "Documents left out by policy, by reason.", "reason", self.totals.skipped)
         self._commit_page(page)
         self._target_page(page)
-        when, parked, files, size = self.standing.get()
+        when, parked, files, size = self.gauges.get()
         if when:
             page.one("gossip_parked_units", "gauge", "Units given up on until they are unparked.", parked)
             page.one("gossip_lake_files", "gauge", "Data files that the lake's tables name.", files)
@@ -247,19 +238,3 @@ class _Page:
 
 def _quoted(text: str) -> str:
     return text.replace("\\", "\\\\").replace("\n", "\\n").replace('"', '\\"')
-
-
-def measure_lake(state: State, standing: Standing) -> None:
-    """Measure what takes a look at the lake. In a process beside: what loads the Delta library must not fork workers.
-
-    Raises the lake's errors.
-    """
-    from gossip.connectors.lake.maintain import sizes
-    from gossip.connectors.lake.storage import LakeMissingError
-    from gossip.flows.cli.state import parked_units
-
-    try:
-        files, size = sizes(state.lake)
-        standing.put(parked=len(parked_units(state.lake, state.folder)), files=files, size=size)
-    except LakeMissingError:
-        return  # nothing was committed yet

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import signal
-import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
@@ -12,18 +10,19 @@ from typing import TYPE_CHECKING
 from bytewax import operators as op
 from bytewax.dataflow import Dataflow
 
-from gossip.connectors.kafka.channel import KafkaChannel, Route
+from gossip.connectors.kafka.channel import KafkaChannel
 from gossip.connectors.kafka.positions import PositionKeeper
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
-from gossip.flows.process.cluster import ClusterError, run_cluster
+from gossip.flows.process.errors import ClusterError
 from gossip.flows.run.report import RunReport
-from gossip.flows.service.journal import Journal, Lasting, log
-from gossip.flows.service.loop import in_a_row, is_hopeless, wait_for_restart
-from gossip.flows.service.metrics import CommitClock, Metrics
+from gossip.flows.service.journal import Journal
+from gossip.flows.service.loop import Service
+from gossip.flows.service.metrics import CommitClock
 from gossip.flows.stream.heap import give_back, settle_stream
+from gossip.flows.stream.settings import StreamPlan
 from gossip.operators.emit import PARTITION, ResultSink
-from gossip.operators.messages import Judging, PartitionJudge, read_version
+from gossip.operators.messages import PartitionJudge, read_version
 from gossip.operators.rounds import Rounds
 from gossip.operators.stream import Streaming, StreamSource, stream
 from gossip.schemas.errors import GossipError, RetryableError
@@ -34,39 +33,15 @@ if TYPE_CHECKING:
 
     from gossip.engine.detect.detector import Detector
     from gossip.flows.run.session import Session
-    from gossip.flows.service.endpoint import Board
-    from gossip.schemas.config import ScanConfig
+    from gossip.flows.service.endpoint import MetricsPage
     from gossip.schemas.protocols import Reporter, ResultWriter
     from gossip.schemas.results import Result
     from gossip.schemas.stream import Channel, StreamLedger
     from gossip.schemas.summary import Summary
 
-DRAIN_SECONDS = 8.0
-"""How long what is under way may take to be committed after a stop. What is not is done again by the next one."""
 STORE_SECONDS = 1.0
 VERDICTS_PAUSE = timedelta(seconds=30)
 """How long a verdict may take to have an effect."""
-
-
-class _Late(Exception):
-    """A drain took too long."""
-
-
-@dataclass(frozen=True, slots=True)
-class StreamPlan:
-    """What a stream does, settled before it starts."""
-
-    config: ScanConfig
-    route: Route
-    judging: Judging
-    processes: int
-    once: bool = False
-    quiet: bool = False
-
-    @property
-    def keeps_positions(self) -> bool:
-        """Whether nothing else does: findings are only printed."""
-        return not self.route.outputs and self.route.ledger is None
 
 
 def build_flow(streaming: Streaming, writer: Callable[[], ResultWriter]) -> Dataflow:
@@ -77,67 +52,42 @@ def build_flow(streaming: Streaming, writer: Callable[[], ResultWriter]) -> Data
     return flow
 
 
-class StreamRun:
-    """Runs until a signal, or with `once` to the end. One object a process: it owns the signals."""
+class StreamService(Service):
+    """Judges the messages of a topic until a signal, or with `once` to its end."""
 
     def __init__(
         self,
         plan: StreamPlan,
         detector: Detector,
         reporters: Sequence[Reporter],
-        session: Session | None = None,
-        clock: Callable[[], float] = time.monotonic,
+        session: Session | None,
+        page: MetricsPage | None,
     ) -> None:
-        self._detector = detector
-        self._session = session
-        self._clock = clock
-        self._stopped: signal.Signals | None = None
-        self._drain_until: float | None = None
-        self._rounds: Rounds | None = None
-        self._reporters = [Lasting(reporter) for reporter in reporters]
-        self._store_due = 0.0
-        self.board: Board | None = None
-        """Where metrics are shown, for somebody who serves them."""
-        self._metrics = Metrics()
+        super().__init__(reporters, page, quiet=plan.quiet)
         if session is not None:
             plan = replace(plan, route=replace(plan.route, ledger=self._ledger))
-        self._keeper = PositionKeeper(plan.route.client, plan.route.group) if plan.keeps_positions else None
         self._plan = plan
-        self.report = self._new_report()
-
-    @property
-    def stopped(self) -> bool:
-        """Whether a signal ended it."""
-        return self._stopped is not None
+        self._detector = detector
+        self._session = session
+        self._keeper = PositionKeeper(plan.route.client, plan.route.group) if plan.keeps_positions else None
+        self._store_due = 0.0
+        self.report = RunReport(plan.config, self.reporters, detector.rule_set)
 
     def run(self) -> Summary:
         """The totals of all clusters. Raises ClusterError once restarts do not help, and what an output raises."""
-        for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, self._on_signal)
-        failures = 0
-        ended = False
+        self.take_signals()
         if self._session is not None:
             self._session.begin(self._plan.config, self._detector)
             self.report.summary.policy_hash = self._session.context.policy_hash
-        self._say(self._beginning())
+        self.say(self._beginning())
         try:
-            while self._stopped is None and not ended:
-                began = self._clock()
-                try:
-                    self._cluster()
-                    ended = True
-                except ClusterError as err:
-                    failures = in_a_row(failures, self._clock() - began)
-                    if is_hopeless(err, failures):
-                        raise
-                    self._metrics.restarts += 1
-                    wait_for_restart(err, failures, lambda: self._stopped is None, self._clock, self._show)
+            self.loop()
         finally:
             self.report.close()
             if self._session is not None:
                 self._session.end(self.report.summary)
-        if self._stopped is not None:
-            self._say(f"stopped by {self._stopped.name}; nothing is lost")
+        if self.stopped is not None:
+            self.say(f"stopped by {self.stopped.name}; nothing is lost")
         return self.report.summary
 
     def _beginning(self) -> str:
@@ -146,18 +96,6 @@ class StreamRun:
             f"reading {counted(plan.route.source.partitions, 'partition')} of {plan.route.source.address} as group "
             f"{plan.route.group} with {counted(len(self._detector.rule_set.rules), 'rule')}"
         )
-
-    def _show(self) -> None:
-        """Let everybody see how it goes."""
-        if self.board is not None:
-            self.board.put(self._metrics.text(), ready=self._metrics.running)
-
-    def _say(self, text: str) -> None:
-        if not self._plan.quiet:
-            log(text)
-
-    def _new_report(self) -> RunReport:
-        return RunReport(self._plan.config, self._reporters, self._detector.rule_set)
 
     def _ledger(self, partition: int) -> StreamLedger:
         from gossip.connectors.lake.stream import StreamLane
@@ -175,21 +113,9 @@ class StreamRun:
         verdicts = Verdicts(self._session.state.lake, self._plan.config.tenant, VERDICTS_PAUSE)
         return lambda: verdicts.on(self._plan.judging.item.hex())
 
-    def _on_signal(self, number: int, _frame: object) -> None:
-        """The first signal drains, the second one ends at once."""
-        if self._stopped is not None:
-            raise _Late
-        self._stopped = signal.Signals(number)
-        if self._rounds is not None:
-            self._rounds.stop()
-            self._drain_until = self._clock() + DRAIN_SECONDS
-
-    def _cluster(self) -> None:
-        plan = self._plan
-        rounds = self._rounds = Rounds(0)
-        if self._stopped is not None:
-            return
-        config = plan.config
+    def cluster(self) -> bool:
+        """Run a cluster from the stored positions on; one that ends well is the last."""
+        plan, config, rounds = self._plan, self._plan.config, Rounds(0)
 
         def channel(partition: int) -> Channel:
             return KafkaChannel(plan.route, partition)
@@ -200,15 +126,15 @@ class StreamRun:
 
         def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
             settle_stream()
-            told = writer().failed
-            streaming = Streaming(plan.route.source.partitions, rounds, channel, judge, told, once=plan.once)
+            failed = writer().failed
+            streaming = Streaming(plan.route.source.partitions, rounds, channel, judge, failed, once=plan.once)
             streaming.took = partial(commits.add, number)
             return build_flow(streaming, writer)
 
         commits = CommitClock(plan.processes)
-        self._metrics.begin((), rounds, commits, rules=len(self._detector.rule_set.rules), absent=0)
-        self._show()
-        journal = Journal(self.report, (config.targets[0].name,), quiet=plan.quiet, metrics=self._metrics)
+        self.metrics.begin((), rounds, commits, rules=len(self._detector.rule_set.rules), absent=0)
+        self.show()
+        journal = Journal(self.report, (config.targets[0].name,), quiet=plan.quiet, metrics=self.metrics)
 
         def on_result(result: Result) -> None:
             journal.write(result)
@@ -217,21 +143,15 @@ class StreamRun:
 
         give_back()
         try:
-            run_cluster(plan.processes, make_flow, on_result, tick=self._tick)
+            self.supervise(plan.processes, rounds, make_flow, on_result)
             self._store()
-        except _Late:
-            self._say("not everything that was under way was committed in time; the next start goes on with it")
         finally:
-            self._metrics.end()
-            self._show()
             if self._keeper is not None:
                 self._keeper.close()
+        return False
 
-    def _tick(self) -> None:
-        self._show()
-        now = self._clock()
-        if self._drain_until is not None and now > self._drain_until:
-            raise _Late
+    def tick(self, now: float) -> None:
+        """Store the positions about once a second, where nothing else does."""
         if now >= self._store_due:
             self._store_due = now + STORE_SECONDS
             self._store()

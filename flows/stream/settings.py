@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from gossip.connectors.kafka.address import Address, parse_address
-from gossip.connectors.kafka.channel import RECORD_OVERHEAD_BYTES, Outputs, Route, Start
+from gossip.connectors.kafka.channel import RECORD_OVERHEAD_BYTES, Outputs, Route
 from gossip.connectors.kafka.client import Client
 from gossip.engine.findings import item_of
+from gossip.flows.process.tuning import usable_cpus
+from gossip.flows.service.durations import seconds_of
+from gossip.flows.stream.options import StreamOptions
 from gossip.operators.messages import Judging
+from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -19,35 +23,33 @@ CONNECTOR = "kafka"
 
 
 @dataclass(frozen=True, slots=True)
-class StreamSettings:
-    """What was asked for."""
+class StreamPlan:
+    """What a stream does, settled before it starts."""
 
-    source: str
-    to: str | None = None
-    forward: str | None = None
-    dead_letter: str | None = None
-    group: str = "gossip"
-    start: Start = "earliest"
-    field: str | None = None
-    pair_seconds: float = 60.0
-    min_confidence: int = 0
-    archives: bool = True
-    recorded: bool = False
-    """With a state."""
+    config: ScanConfig
+    route: Route
+    judging: Judging
+    processes: int
+    once: bool = False
+    quiet: bool = False
+
+    @property
+    def keeps_positions(self) -> bool:
+        """Whether nothing else does: findings are only printed."""
+        return not self.route.outputs and self.route.ledger is None
 
 
-def route_of(settings: StreamSettings, security: Security) -> tuple[Route, Judging]:
+def stream_plan(options: StreamOptions, config: ScanConfig, security: Security) -> StreamPlan:
     """Where messages come from and go to, and how they are judged. Raises MisuseError, and what the cluster raises."""
-    source = parse_address(settings.source)
+    window = _window(options.window)
+    source = parse_address(options.source)
     named = {
-        "--to": None if settings.to is None else parse_address(settings.to),
-        "--forward": _topic_beside(source, settings.forward),
-        "--dead-letter": _topic_beside(source, settings.dead_letter),
+        "--to": None if options.to is None else parse_address(options.to),
+        "--forward": _topic_beside(source, options.forward),
+        "--dead-letter": _topic_beside(source, options.dead_letter),
     }
-    if not settings.group:
+    if not options.group:
         raise MisuseError("--group: needs a name, not an empty text (is a variable unset?)")
-    if settings.start not in {"earliest", "latest"}:
-        raise MisuseError(f"--start {settings.start}: must be earliest or latest")
     for option, address in named.items():
         if address is not None and address.topic == source.topic and address.brokers == source.brokers:
             raise MisuseError(f"{option} {address.topic}: is the topic that is read; choose another one")
@@ -70,16 +72,25 @@ def route_of(settings: StreamSettings, security: Security) -> tuple[Route, Judgi
         target=str(source),
         topic=source.topic,
         item=item_of(CONNECTOR, f"{topic.cluster}/{source.topic}".encode()),
-        field_path=tuple(settings.field.split(".")) if settings.field else (),
-        min_confidence=settings.min_confidence,
-        pair_seconds=settings.pair_seconds,
-        archives=settings.archives,
+        field_path=tuple(options.field.split(".")) if options.field else (),
+        min_confidence=options.min_confidence,
+        pair_seconds=window,
+        archives=options.archives,
         forward=outputs.forward is not None,
         forward_bytes_max=room - 2 * RECORD_OVERHEAD_BYTES,
         dead=outputs.dead is not None,
-        recorded=settings.recorded,
+        recorded=options.state is not None,
     )
-    return Route(client, topic, settings.group, settings.start, outputs), judging
+    route = Route(client, topic, options.group, options.start, outputs)
+    processes = options.jobs or max(1, min(usable_cpus(), topic.partitions))
+    return StreamPlan(config, route, judging, processes, once=options.once, quiet=options.quiet)
+
+
+def _window(text: str) -> float:
+    try:
+        return float(cast("float", seconds_of(text)))
+    except ValueError as err:
+        raise MisuseError(f"--window {text}: {err}") from err
 
 
 def _topic_beside(source: Address, name: str | None) -> Address | None:

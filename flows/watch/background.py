@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-import multiprocessing
-import os
-import signal
-import time
 from typing import TYPE_CHECKING
 
-from gossip.flows.process.cluster import describe
-from gossip.flows.service.journal import log
+from gossip.connectors.state.folder import State, unparked_of
+from gossip.flows.process.child import end_child, start_child
+from gossip.flows.service.log import log_failure
+from gossip.flows.service.metrics import LakeGauges
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from multiprocessing.process import BaseProcess
 
 
-class Aside:
+class Background:
     """One piece of work at a time, in a process of its own; its failure is a line on stderr and nothing else."""
 
     def __init__(self) -> None:
@@ -26,29 +24,40 @@ class Aside:
         """Begin, unless something is still going on; then False."""
         if self._process is not None and self._process.is_alive():
             return False
-        self._process = multiprocessing.get_context("fork").Process(target=_run, args=(what, work), daemon=True)
-        self._process.start()
+        self._process = start_child("gossip-background", work, log_failure(what))
         return True
 
     def wait(self, seconds: float) -> None:
         """Wait for the work to end; what takes longer is ended."""
-        if self._process is None:
-            return
-        deadline = time.monotonic() + seconds
-        while self._process.is_alive() and time.monotonic() < deadline:
-            self._process.join(0.05)
-        if self._process.is_alive():
-            self._process.kill()
-            self._process.join()
+        if self._process is not None:
+            end_child(self._process, seconds)
         self._process = None
 
 
-def _run(what: str, work: Callable[[], None]) -> None:
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)
+def measure_lake(state: State, gauges: LakeGauges) -> None:
+    """Measure what takes a look at the lake. In a process beside: what loads the Delta library must not fork workers.
+
+    Raises the lake's errors.
+    """
+    from gossip.connectors.lake.maintain import sizes
+    from gossip.connectors.lake.status import parked_units
+    from gossip.connectors.lake.storage import LakeMissingError
+
     try:
-        work()
-    except Exception as err:
-        log(f"could not {what}: {describe(err)}", "error")
-    finally:
-        os._exit(0)
+        files, size = sizes(state.lake)
+        gauges.put(parked=len(parked_units(state.lake, unparked_of(state.folder))), files=files, size=size)
+    except LakeMissingError:
+        return  # nothing was committed yet
+
+
+def tidy_lake(state: State, *, vacuum: bool) -> None:
+    """Compact what needs it, and perhaps vacuum. Raises the lake's errors."""
+    from gossip.connectors.lake import maintain
+    from gossip.connectors.lake.storage import LakeMissingError
+
+    try:
+        maintain.compact(state.lake, only_if_needed=True)
+        if vacuum:
+            maintain.vacuum(state.lake)
+    except LakeMissingError:
+        return

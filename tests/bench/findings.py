@@ -12,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
 from tests.support.lake import START, digest, finding, lane, unit

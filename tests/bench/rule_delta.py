@@ -13,7 +13,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
 from gossip.engine.rules.loader import load_builtin
 

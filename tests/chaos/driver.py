@@ -24,8 +24,7 @@ from gossip.connectors.files.reading import open_file
 from gossip.connectors.git.source import GitSource
 from gossip.connectors.lake.lane import CommitLane
 from gossip.flows.cli.main import main
-from gossip.operators import commit, follow
-from gossip.operators import planners as lanes
+from gossip.operators import commit, follow, planners
 from gossip.operators.planners import planned
 from gossip.schemas.summary import Loss
 
@@ -85,7 +84,7 @@ def opening(self: GitSource, unit: ScanUnit) -> Iterator[Opened]:
 
 
 if __name__ == "__main__":
-    lanes.planned = planning
+    planners.planned = planning
     GitSource.open = opening  # type: ignore[method-assign]
     source.open_file = unreadable
     CommitLane.__init__ = hooked  # type: ignore[method-assign]

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
 from tests.support.cli import ROOT, Ran, environment
 from tests.support.repo_base import RepoWriter, body

@@ -15,8 +15,8 @@ from gossip.connectors.kafka.events import EventReporter, EventTopic, Outbox
 from gossip.connectors.kafka.security import Security
 from gossip.connectors.kafka.source import TopicSource
 from gossip.connectors.lake.lane import HOOK_POINTS
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.memory import LakeMemory, lane_name
-from gossip.connectors.lake.storage import location
 from gossip.connectors.state.pending import Pending
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Position

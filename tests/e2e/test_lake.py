@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from gossip.connectors.lake.lane import HOOK_POINTS
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import query
 from tests.support.cli import ROOT, environment, gossip
 from tests.support.lake import digest, lane, unit
@@ -47,7 +47,7 @@ ROUND = """
 import sys
 from pathlib import Path
 from gossip.connectors.lake.maintain import verify
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
 from tests.support.lake import lane, unit
 folder, n = sys.argv[1], int(sys.argv[2])

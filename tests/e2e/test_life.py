@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
 from tests.chaos.making import run, tables
 from tests.support.cli import TOKEN_RULES

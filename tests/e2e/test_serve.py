@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 from selenium.webdriver.support.ui import WebDriverWait
 
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
 from tests.support.browser import asked_for, chromium, complaints, opened

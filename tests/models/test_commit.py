@@ -12,8 +12,8 @@ from deltalake.exceptions import CommitFailedError
 
 from gossip.connectors.lake import written
 from gossip.connectors.lake.fence import FencedTables
+from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.memory import RememberedLane
-from gossip.connectors.lake.storage import Location, location
 from gossip.connectors.lake.table import LakeTable
 from gossip.engine.memory.order import TargetProgress
 from gossip.engine.memory.target import TargetMemory

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 
 from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import query
 from gossip.schemas.ledger import STATUS_OF_LABEL, Status, status_of
 from tests.support.lake import digest, lane, unit

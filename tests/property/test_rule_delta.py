@@ -16,8 +16,8 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from gossip.connectors.lake.lane import BUFFER_ROWS_MAX, CommitLane
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import query
 from gossip.flows.cli.main import cli
 from tests.support.repo_base import RepoWriter

@@ -116,7 +116,7 @@ def _option(param: Any) -> Iterator[str]:
 def _records() -> Iterator[str]:
     """Formats of output (`outputs.py` has what they hold), events of topics, and metrics."""
     from gossip.connectors.report.formats import FORMATS
-    from gossip.flows.service.endpoint import Board, _metrics
+    from gossip.flows.service.endpoint import MetricsPage, _metrics
     from gossip.flows.service.metrics import CommitClock, Metrics
     from gossip.operators.rounds import Rounds
     from gossip.schemas.stream import EVENT_HEADERS, EVENT_SCHEMA
@@ -127,9 +127,9 @@ def _records() -> Iterator[str]:
     yield from (f"event header {name} {value.decode()}" for name, value in EVENT_HEADERS)
     for name in EVENT_SCHEMA["required"]:
         yield f"event {name} {EVENT_SCHEMA['properties'][name].get('type', 'string')}"
-    metrics, board = Metrics(partitions={0: (1, 0.5)}), Board()
+    metrics, board = Metrics(partitions={0: (1, 0.5)}), MetricsPage()
     metrics.begin(["one"], Rounds(1), CommitClock(1), rules=1, absent=0)
-    metrics.standing.put(parked=0, files=0, size=0)
+    metrics.gauges.put(parked=0, files=0, size=0)
     for counted in (metrics.findings, metrics.losses, metrics.totals.skipped):
         counted["some"] = 1
     board.put(metrics.text(), ready=True)

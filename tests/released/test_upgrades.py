@@ -5,7 +5,7 @@ from __future__ import annotations
 import tarfile
 from pathlib import Path
 
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.schemas.tables import OCCURRENCES
 from tests.support.lake import age, lane, unit
 

@@ -17,9 +17,9 @@ from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
 from gossip.flows.scan.dataflow import build_flow
 from gossip.operators.follow import FollowPartition, FollowSource
-from gossip.operators.planners import LaneSource
+from gossip.operators.planners import PlannerSource
 from gossip.operators.rounds import Rounds
-from gossip.operators.spread import Board
+from gossip.operators.spread import WorkQueue
 from gossip.operators.worker import Worker
 from tests.simulation import rules
 from tests.simulation.bucket import Now
@@ -76,9 +76,9 @@ class Seat:
         seat.worker.number = me
         seat.worker.rounds, seat.worker.look = execution.rounds, execution.look
         seat.worker.units, seat.worker.walks = seat._spreads
-        for spread, board in zip(seat._spreads, execution.boards, strict=True):
+        for spread, queue in zip(seat._spreads, execution.queues, strict=True):
             if spread is not None:
-                spread.board, spread.givers = board, 0
+                spread.queue, spread.givers = queue, 0
         return seat
 
     # What follows is a `ResultWriter`.
@@ -108,7 +108,7 @@ class Watched(FollowSource):
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> FollowPartition:
         """The lane of one partition."""
-        worker, lane = self._worker, int(for_part.removeprefix("lane-"))
+        worker, lane = self._worker, int(for_part.removeprefix("planner-"))
 
         def seconds() -> float:
             return (worker.clock() - START).total_seconds()
@@ -146,7 +146,7 @@ class Execution:
         self._told = told
         self.report = RunReport(self.config, [self], detector.rule_set)
         self.wires = Wires(scan.workers, self.draw)
-        self.boards = Board(scan.workers), Board(scan.workers)
+        self.queues = WorkQueue(scan.workers), WorkQueue(scan.workers)
         self._seats = [Seat.take(self, scan.workers, me) for me in range(scan.workers)]
         self._runners = [
             Runner(seat.graph, self.wires, me, self.draw, clock, slow=scan.slow) for me, seat in enumerate(self._seats)
@@ -169,7 +169,7 @@ class Execution:
 
     def source(self, seat: Seat) -> Any:
         """Where the flow begins."""
-        return LaneSource(seat.worker) if self.rounds is None else Watched(seat.worker, self.rounds)
+        return PlannerSource(seat.worker) if self.rounds is None else Watched(seat.worker, self.rounds)
 
     # What follows is a `Reporter`.
     def finding(self, finding: Finding) -> None:

@@ -20,7 +20,7 @@ from gossip.engine.memory.decision import Decided, Decision
 from gossip.engine.memory.head import HeadVersion
 from gossip.engine.memory.target import TargetMemory
 from gossip.operators import commit
-from gossip.operators.planners import LanePartition
+from gossip.operators.planners import Planner
 from gossip.schemas.tables import LEDGER
 from tests.simulation import observer, world
 from tests.simulation.__main__ import broken
@@ -132,7 +132,7 @@ def error(patch: Patch) -> None:
 
 def hang(patch: Patch) -> None:
     """A source that has nothing more, and does not say so."""
-    patch.setattr(LanePartition, "next_batch", lambda _self: [])
+    patch.setattr(Planner, "next_batch", lambda _self: [])
 
 
 def restless(patch: Patch) -> None:

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from deltalake.exceptions import CommitFailedError
 
-from gossip.connectors.lake.storage import LakeMissingError, location
+from gossip.connectors.lake.location import location
+from gossip.connectors.lake.storage import LakeMissingError
 from gossip.schemas.ledger import status_of
 from gossip.schemas.rows import Accepted, Stamp, ledger_columns
 from gossip.schemas.tables import LEDGER

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.lane import CommitLane
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import LaneContext, UnitRecord
 from gossip.schemas.tables import FORMER_ID, LEDGER, META_VERSION, OCCURRENCES
@@ -15,7 +15,7 @@ from gossip.schemas.tables import FORMER_ID, LEDGER, META_VERSION, OCCURRENCES
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gossip.connectors.lake.storage import Location
+    from gossip.connectors.lake.location import Location
 
 START = datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)
 RULE_FINGERPRINT = hashlib.sha256(b"rule").hexdigest()

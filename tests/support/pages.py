@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 import pyarrow.parquet as pq
 
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.overview import overview
 from gossip.connectors.lake.runs import write_run
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import connect
 from gossip.connectors.report.page.building import About, build_page

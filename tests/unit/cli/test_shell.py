@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import click
 import pytest
 
-from gossip.flows.cli.completion import source, walk
+from gossip.flows.cli.completion import source
 from gossip.flows.cli.main import COMMANDS, cli
-from gossip.flows.cli.manual import page
+from gossip.flows.cli.manual import page, walk
 from tests.support.cli import environment, gossip
 
 if TYPE_CHECKING:

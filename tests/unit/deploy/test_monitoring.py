@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip.flows.service.endpoint import Board, _metrics
+from gossip.flows.service.endpoint import MetricsPage, _metrics
 from gossip.flows.service.metrics import CommitClock, Metrics
 from gossip.operators.rounds import Rounds
 from tests.support.cli import ROOT
@@ -22,7 +22,7 @@ _SERIES = re.compile(r"^# TYPE (\S+) (\S+)$", re.MULTILINE)
 
 def series() -> dict[str, str]:
     """Type by name of all that a watch shows."""
-    metrics, board = Metrics(), Board()
+    metrics, board = Metrics(), MetricsPage()
     metrics.begin(["a"], Rounds(1), CommitClock(1), rules=1, absent=0)
     metrics.standing.put(parked=0, files=1, size=1)
     board.put(metrics.text(), ready=True)

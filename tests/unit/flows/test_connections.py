@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 INTRUDED = """
 import os, socket, struct, sys
-from gossip.flows.process import cluster as supervisor
+from gossip.flows.process import cluster
 from gossip.flows.cli.main import main
 
-held, wait = [], supervisor._await_listener
+held, wait = [], cluster._await_listener
 
 def intruded(child, address):
     wait(child, address)
@@ -35,7 +35,7 @@ def intruded(child, address):
     held[-1].connect((host, int(port)))
     held[-1].sendall(struct.pack("<QQ", 0xC2F1FB770118ADD9, 1))  # "I am worker 1"
 
-supervisor._await_listener = intruded
+cluster._await_listener = intruded
 main()
 """
 
@@ -81,16 +81,16 @@ def test_a_stranger_in_the_place_of_a_worker(tmp_path: Path) -> None:
 
 LATE = """
 import time
-from gossip.flows.process import cluster as supervisor
+from gossip.flows.process import cluster
 from gossip.flows.cli.main import main
 
-child, supervisor._LISTEN_SECONDS = supervisor._child_main, 0
+child, cluster._LISTEN_SECONDS = cluster._child_main, 0
 
 def late(number, *arguments):
     time.sleep(0 if number else 0.5)
     child(number, *arguments)
 
-supervisor._child_main = late
+cluster._child_main = late
 main()
 """
 

@@ -6,7 +6,7 @@ import pytest
 from kafka import errors
 
 from gossip.connectors.kafka.address import Address
-from gossip.connectors.kafka.client import FencedError, told
+from gossip.connectors.kafka.client import FencedError, kafka_errors
 
 
 @pytest.mark.parametrize(
@@ -20,5 +20,8 @@ from gossip.connectors.kafka.client import FencedError, told
 )
 def test_who_was_overtaken_ends(error: Exception) -> None:
     """However late it learns that: to start again would overtake the other one."""
-    with pytest.raises(FencedError, match="another execution took this partition over"), told(Address(("h",), "t")):
+    with (
+        pytest.raises(FencedError, match="another execution took this partition over"),
+        kafka_errors(Address(("h",), "t")),
+    ):
         raise error

@@ -7,8 +7,8 @@ import pytest
 
 from gossip.connectors.lake.fence import FencedError, half_committed, ledger_rows
 from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import Event

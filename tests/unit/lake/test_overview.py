@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.overview import Overview, overview
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.views import connect
 from tests.support.lake import START, digest
 from tests.support.pages import HOSTILE, NOW, fill

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
-from gossip.connectors.lake.storage import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import query
 from gossip.schemas.triage import Verdict, VerdictStatus
@@ -17,7 +17,7 @@ from tests.support.lake import START, digest, lane, unit
 
 WRITER = """
 import os, sys
-from gossip.connectors.lake.storage import location
+from gossip.connectors.lake.location import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
 from tests.support.lake import START, digest

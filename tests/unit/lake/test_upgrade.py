@@ -11,8 +11,8 @@ import pyarrow as pa
 import pytest
 from deltalake import write_deltalake
 
+from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.maintain import verify
-from gossip.connectors.lake.storage import Location, location
 from gossip.connectors.lake.table import LakeTable
 from gossip.engine.identity import finding_id, tenant_id
 from gossip.schemas.errors import MisuseError, RetryableError

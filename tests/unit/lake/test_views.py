@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.lake.storage import LakeMissingError, location
+from gossip.connectors.lake.location import location
+from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from gossip.operators.spread import Board, Spread, TakeLogic
+from gossip.operators.spread import Spread, TakeLogic, WorkQueue
 
 
 def test_each_item_is_taken_once_by_whoever_comes_first() -> None:
     """All workers get every item of two givers; nobody takes one while others wait for what it has to offer."""
-    board = Board(3)
-    spreads = [Spread(board, me) for me in range(3)]
+    queue = WorkQueue(3)
+    spreads = [Spread(queue, me) for me in range(3)]
     done: list[tuple[int, str]] = []
     takers = [TakeLogic(lambda item, me=me: done.append((me, item)), spread) for me, spread in enumerate(spreads)]
 
@@ -23,12 +23,12 @@ def test_each_item_is_taken_once_by_whoever_comes_first() -> None:
     spreads[0].givers = 1
     for me in (0, 1, 0, 1, 2):
         takers[me].on_notify()
-    assert (done, board.left) == ([(1, "a"), (1, "b"), (2, "c")], 1)
+    assert (done, queue.left) == ([(1, "a"), (1, "b"), (2, "c")], 1)
     spreads[0].givers = 0
     takers[0].on_notify()
     offer(0, "e", "f")
     assert [taker.notify_at() is None for taker in takers] == [False] * 3
     takers[2].on_eof()
-    assert (done[3:], board.left) == ([(0, "d"), (2, "e"), (2, "f")], 0)
+    assert (done[3:], queue.left) == ([(0, "d"), (2, "e"), (2, "f")], 0)
     takers[1].on_eof()
     assert [taker.notify_at() is None for taker in takers] == [False, True, True]

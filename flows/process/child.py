@@ -1,0 +1,106 @@
+"""The one way to make a child process.
+
+A child is forked, so it starts in milliseconds and shares the rules with its parent. It ignores the signals that a
+terminal or a service manager sends to all processes: the parent decides what they mean. And it ends with its parent,
+however that ends: it reads from a pipe that only the parent could write to.
+"""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import cache
+from multiprocessing.process import BaseProcess
+
+from gossip.flows.process.errors import ClusterError, describe, root_cause
+from gossip.schemas.errors import RetryableError
+
+_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+def start_child(name: str, work: Callable[[], object], failed: Callable[[BaseException], None]) -> BaseProcess:
+    """Do `work` in a new process. `failed` is called there with what it raises; the exit code is 1 then."""
+    arguments = (work, failed, _lifeline(os.getpid()))
+    process = multiprocessing.get_context("fork").Process(target=_main, args=arguments, name=name, daemon=True)
+    # A signal between the fork and the child's own handlers would be taken for the parent's: it waits.
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
+    try:
+        process.start()
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+    return process
+
+
+def end_child(process: BaseProcess, seconds: float = 0) -> None:
+    """Give a child so long to end by itself, then kill it: no child has anything to save."""
+    process.join(seconds)
+    process.kill()
+    process.join()
+
+
+@contextmanager
+def child(name: str, work: Callable[[], object], failed: Callable[[BaseException], None]) -> Iterator[BaseProcess]:
+    """A child, as `start_child` makes it, that lives no longer than the block."""
+    process = start_child(name, work, failed)
+    try:
+        yield process
+    finally:
+        end_child(process)
+
+
+def run_in_child(work: Callable[[], object]) -> None:
+    """Do something in a child, and wait for it. Raises ClusterError with what it raises there.
+
+    For work that loads libraries with threads, which a process that forks workers later must not have.
+    """
+    ours, theirs = multiprocessing.Pipe(duplex=False)
+
+    def succeed() -> None:
+        work()
+        theirs.send(None)
+
+    def failed(err: BaseException) -> None:
+        theirs.send((describe(err), not isinstance(root_cause(err), RetryableError)))
+
+    with ours, child("gossip-aside", succeed, failed) as process:
+        theirs.close()
+        try:
+            failure = ours.recv()
+        except EOFError:
+            process.join()
+            raise ClusterError(f"a process beside ended with status {process.exitcode}") from None
+    if failure is not None:
+        text, lasting = failure
+        raise ClusterError(text, lasting=lasting)
+
+
+@cache
+def _lifeline(_parent: int) -> tuple[int, int]:
+    """One pipe for all children of a process: with one each, later children would hold those of earlier ones open."""
+    return os.pipe()
+
+
+def _main(work: Callable[[], object], failed: Callable[[BaseException], None], lifeline: tuple[int, int]) -> None:
+    for number in _SIGNALS:
+        signal.signal(number, signal.SIG_IGN)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
+    os.close(lifeline[1])
+    code = 1
+    try:
+        threading.Thread(target=_exit_with_parent, args=(lifeline[0],), daemon=True).start()
+        work()
+        code = 0
+    except BaseException as err:
+        failed(err)
+    finally:
+        # Skips the threads of libraries, which have nothing left to do and may not end by themselves.
+        os._exit(code)
+
+
+def _exit_with_parent(lifeline: int) -> None:
+    os.read(lifeline, 1)
+    os._exit(1)

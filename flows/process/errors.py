@@ -1,0 +1,40 @@
+"""How the failure of a flow, or of another process, is put into one line."""
+
+from __future__ import annotations
+
+import signal
+
+from gossip.schemas.errors import GossipError
+
+
+class ClusterError(GossipError):
+    """A process of the cluster failed. The text is that process's own error.
+
+    `lasting`: it says of itself that the same would happen again.
+    """
+
+    def __init__(self, text: str, *, lasting: bool = False) -> None:
+        super().__init__(text)
+        self.lasting = lasting
+
+
+class Interrupted(Exception):
+    """A signal asked the run to stop."""
+
+    def __init__(self, number: int) -> None:
+        super().__init__(signal.Signals(number).name)
+        self.number = number
+
+
+def describe(err: BaseException) -> str:
+    """One line for an exception of a flow: what our own code raised, not the runtime's wrapping of it."""
+    err = root_cause(err)
+    text = str(err) if isinstance(err, GossipError) else f"{type(err).__name__}: {err}"
+    return " ".join(text.split())
+
+
+def root_cause(err: BaseException) -> BaseException:
+    """What our own code raised, under the layers that the runtime put around it."""
+    while err.__cause__ is not None and not isinstance(err, GossipError):
+        err = err.__cause__
+    return err

@@ -1,0 +1,45 @@
+"""The lines that a watch or a stream writes on stderr, for people or as JSON."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Literal
+
+from gossip.connectors.report.display import json_utf8, visible
+from gossip.flows.process.errors import describe
+from gossip.flows.process.stdio import say
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+Level = Literal["info", "warning", "error"]
+
+
+@dataclass(slots=True)
+class _Form:
+    json: bool = False
+
+
+_FORM = _Form()
+
+
+def log_as_json() -> None:
+    """From now on, in this process and those that it forks, a line is a JSON object."""
+    _FORM.json = True
+
+
+def log(text: str, level: Level = "info", **fields: str | float) -> None:
+    """One line with the time on stderr. `fields` say the same in pieces, for machines."""
+    now = datetime.now(UTC)
+    if _FORM.json:
+        record = {"time": f"{now:%Y-%m-%dT%H:%M:%S}.{now.microsecond // 1000:03d}Z", "level": level, "message": text}
+        say(json_utf8(record | fields).decode() + "\n")
+    else:
+        say(f"{now:%Y-%m-%dT%H:%M:%SZ} gossip: {visible(text)}\n")
+
+
+def log_failure(what: str) -> Callable[[BaseException], None]:
+    """For a child that does `what`: its failure is a line, and nothing else."""
+    return lambda err: log(f"could not {what}: {describe(err)}", "error")
