@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from gossip.connectors.files.reading import open_file
+from gossip.connectors.disk.reading import open_file
 from gossip.connectors.report.display import json_utf8, visible
 from gossip.engine.decode.content import Gap, Policy, Text, contents
 from gossip.engine.detect.explain import Explainer, Explanation

@@ -21,7 +21,7 @@ from typing import Any, BinaryIO, cast
 
 from blake3 import blake3
 
-from gossip.connectors.files.reading import open_file
+from gossip.connectors.disk.reading import open_file
 from gossip.connectors.git.detect import is_repository
 from gossip.engine.findings import display_path
 from gossip.flows.run.baseline import Collected, known_secrets

@@ -9,9 +9,9 @@ from zlib import crc32
 
 from blake3 import blake3
 
+from gossip.connectors.disk.presence import DiskHead
+from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.files.ignore import IgnoreRules
-from gossip.connectors.files.presence import DiskHead
-from gossip.connectors.files.reading import open_file, weak_version
 from gossip.connectors.files.worktree import EveryFile, Rules, worktree_rules
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gossip.connectors.files.reading import open_handle
+from gossip.connectors.disk.reading import open_handle
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:

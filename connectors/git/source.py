@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, cast
 
 from blake3 import blake3
 
-from gossip.connectors.files.reading import open_file, weak_version
+from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.git.history.graph import read_graph
 from gossip.connectors.git.history.walk import (
     History,

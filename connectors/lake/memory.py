@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.fence import half_committed, ledger_rows
 from gossip.connectors.lake.lane import CommitLane
-from gossip.connectors.lake.news import Verdicts
 from gossip.connectors.lake.storage import LakeMissingError
+from gossip.connectors.lake.verdicts import Verdicts
 from gossip.engine.identity import match_id, tenant_id
 from gossip.engine.memory.ledger import ledger_state
 from gossip.engine.memory.policies import LedgerRow, Running, Standing, standing

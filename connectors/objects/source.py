@@ -9,7 +9,7 @@ from zlib import crc32
 
 from blake3 import blake3
 
-from gossip.connectors.files.presence import ReadHead
+from gossip.connectors.disk.presence import ReadHead
 from gossip.connectors.objects.access import endpoint_of
 from gossip.connectors.objects.entries import Entry
 from gossip.connectors.objects.kinds import open_store

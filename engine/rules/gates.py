@@ -7,7 +7,7 @@ import re
 
 from gossip.engine.limits import LINE_CONTEXT_BYTES
 from gossip.engine.rules.formats import betterleaks
-from gossip.engine.rules.formats.loading import Loading
+from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import CharClass, Component, EntropyGate, LocalContext
 from gossip.engine.rules.table import Reader
 from gossip.engine.validators import make_validator

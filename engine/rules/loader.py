@@ -10,8 +10,8 @@ from gossip.engine.rules import gates
 from gossip.engine.rules.formats import betterleaks
 from gossip.engine.rules.formats.detect import tables
 from gossip.engine.rules.formats.gitleaks import known_ids
-from gossip.engine.rules.formats.loading import Loading
 from gossip.engine.rules.hints import id_hint
+from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
 from gossip.engine.rules.selection import check_selectors, names, selected
 from gossip.engine.rules.table import RULE_KEYS, TOP_KEYS, Reader, plain_keys

@@ -10,7 +10,7 @@ from gossip.engine.rules.model import Allowlist, Condition, RegexTarget
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
-    from gossip.engine.rules.formats.loading import Loading
+    from gossip.engine.rules.loading import Loading
 
 TOP_KEYS = frozenset(
     {

@@ -99,8 +99,8 @@ def check(path: str | None) -> None:
     from gossip.connectors.report.display import visible
     from gossip.engine.detect.check import check_examples, without_broken
     from gossip.engine.rules.compiler import compile_rules
-    from gossip.engine.rules.formats.loading import Loading
     from gossip.engine.rules.loader import load_builtin, load_file
+    from gossip.engine.rules.loading import Loading
 
     problems: list[str] = []
     loading = Loading(problems=problems)

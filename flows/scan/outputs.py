@@ -7,7 +7,7 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.files.reading import leave_out_outputs
+from gossip.connectors.disk.reading import leave_out_outputs
 from gossip.flows.process.stdio import is_terminal
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN

@@ -27,8 +27,8 @@ from gossip.engine.detect.check import without_broken
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.examples import expand
-from gossip.engine.rules.formats.loading import Loading
 from gossip.engine.rules.loader import load_file
+from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.patterns import byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Group, Look, Node, Repeat
 from tests.property.samples import sample

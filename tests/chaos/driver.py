@@ -19,8 +19,8 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.disk.reading import open_file
 from gossip.connectors.files import source
-from gossip.connectors.files.reading import open_file
 from gossip.connectors.git.source import GitSource
 from gossip.connectors.lake.lane import CommitLane
 from gossip.flows.cli.main import main

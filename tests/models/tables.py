@@ -19,8 +19,8 @@ from deltalake.exceptions import CommitFailedError
 
 from gossip.connectors.lake import lane
 from gossip.connectors.lake.location import Location
-from gossip.connectors.lake.news import Verdicts
 from gossip.connectors.lake.table import LakeTable
+from gossip.connectors.lake.verdicts import Verdicts
 from gossip.schemas.tables import LEDGER, META_TABLE, META_VERSION, OCCURRENCES, TABLE_VERSION, arrow_schema
 
 if TYPE_CHECKING:

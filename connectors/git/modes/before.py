@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import islice, product
 from typing import TYPE_CHECKING
 
-from gossip.connectors.files.presence import raw_paths
+from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.history.trees import files_of, introduced, tree_entry
 from gossip.connectors.git.history.walk import tree_of
 from gossip.connectors.git.packs.entries import parse_entries

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from gossip.connectors.files.presence import DiskHead, raw_paths
+from gossip.connectors.disk.presence import DiskHead, raw_paths
 from gossip.connectors.git.history.graph import author_of, parse_commit
 from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, tree_entry
 from gossip.connectors.git.packs.entries import parse_entries

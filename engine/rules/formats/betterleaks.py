@@ -6,7 +6,7 @@ import re
 
 from gossip.engine.rules.filters.split import filter_allowlists
 from gossip.engine.rules.filters.tokens import FilterError
-from gossip.engine.rules.formats.loading import Loading
+from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import GENERIC_TAG, Allowlist
 from gossip.engine.rules.table import Reader
 

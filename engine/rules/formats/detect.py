@@ -7,7 +7,7 @@ from typing import Any
 
 import tomli
 
-from gossip.engine.rules.formats.loading import Loading
+from gossip.engine.rules.loading import Loading
 from gossip.engine.usertext import odd_character
 from gossip.schemas.errors import MisuseError
 

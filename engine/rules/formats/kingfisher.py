@@ -6,9 +6,9 @@ from typing import Any
 
 from gossip.engine.rules.filters.tokens import FilterError
 from gossip.engine.rules.formats.expressions import written
-from gossip.engine.rules.formats.loading import Loading
 from gossip.engine.rules.formats.translate import translated
 from gossip.engine.rules.formats.yaml import common, entry_reader, finite
+from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.table import Reader
 
 OWN_KEYS = frozenset(

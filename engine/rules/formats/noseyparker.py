@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from gossip.engine.rules.formats.loading import Loading
 from gossip.engine.rules.formats.translate import translated
 from gossip.engine.rules.formats.yaml import common, entry_reader
+from gossip.engine.rules.loading import Loading
 
 _KEYS = frozenset(
     {"categories", "description", "examples", "id", "name", "negative_examples", "pattern", "references", "visible"}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import Any
 
-from gossip.engine.rules.formats.loading import Loading
+from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.table import Reader
 from gossip.engine.yamltext import read_yaml
 from gossip.schemas.errors import MisuseError

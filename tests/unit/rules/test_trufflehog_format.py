@@ -8,8 +8,8 @@ import pytest
 
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
-from gossip.engine.rules.formats.loading import Loading
 from gossip.engine.rules.loader import load_file
+from gossip.engine.rules.loading import Loading
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Callable, Iterator
 
-from gossip.connectors.files.reading import open_file
+from gossip.connectors.disk.reading import open_file
 from gossip.engine.identity import object_version_id, occurrence_id
 from gossip.schemas.errors import GossipError
 from gossip.schemas.protocols import Document, Opened, Seen

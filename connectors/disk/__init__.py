@@ -1,0 +1,1 @@
+"""Files on disk, for the sources of folders and of Git checkouts alike."""
