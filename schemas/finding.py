@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from operator import attrgetter
 from typing import Any, Literal, NamedTuple
 
 Level = Literal["low", "medium", "high"]
@@ -111,7 +112,7 @@ class Finding(NamedTuple):
     def to_record(self) -> dict[str, Any]:
         """A flat mapping in the documented field order, led by `type`; `secret` only where it is set."""
         record: dict[str, Any] = {"type": "finding"}
-        record.update(zip(FINDING_FIELDS, self, strict=False))
+        record.update(zip(FINDING_FIELDS, _columns_of(self), strict=True))
         for name in _LISTS:
             record[name] = list(record[name])
         record["facts"] = dict(self.facts)
@@ -144,6 +145,8 @@ class Finding(NamedTuple):
         return (self.target, self.path, self.start, self.end, self.rule_id, self.object_id, self.occurrence_id)
 
 
-FINDING_FIELDS: tuple[str, ...] = Finding._fields[: Finding._fields.index("secret")]
-"""Those of every record: neither the secret nor what follows it."""
+_NO_COLUMNS = ("secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id")
+FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
+"""The columns of every record. A new field of `Finding` is one, unless it is named above."""
+_columns_of = attrgetter(*FINDING_FIELDS)
 _LISTS = ("decode_path", "container_path", "tags")

@@ -24,7 +24,9 @@ from gossip.schemas.triage import Verdict
 _END, _ESCAPED_END = ": ", ":\\x20"
 _LENGTH = re.compile(r"\((\d{1,18})\)\Z")
 _EVENT_FIELDS = frozenset(f.name for f in fields(Event)) - {"kind"}
-_FINDING_COLUMNS = tuple(name for name in FINDING_FIELDS if name != "target")
+STORED_FIELDS = tuple(name for name in FINDING_FIELDS if name in {column.name for column in TABLES[OCCURRENCES]})
+"""The columns of a finding that the lake has too."""
+_FINDING_COLUMNS = tuple(name for name in STORED_FIELDS if name != "target")
 
 Columns = dict[str, list[Any]]
 

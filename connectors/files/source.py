@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from collections import Counter
 from typing import TYPE_CHECKING
-from zlib import crc32
 
 from blake3 import blake3
 
 from gossip.connectors.disk.presence import DiskHead
 from gossip.connectors.disk.reading import open_file, weak_version
+from gossip.connectors.disk.units import batched
 from gossip.connectors.files.ignore import IgnoreRules
 from gossip.connectors.files.worktree import EveryFile, Rules, worktree_rules
 from gossip.engine.findings import display_path
@@ -23,9 +23,6 @@ if TYPE_CHECKING:
 
     from gossip.schemas.protocols import Head, Opened
 
-UNIT_BYTES = 4 * 1024 * 1024
-UNIT_FILES_MAX = 512
-UNIT_FILES_MEAN = 256
 GIT_FOLDER = b".git"
 GIT_PARTS = frozenset({b"HEAD", b"objects", b"refs"})
 """What a repository's own folder has, whatever its name."""
@@ -185,22 +182,3 @@ def _size(path: bytes) -> int:
         return os.stat(path).st_size
     except OSError:
         return 0  # opening it will say what is wrong
-
-
-def batched(files: Iterator[tuple[bytes, int]], *, remembered: bool = False) -> Iterator[tuple[tuple[bytes, ...], int]]:
-    """(paths, bytes) of units of about UNIT_BYTES.
-
-    `remembered`: some names end a unit whatever it holds, so that a new file changes the units near it and not all that
-    follow.
-    """
-    batch: list[bytes] = []
-    total = 0
-    for path, size in files:
-        batch.append(path)
-        total += size
-        last = remembered and crc32(path) % UNIT_FILES_MEAN == 0
-        if last or total >= UNIT_BYTES or len(batch) >= UNIT_FILES_MAX:
-            yield tuple(batch), total
-            batch, total = [], 0
-    if batch:
-        yield tuple(batch), total

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.report.base import CollectingReporter
 from gossip.connectors.report.tables import scan_tables
-from gossip.schemas.finding import FINDING_FIELDS
+from gossip.schemas.rows import STORED_FIELDS
 from gossip.schemas.tables import OCCURRENCES
 
 if TYPE_CHECKING:
@@ -27,5 +27,5 @@ class ParquetReporter(CollectingReporter):
 
         table = scan_tables(findings, summary, datetime.now(UTC))[OCCURRENCES]
         file = io.BytesIO()
-        pq.write_table(table.select(FINDING_FIELDS), file, compression="zstd")
+        pq.write_table(table.select(STORED_FIELDS), file, compression="zstd")
         yield file.getvalue()

@@ -1,4 +1,4 @@
-"""The table of sources: target kind to class. One row a source, sorted."""
+"""The table of sources: target kind to class. A kind that ends in `://` takes the URLs of that scheme."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SOURCES = MappingProxyType(
     {
         "files": "gossip.connectors.files.source:FileSource",
         "git": "gossip.connectors.git.source:GitSource",
-        "kafka": "gossip.connectors.kafka.source:TopicSource",
+        "kafka://": "gossip.connectors.kafka.source:TopicSource",
         "lost": "gossip.connectors.git.remote.lost:LostSource",
         "objects": "gossip.connectors.objects.source:ObjectSource",
         "pushed": "gossip.connectors.git.modes.push:PushedSource",
@@ -37,8 +37,9 @@ PACKS_HELD_MAX = 128
 
 def open_source(target: Target) -> Source:
     """The source of a target; its module is imported when first needed. Raises what opening it raises."""
-    if target.kind in SOURCES:
-        module, _, name = SOURCES[target.kind].partition(":")
+    place = SOURCES.get(target.kind) or SOURCES.get(f"{target.kind}://")
+    if place is not None:
+        module, _, name = place.partition(":")
         made = getattr(import_module(module), name)
     else:
         made = _installed(target.kind).load()
@@ -47,8 +48,8 @@ def open_source(target: Target) -> Source:
 
 
 def has_connector(name: str) -> bool:
-    """Whether an installed package brings the source of a scheme, such as `notes` for `notes://...`."""
-    return name not in SOURCES and name in _installed_points().names
+    """Whether the table or an installed package has the source of a scheme, such as `notes` for `notes://...`."""
+    return f"{name}://" in SOURCES or (name not in SOURCES and name in _installed_points().names)
 
 
 def _installed_points() -> EntryPoints:

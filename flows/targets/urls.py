@@ -28,13 +28,13 @@ def is_url(text: str) -> bool:
 def url_target(text: str, index: int) -> Target:
     """The target of a URL, without its login, which this process keeps. Raises MisuseError."""
     scheme = text.partition("://")[0].lower()
-    if has_connector(scheme):
-        return Target(scheme, text, without_credentials(text), index=index)
     if scheme == "kafka":
         from gossip.connectors.kafka.address import parse_address
 
         address = str(parse_address(text))
         return Target("kafka", address, address, index=index)
+    if has_connector(scheme):
+        return Target(scheme, text, without_credentials(text), index=index)
     from gossip.connectors.objects.access import remember_login
     from gossip.connectors.objects.names import check_protocol, parse_url
 

@@ -6,7 +6,7 @@ import os
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from gossip.connectors.files.source import batched
+from gossip.connectors.disk.units import batched
 from gossip.connectors.git.history.graph import Graph
 from gossip.connectors.git.history.walk import (
     histories,
