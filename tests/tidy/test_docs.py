@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter
 from typing import TYPE_CHECKING
@@ -9,6 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
+from gossip.engine.detect.gates.table import GATES
 from tests.tidy.test_tidy import PRODUCT_TEXTS, ROOT
 
 if TYPE_CHECKING:
@@ -16,6 +18,7 @@ if TYPE_CHECKING:
 
 DOCS = ROOT / "docs"
 PAGES = sorted(DOCS.rglob("*.md"))
+WRITE = bool(os.environ.get("GOSSIP_TEST_WRITE"))
 
 _BLOCK = re.compile(r"^ *(`{3,}).*?^ *\1", re.MULTILINE | re.DOTALL)
 _CODE = re.compile(r"`[^`]*`")
@@ -97,3 +100,22 @@ def test_broken_links_are_noticed(text: str, broken: list[str], tmp_path: Path) 
     page = tmp_path / "page.md"
     page.write_text(text, "utf-8")
     assert [link for link in links(page) if not resolves(page, link)] == broken
+
+
+def test_named_source_files_exist() -> None:
+    """Pages and docstrings name only files and folders of the source that are there."""
+    named = re.compile(r"`((?:connectors|engine|flows|operators|schemas|tests)/[\w/.]*(?:\.py|/))`")
+    found = [(file, name) for file in (*PRODUCT_TEXTS, *PAGES) for name in named.findall(file.read_text("utf-8"))]
+    assert found
+    assert [f"{file.relative_to(ROOT)}: {name}" for file, name in found if not (ROOT / name).exists()] == []
+
+
+def test_the_list_of_gates_is_the_table() -> None:
+    """Name by name and in order. With GOSSIP_TEST_WRITE=1 the page is written instead."""
+    page, head = DOCS / "rules" / "reference.md", "| gate | rejects a match if |\n|---|---|\n"
+    before, _, rest = page.read_text("utf-8").partition(head)
+    rows = "".join(f"| `{gate.name}` | {gate.rejects} |\n" for gate in GATES)
+    wanted = before + head + rows + rest[rest.index("\n\n") + 1 :]
+    if WRITE:
+        page.write_text(wanted, "utf-8")
+    assert page.read_text("utf-8") == wanted

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 SMALL_BYTES = 2048
 """Trees up to this size are kept whole: two of them are compared in less time than it takes to follow deltas."""
 HELD_BYTES_MAX = 64 * 1024 * 1024
-"""Of trees that others are made of; past it they are let go of, and those others left out."""
+"""Memory for trees kept as delta bases; beyond it they are dropped and their deltas skipped."""
 _HELD_ENTRIES_MAX = 100_000
 """Of those that tell the large trees apart from which deltas start."""
 _BOUNDS_MAX = 1 << 15
@@ -67,7 +67,7 @@ class Versions:
         self.trees: dict[bytes, Version] = {}
         self._roots = roots
         self._apart: dict[tuple[bytes, bytes], tuple[Collection[bytes], Collection[bytes]]] = {}
-        """What it said."""
+        """Cache of what tells two roots apart, by their ids."""
         self._held = 0
         self._bounds: dict[bytes, list[int]] = {}
         """Where the entries of small trees begin, and their end."""

@@ -1,0 +1,64 @@
+"""What holds of every child process. The parents here are new processes: that of the tests has threads."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+import sys
+
+from tests.support.cli import TIMEOUT_SECONDS, environment
+
+PARENT = """
+import os, signal, sys, time
+from gossip.flows.process.child import run_in_child, start_child
+from gossip.flows.process.errors import ClusterError
+from gossip.schemas.errors import PermanentError, RetryableError
+
+def fail(error):
+    raise error
+"""
+
+
+def run(code: str) -> tuple[int, str]:
+    """Exit code and output of a parent, once its children have let go of that output too."""
+    done = subprocess.run(
+        [sys.executable, "-u", "-c", PARENT + code],
+        env=environment(),
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT_SECONDS,
+        check=False,
+    )
+    return done.returncode, done.stdout + done.stderr
+
+
+def test_children_end_with_a_parent_that_is_killed() -> None:
+    """Else they would hold its state locked."""
+    code = "for _ in 'ab': start_child('c', lambda: (time.sleep(60), print('alive')), print)\nos.kill(os.getpid(), 9)"
+    assert run(code) == (-signal.SIGKILL, "")
+
+
+def test_signals_are_the_parents() -> None:
+    """Also those that come right after the fork."""
+    code = """
+gate = os.pipe()
+child = start_child("c", lambda: os.read(gate[0], 1), print)
+for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    os.kill(child.pid, number)
+os.write(gate[1], b".")
+child.join()
+print(child.exitcode)
+"""
+    assert run(code) == (0, "0\n")
+
+
+def test_the_parent_hears_how_work_ended() -> None:
+    """With the child's own words, and whether another attempt is of use."""
+    code = """
+for work in (int, lambda: fail(RetryableError("later")), lambda: fail(PermanentError("never")), lambda: os._exit(7)):
+    try:
+        print(run_in_child(work))
+    except ClusterError as err:
+        print(err, err.lasting)
+"""
+    assert run(code) == (0, "None\nlater False\nnever True\na process beside ended with status 7 False\n")
