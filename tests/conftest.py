@@ -10,6 +10,8 @@ import pygit2
 import pytest
 
 from tests.support.broker import apache, kafka
+from tests.support.cli import environment
+from tests.support.warm import PARENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,6 +54,7 @@ def sealed_environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Non
         before = {level: pygit2.settings.search_path[level] for level in levels}
         for level in levels:
             pygit2.settings.search_path[level] = str(home)
-        yield
+        with PARENT.serving(environment()):
+            yield
         for level, path in before.items():
             pygit2.settings.search_path[level] = path

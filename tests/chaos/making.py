@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +11,7 @@ from gossip.connectors.lake.views import query
 from tests.support.cli import ROOT, Ran, environment
 from tests.support.repo_base import RepoWriter, body
 from tests.support.repos import plain_token
+from tests.support.warm import PARENT, Process
 
 COMMITS = 12
 FILES_PER_COMMIT = 60
@@ -48,20 +47,26 @@ def make_targets(folder: Path) -> list[str]:
     return [str(folder / "repo"), str(folder / "tree")]
 
 
-def start(state: Path, rules: str, targets: list[str], jobs: int, *more: str, **env: str) -> subprocess.Popen[bytes]:
+def start(state: Path, rules: str, targets: list[str], jobs: int, *more: str, **env: str) -> Process:
     """Start a remembered scan under the driver, in a session of its own."""
-    line = [sys.executable, "-m", "tests.chaos.driver", "scan", "-q", "--format", "jsonl", "--rules", rules]
-    return subprocess.Popen(
-        [*line, "-j", str(jobs), "--state", str(state), *more, *targets],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        env={**environment(), "GOSSIP_TENANT_KEY": KEY, **env},
-        cwd=ROOT,
-        start_new_session=True,
-    )
+    line = [
+        "scan",
+        "-q",
+        "--format",
+        "jsonl",
+        "--rules",
+        rules,
+        "-j",
+        str(jobs),
+        "--state",
+        str(state),
+        *more,
+        *targets,
+    ]
+    return PARENT.start("tests.chaos.driver", line, {**environment(), "GOSSIP_TENANT_KEY": KEY, **env}, ROOT)
 
 
-def ended(process: subprocess.Popen[bytes]) -> Ran:
+def ended(process: Process) -> Ran:
     """Wait for a scan."""
     out, err = process.communicate(timeout=100)
     return Ran(process.returncode, out, err)

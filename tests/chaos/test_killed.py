@@ -20,10 +20,10 @@ from gossip.connectors.lake.maintain import verify
 from tests.chaos.making import COMMITS, FILES_PER_COMMIT, TREE_FILES, all_files, ended, make_targets, run, start, tables
 from tests.support.cli import TOKEN_RULES
 from tests.support.repos import plain_token
+from tests.support.warm import Process
 from tests.support.watching import Watching
 
 if TYPE_CHECKING:
-    import subprocess
     from pathlib import Path
     from typing import Any
 
@@ -113,7 +113,7 @@ def test_watches_that_are_killed(world: World, tmp_path: Path, seed: int) -> Non
     world.check(tmp_path / "state" / "lake")
 
 
-def kill(process: subprocess.Popen[bytes], *, everything: bool, draw: random.Random) -> None:
+def kill(process: Process, *, everything: bool, draw: random.Random) -> None:
     """Kill all processes of a scan, or one of them."""
     try:
         found = [process.pid, *sorted(child.pid for child in psutil.Process(process.pid).children(recursive=True))]

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+from tests.support.warm import PARENT
 
 ROOT = Path(__file__).resolve().parents[2]
 TIMEOUT_SECONDS = 120.0
@@ -68,16 +69,12 @@ def environment() -> dict[str, str]:
 
 def gossip(*arguments: str | bytes, stdin: bytes = b"", cwd: Path | None = None) -> Ran:
     """Run `gossip` to its end."""
-    done = subprocess.run(
-        command(*arguments),
-        input=stdin,
-        capture_output=True,
-        timeout=TIMEOUT_SECONDS,
-        env=environment(),
-        cwd=cwd,
-        check=False,
-    )
-    return Ran(done.returncode, done.stdout, done.stderr)
+    process = PARENT.start("gossip", arguments, environment(), cwd)
+    try:
+        out, err = process.communicate(stdin, TIMEOUT_SECONDS)
+    finally:
+        process.kill()
+    return Ran(process.wait(), out, err)
 
 
 def scan(*arguments: str | bytes, stdin: bytes = b"", cwd: Path | None = None) -> Ran:

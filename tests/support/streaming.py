@@ -5,14 +5,13 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import subprocess
-import sys
 import time
 from typing import TYPE_CHECKING, Self
 
 import psutil
 
 from tests.support.cli import ROOT, TIMEOUT_SECONDS, Ran, environment
+from tests.support.warm import PARENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,14 +25,9 @@ class Stream:
         folder.mkdir(exist_ok=True)
         number = len(list(folder.glob("out*")))
         self._out, self._err = folder / f"out{number}", folder / f"err{number}"
-        with self._out.open("wb") as out, self._err.open("wb") as err:
-            self.process = subprocess.Popen(
-                [sys.executable, "-m", "gossip", "stream", *arguments],
-                stdout=out,
-                stderr=err,
-                env={**environment(), **env},
-                cwd=ROOT,
-                start_new_session=True,
+        with open(os.devnull, "rb") as nothing, self._out.open("wb") as out, self._err.open("wb") as err:
+            self.process = PARENT.start(
+                "gossip", ["stream", *arguments], environment() | env, ROOT, (nothing, out, err)
             )
 
     def __enter__(self) -> Self:

@@ -5,13 +5,12 @@ from __future__ import annotations
 import json
 import os
 import signal
-import subprocess
-import sys
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from tests.support.cli import ROOT, TIMEOUT_SECONDS, environment
+from tests.support.warm import PARENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,15 +25,10 @@ class Watching:
         folder.mkdir(exist_ok=True)
         self._number = len(list(folder.glob("out*")))
         self._out, self._err = folder / f"out{self._number}", folder / f"err{self._number}"
-        with self._out.open("wb") as out, self._err.open("wb") as err:
-            self.process = subprocess.Popen(
-                [sys.executable, "-m", module, "watch", str(config), "--state", str(folder / "state"), *more],
-                stdout=out,
-                stderr=err,
-                env={**environment(), "GOSSIP_TENANT_KEY": KEY, **env},
-                cwd=ROOT,
-                start_new_session=True,
-            )
+        line = ["watch", str(config), "--state", str(folder / "state"), *more]
+        variables = {**environment(), "GOSSIP_TENANT_KEY": KEY, **env}
+        with open(os.devnull, "rb") as nothing, self._out.open("wb") as out, self._err.open("wb") as err:
+            self.process = PARENT.start(module, line, variables, ROOT, (nothing, out, err))
 
     def __enter__(self) -> Self:
         return self
