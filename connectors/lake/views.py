@@ -114,8 +114,9 @@ def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
         for name, alias in _ROWS_OF.items():
             table = tables.get(name)
             connection.register(alias, arrow_schema(name).empty_table() if table is None else table)
+        # Bound when they are used: to bind all of them takes longer than most queries.
         for view, text in VIEWS:
-            connection.execute(f"CREATE VIEW {view} AS {text}")
+            connection.execute(f"CREATE VIEW {view} WITH (DEFER_BINDING) AS {text}")
         for setting in _LOCK:
             connection.execute(setting)
     except BaseException:
