@@ -9,6 +9,9 @@ import hypothesis
 import pygit2
 import pytest
 
+from gossip.engine.rules import compiler
+from gossip.flows.process.tuning import settle_heap, usable_cpus
+from tests.support import databases
 from tests.support.broker import apache, kafka
 from tests.support.cli import environment
 from tests.support.warm import PARENT
@@ -28,6 +31,17 @@ _LEAKS = ("GIT_", "XDG_", "GOSSIP_")
 """Prefixes of variables that would let the caller's machine decide what a test sees."""
 
 
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_auto_num_workers() -> int:
+    """One more than there are processors: a fifth of the time, tests wait for brokers, timers and signals."""
+    return usable_cpus() + 1
+
+
+def pytest_collection_finish() -> None:
+    """Spare the collector of garbage the thousands of tests, which stay to the end."""
+    settle_heap()
+
+
 def _session_root(factory: pytest.TempPathFactory) -> Path:
     """The temporary folder of the whole session: the same for all xdist workers, which have one subfolder each."""
     base = factory.getbasetemp()
@@ -38,9 +52,9 @@ def _session_root(factory: pytest.TempPathFactory) -> Path:
 def sealed_environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Empty home, no Git settings, and a rule cache that lives as long as the session, so that rules compile once."""
     root = _session_root(tmp_path_factory)
-    home, cache = root / "home", root / "gossip-cache"
-    home.mkdir(exist_ok=True)
-    cache.mkdir(exist_ok=True)
+    home, cache, compiled = root / "home", root / "gossip-cache", root / "databases"
+    for folder in (home, cache, compiled):
+        folder.mkdir(exist_ok=True)
     with pytest.MonkeyPatch.context() as patch:
         for name in [name for name in os.environ if name.startswith(_LEAKS)]:
             patch.delenv(name)
@@ -49,6 +63,8 @@ def sealed_environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Non
         patch.setenv("XDG_CACHE_HOME", str(home / ".cache"))
         patch.setenv("GIT_CONFIG_NOSYSTEM", "1")
         patch.setenv("GOSSIP_CACHE_DIR", str(cache))
+        patch.setenv(databases.VARIABLE, str(compiled))
+        patch.setattr(compiler, "_compile", databases.shared_compiler())
         # libgit2 read HOME when it was imported; without this the caller's Git settings would still apply.
         levels = (pygit2.enums.ConfigLevel.SYSTEM, pygit2.enums.ConfigLevel.XDG, pygit2.enums.ConfigLevel.GLOBAL)
         before = {level: pygit2.settings.search_path[level] for level in levels}

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.views import query
+from gossip.connectors.lake.views import connect
 from tests.support.cli import ROOT, Ran, environment
 from tests.support.repo_base import RepoWriter, body
 from tests.support.repos import plain_token
@@ -79,12 +80,8 @@ def run(state: Path, rules: str, targets: list[str], jobs: int, *more: str, **en
 
 def tables(lake: Path) -> tuple[list[tuple[Any, ...]], list[tuple[Any, ...]]]:
     """Occurrences and ledger as they are stored, sorted, without what differs from run to run."""
-    found = []
-    for sql in (OCCURRENCES, LEDGER):
-        answer = query(location(str(lake)), sql)
-        found.append(list(answer.rows()))
-        answer.close()
-    return found[0], found[1]
+    with closing(connect(location(str(lake)))) as connection:
+        return connection.execute(OCCURRENCES).fetchall(), connection.execute(LEDGER).fetchall()
 
 
 def all_files(folder: Path) -> list[Path]:

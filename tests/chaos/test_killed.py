@@ -83,7 +83,7 @@ def test_kills_at_random(world: World, tmp_path: Path, seed: int) -> None:
             ended(start(tmp_path / "state", world.rules, world.targets, jobs, GOSSIP_TEST_CRASH=point))
         else:
             process = start(tmp_path / "state", world.rules, world.targets, jobs)
-            time.sleep(draw.uniform(0.3, 1.6))
+            time.sleep(draw.uniform(0.0, 1.3))
             kill(process, everything=draw.random() < 0.5, draw=draw)
             ended(process)
     last = run(tmp_path / "state", world.rules, world.targets, draw.choice(JOBS))
@@ -101,7 +101,7 @@ def test_watches_that_are_killed(world: World, tmp_path: Path, seed: int) -> Non
         crash = {"GOSSIP_TEST_CRASH": f"{draw.choice(HOOK_POINTS)}:{draw.randint(1, 4)}"} if draw.random() < 0.6 else {}
         jobs = str(draw.choice(JOBS))
         with Watching(tmp_path, settings, "-j", jobs, module="tests.chaos.driver", **crash) as watch:
-            time.sleep(draw.uniform(1.0, 2.5))
+            time.sleep(draw.uniform(0.3, 1.8))
             kill(watch.process, everything=draw.random() < 0.5, draw=draw)
             time.sleep(draw.uniform(0.0, 1.0))
     with Watching(tmp_path, settings, "-j", str(draw.choice(JOBS))) as watch:

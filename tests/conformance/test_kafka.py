@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from tests.support.broker import Kafka
 
 PARTITIONS = 2
-MESSAGES = 4_100
+MESSAGES, UNIT_MESSAGES = 1_240, 600
+"""Two units a partition."""
 """Some partitions have several units, and a last one that is not full."""
 
 
@@ -46,8 +47,9 @@ class TestTopic(SourceContract):
     """A topic: what is changed in it is another message, and what is removed are its first ones."""
 
     @pytest.fixture
-    def world(self, apache: Kafka) -> World:
+    def world(self, apache: Kafka, monkeypatch: pytest.MonkeyPatch) -> World:
         """Two partitions; one is named by its address in two ways."""
+        monkeypatch.setattr("gossip.connectors.kafka.source.UNIT_MESSAGES", UNIT_MESSAGES)
         topic = apache.topic("world", PARTITIONS)
         content = {b"%d/%d" % (n % PARTITIONS, n // PARTITIONS): b"content %d" % n for n in range(MESSAGES)}
         content[b"1/0"] = b""

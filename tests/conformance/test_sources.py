@@ -32,6 +32,12 @@ CONTENT: Mapping[bytes, bytes] = {
     b"large.bin": b"".join(b"%08d" % number for number in range(1_200_000)),
     "odd/\u00e4 b#c%20.txt".encode(): b"a name",
 }
+FEWER = {
+    path: data
+    for path, data in CONTENT.items()
+    if path[:5] != b"many/" or path[:7] in (b"many/30", b"many/31", b"many/32", b"many/33")
+}
+"""For a server that takes some milliseconds a request. With smaller units there are as many of those."""
 POLICY = RetryPolicy(base=0.001, deadline=5)
 source = functools.partial(ObjectSource, policy=POLICY)
 
@@ -142,7 +148,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[int]:
     """Port of an S3 server."""
     pytest.importorskip("s3fs")
     with s3.s3_server(tmp_path_factory.mktemp("s3")) as port:
-        keys = {f"pre/fix/{path.decode()}": data for path, data in CONTENT.items()}
+        keys = {f"pre/fix/{path.decode()}": data for path, data in FEWER.items()}
         s3.fill(port, "bucket", {**keys, "pre/fix2/other": b"not this", "pre/fix/folder/": b""})
         yield port
 
@@ -155,6 +161,7 @@ class TestS3(SourceContract):
         """A bucket with something beside the prefix that begins alike; what a test changes is put back."""
         for name, value in s3.environment(server).items():
             monkeypatch.setenv(name, value)
+        monkeypatch.setattr("gossip.connectors.objects.source.UNIT_OBJECTS_MAX", 18)
         use_options({})
         root, url = "bucket/pre/fix", "s3://bucket/pre/fix"
         fs = s3.client(server)
@@ -168,7 +175,7 @@ class TestS3(SourceContract):
         return World(
             source,
             Target("objects", url, url),
-            CONTENT,
+            FEWER,
             change=changed(lambda path, data: fs.pipe(f"{root}/{path}", data)),
             remove=removed(lambda path: fs.rm(f"{root}/{path}")),
             broken=[Target("objects", "s3://bucket-none", "n"), Target("objects", "s3://bucket/nothing", "n")],

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+from gossip.engine.rules.loader import load_builtin
 from tests.support.cli import TOKEN_RULES, gossip, scan
 from tests.support.repos import plain_token
 
@@ -92,3 +93,9 @@ def test_what_of_a_file_has_no_effect(tmp_path: Path) -> None:
     ]
     assert scan("--rules", str(rules), "-q", str(tmp_path / "a")).error_lines == []
     assert gossip("rules", "check", str(rules)).code == 0
+
+
+def test_the_built_in_rules_pass_their_check() -> None:
+    """It is they that are checked where no file is named."""
+    ran = gossip("rules", "check")
+    assert (ran.code, ran.out.decode(), ran.err) == (0, f"{len(load_builtin().rules)} rules, 0 problems\n", b"")

@@ -93,6 +93,8 @@ def test_nowhere_to_write(jobs: str, tree: str, rules: str) -> None:
     assert (done.returncode, done.stderr, done.stdout.count(b'"type":"finding"')) == (1, b"", COUNT)
 
 
+ONE_RULE = ("--enable-rule", "github-pat")
+"""For tests of an empty cache: all rules take seconds to compile."""
 AS_A_NUMBER = ["unshare", "--user", "--map-user=4711", "--map-group=4711"]
 """Runs a program as a user whom no file of the system names, as containers do."""
 
@@ -109,7 +111,7 @@ def test_a_user_without_home_and_name(tmp_path: Path) -> None:
     variables = {"PATH": os.defpath, "TMPDIR": str(tmp_path / "tmp"), "PYTHONPATH": environment()["PYTHONPATH"]}
     kept = []
     for _ in range(2):
-        line = [*AS_A_NUMBER, *command("scan", "-q", "--format", "jsonl", str(tmp_path / "a.txt"))]
+        line = [*AS_A_NUMBER, *command("scan", "-q", "--format", "jsonl", *ONE_RULE, str(tmp_path / "a.txt"))]
         done = subprocess.run(line, capture_output=True, env=variables, check=False, timeout=100)
         assert (done.returncode, done.stderr, done.stdout.count(b'"type":"finding"')) == (1, b"", 1)
         kept.append([(path.name, path.stat().st_mtime_ns) for path in (tmp_path / "tmp/gossip-4711").iterdir()])
@@ -225,17 +227,17 @@ def test_words_that_nobody_can_read_change_no_result(
     assert (done.returncode, done.stdout.count(b'"type":"finding"')) == (1 if found else 2, found)
 
 
-@pytest.mark.parametrize("arguments", [("rules", "list"), ("rules", "check"), ("--help",), ("scan", "--help")])
-def test_standard_output_of_the_other_commands(arguments: tuple[str, ...]) -> None:
+@pytest.mark.parametrize(
+    "arguments", [("rules", "list"), ("rules", "check", "{rules}"), ("--help",), ("scan", "--help")]
+)
+def test_standard_output_of_the_other_commands(arguments: tuple[str, ...], rules: str) -> None:
     """A reader that leaves is no error; a full disk is one line and exit code 4."""
     reading, writing = os.pipe()
     os.close(reading)
     full = os.open("/dev/full", os.O_WRONLY)
-    ended = []
+    ended, line = [], command(*(argument.format(rules=rules) for argument in arguments))
     for stdout in (writing, full):
-        done = subprocess.run(
-            command(*arguments), stdout=stdout, stderr=subprocess.PIPE, env=environment(), check=False, timeout=60
-        )
+        done = subprocess.run(line, stdout=stdout, stderr=subprocess.PIPE, env=environment(), check=False, timeout=60)
         os.close(stdout)
         ended.append((done.returncode, done.stderr.count(b"\n")))
     assert ended == [(0, 0), (4, 1)]
@@ -249,13 +251,13 @@ def test_two_scans_at_once_with_a_cold_cache(tree: str, tmp_path: Path, monkeypa
     # In two parts: no scan of this tree shall find it.
     (small / "a.txt").write_text("token = " + github(Random(7)).decode() + "\n")
     monkeypatch.setenv("GOSSIP_CACHE_DIR", str(tmp_path / "cold"))
-    arguments = command("scan", "-q", "--format", "jsonl", "-j", "2", str(small))
+    arguments = command("scan", "-q", "--format", "jsonl", "-j", "2", *ONE_RULE, str(small))
     both = [
         subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment()) for _ in range(2)
     ]
     ended = [(child.communicate(timeout=100), child.returncode) for child in both]
     assert [code for _, code in ended] == [1, 1], ended
-    warm = scan(str(small)).findings
+    warm = scan(*ONE_RULE, str(small)).findings
     for (out, _), _ in ended:
         assert [json.loads(line) for line in out.splitlines() if b'"type":"finding"' in line] == warm
     assert len(list((tmp_path / "cold").iterdir())) == 1

@@ -56,7 +56,7 @@ def first_broken(
         for name, alias in ((RUNS, "run_rows"), (TRIAGE, "triage_rows")):
             connection.register(alias, arrow_schema(name).empty_table())
         for view, text in VIEWS:
-            connection.execute(f"CREATE VIEW {view} AS {text}")
+            connection.execute(f"CREATE VIEW {view} WITH (DEFER_BINDING) AS {text}")
         broken: list[tuple[int, str]] = []
         for check, text in [*((name, text) for name, _, text in CHECKS), _AHEAD]:
             if expected is not None or check in _ALWAYS or check == _AHEAD[0]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING
 
 from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Group, Look, Node, Repeat
@@ -13,10 +14,15 @@ EXTRA_COPIES_MAX = 3
 """A repetition without a greatest count is drawn at most so much longer than its least."""
 
 
+@cache
+def _members(mask: int) -> list[int]:
+    return [value for value in range(256) if mask >> value & 1]
+
+
 def sample(node: Node, rng: Random) -> bytes:
     """One text that the node matches if none of its looks is in the way. An impossible class gives no byte."""
     if isinstance(node, Atom):
-        members = [value for value in range(256) if node.mask >> value & 1]
+        members = _members(node.mask)
         return bytes((rng.choice(members),)) if members else b""
     if isinstance(node, Look):
         return b""

@@ -15,6 +15,8 @@ from tests.simulation.world import World
 
 SEEDS = 300
 """At each level; `python -m tests.simulation` plays any number."""
+PIECE = 50
+"""Seeds of one test, so that all processors share them."""
 TABLES = (OCCURRENCES, LEDGER)
 
 
@@ -24,11 +26,12 @@ def test_what_once_went_wrong(path: Path) -> None:
     World(read(path.read_text())).play()
 
 
+@pytest.mark.parametrize("first", range(0, SEEDS, PIECE))
 @pytest.mark.parametrize("level", LEVELS)
-def test_seeds(level: str) -> None:
+def test_seeds(level: str, first: int) -> None:
     """Every check holds after every commit, and the end is that of a calm world, also to those who read the lakes."""
     lakes = {}
-    for seed in range(SEEDS):
+    for seed in range(first, first + PIECE):
         world = World(drawn(seed, level))
         lakes[seed] = world.lake
         try:

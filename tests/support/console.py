@@ -11,6 +11,7 @@ import sys
 import time
 from pathlib import Path
 
+from gossip.flows.run.cache_folder import default_cache_folder
 from tests.support.cli import ROOT, TIMEOUT_SECONDS
 
 SHOWN_FOLDER = "/home/ada/dev"
@@ -61,7 +62,7 @@ class _Shell:
         environment = {
             "PATH": f"{commands}:{os.environ['PATH']}",
             "HOME": str(home),
-            "XDG_CACHE_HOME": os.environ.get("XDG_CACHE_HOME", str(Path.home() / ".cache")),
+            "GOSSIP_CACHE_DIR": default_cache_folder(),
             "PYTHONPATH": str(ROOT),
             "COLUMNS": "100",
             "NO_COLOR": "1",

@@ -21,7 +21,7 @@ from subprocess import PIPE
 from typing import IO, Any
 
 COLD = bool(os.environ.get("GOSSIP_TEST_COLD")) or sys.platform != "linux"
-_READ_LATE = ("AWS_", "COLUMNS", "GIT_", "GOSSIP_", "PYTEST_")
+_READ_LATE = ("AWS_", "COLUMNS", "GIT_", "GOSSIP_", "PYTEST_", "TMPDIR")
 """Prefixes of variables that nobody reads before a command runs."""
 Stream = IO[bytes] | int
 

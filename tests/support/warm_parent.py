@@ -14,6 +14,7 @@ import runpy
 import signal
 import socket
 import sys
+import tempfile
 import threading
 import traceback
 from contextlib import suppress
@@ -22,6 +23,8 @@ from multiprocessing.connection import Connection
 from typing import NoReturn
 
 import gossip
+from gossip.engine.rules import compiler
+from tests.support.databases import shared_compiler
 
 LIBRARIES = (
     "deltalake",
@@ -45,6 +48,7 @@ def preload() -> None:
     for name in LIBRARIES:
         with suppress(ModuleNotFoundError):  # an extra
             import_module(name)
+    compiler._compile = shared_compiler()
     gc.freeze()
 
 
@@ -86,6 +90,7 @@ def _become(line: Connection, streams: list[int]) -> NoReturn:
         os.chdir(folder)
         os.environ.clear()
         os.environ.update(variables)
+        tempfile.tempdir = None  # found anew
         runpy.run_module(module, run_name="__main__", alter_sys=True)
         code = 0
     except SystemExit as end:

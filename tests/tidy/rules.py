@@ -59,9 +59,14 @@ def code_lines(source: str) -> set[int]:
 
 def long_functions(source: str) -> list[str]:
     """Functions of more than FUNCTION_LINES_MAX lines of code, signature included."""
-    lines = code_lines(source)
+    tall = [
+        (name, node)
+        for name, node in functions(ast.parse(source))
+        if node.end_lineno - node.lineno >= FUNCTION_LINES_MAX
+    ]
+    lines = code_lines(source) if tall else set()
     complaints = []
-    for name, node in functions(ast.parse(source)):
+    for name, node in tall:
         count = sum(number in lines for number in range(node.lineno, (node.end_lineno or node.lineno) + 1))
         if count > FUNCTION_LINES_MAX:
             complaints.append(f"{name} has {count} lines of code, at most {FUNCTION_LINES_MAX}")

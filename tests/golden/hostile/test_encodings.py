@@ -11,8 +11,8 @@ from tests.golden.hostile.make_encodings import cases
 from tests.support.scanning import builtin_detector
 
 ROOT = Path(__file__).resolve().parents[3]
-SECONDS_MAX = 120
-"""Of CPU time, for all of them; half of it is usual."""
+YARDSTICKS_MAX = 100
+"""CPU time of all scans, as a multiple of a plain loop's between them: machines differ threefold from hour to hour."""
 
 PEAK_KIB_MAX = 300 * 1024
 PROGRAM = """
@@ -20,11 +20,16 @@ import json, sys, time
 from tests.support.memory import high_water_kib
 from pathlib import Path
 from tests.support.scanning import scan_folder
-began = time.process_time()
-got = scan_folder(Path(sys.argv[1]))
-peak = high_water_kib()
-losses = [[loss.where, loss.kind] for loss in got.losses]
-print(json.dumps([time.process_time() - began, peak, losses, got.totals.documents]))
+seconds, yardstick, losses, documents = 0, 0, [], 0
+for folder in sorted(Path(sys.argv[1]).iterdir()):
+    began = time.process_time()
+    got = scan_folder(folder)
+    scanned = time.process_time()
+    sum(number % 7 for number in range(500_000))
+    seconds, yardstick = seconds + scanned - began, yardstick + time.process_time() - scanned
+    losses += [[loss.where, loss.kind] for loss in got.losses]
+    documents += got.totals.documents
+print(json.dumps([seconds / yardstick, high_water_kib(), losses, documents]))
 """
 
 
@@ -34,7 +39,8 @@ def test_hostile_encodings_are_answered_within_bounds(tmp_path: Path) -> None:
     wanted = []
     count = 0
     for name, data, stopped in cases():
-        (tmp_path / name).write_bytes(data)
+        (tmp_path / name).mkdir()
+        (tmp_path / name / name).write_bytes(data)
         wanted += [[name, f"budget-{budget}"] for budget in stopped]
         count += 1
     done = subprocess.run(
@@ -43,11 +49,11 @@ def test_hostile_encodings_are_answered_within_bounds(tmp_path: Path) -> None:
         capture_output=True,
         text=True,
         check=False,
-        timeout=300,
+        timeout=900,
     )
     assert (done.returncode, done.stderr) == (0, "")
-    seconds, peak, losses, documents = json.loads(done.stdout)
+    yardsticks, peak, losses, documents = json.loads(done.stdout)
     assert sorted(losses) == sorted(wanted)
     assert (documents, count > 40) == (count, True)
-    assert seconds < SECONDS_MAX
+    assert yardsticks < YARDSTICKS_MAX
     assert peak < PEAK_KIB_MAX

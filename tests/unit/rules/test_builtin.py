@@ -13,6 +13,7 @@ from gossip.engine.rules.compiler import Program, compile_rules
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import GENERIC_TAG, Rule, RuleSet
+from gossip.flows.run.cache_folder import default_cache_folder
 
 FORMATS = {
     # Their secrets are told by the file around them, which is a surrounding of its own.
@@ -42,9 +43,9 @@ def builtin() -> RuleSet:
 
 
 @pytest.fixture(scope="module")
-def program(builtin: RuleSet, tmp_path_factory: pytest.TempPathFactory) -> Program:
+def program(builtin: RuleSet) -> Program:
     """They compile, as one database."""
-    return cached_program(builtin, Path(tmp_path_factory.mktemp("cache")))
+    return cached_program(builtin, Path(default_cache_folder()))
 
 
 def test_examples_are_found_and_counterexamples_are_not(builtin: RuleSet, program: Program) -> None:
