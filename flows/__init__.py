@@ -1,1 +1,1 @@
-"""Dataflows, the supervisor that runs them on several processes, and the command line."""
+"""The commands, one folder or file a feature, and what runs their dataflows."""

@@ -18,7 +18,7 @@ SIGHTINGS_PER_RESULT = 256
 
 
 class Sighted(NamedTuple):
-    """What waits of one unit."""
+    """The sightings of one unit, and its record, until they are placed."""
 
     sightings: list[Sighting]
     record: UnitRecord | None
@@ -37,7 +37,7 @@ class Gathered:
 
     @property
     def target(self) -> int:
-        """Its index."""
+        """The target's index."""
         return self.plan.target
 
 

@@ -150,7 +150,7 @@ class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
         self._offers: deque[Offer[X]] = deque()
 
     def on_batch(self, values: list[Offer[X]]) -> tuple[Iterable[Y], bool]:
-        """Nothing yet."""
+        """Queue the offers; they are taken in `on_notify`."""
         self._offers.extend(values)
         return (), StatefulBatchLogic.RETAIN
 

@@ -126,7 +126,7 @@ class Streaming:
             return opened.judge.judge(polled, silent=known)
 
     def begin_commit(self, judged: JudgedMessages) -> None:
-        """Let it be made durable."""
+        """Start the commit of judged messages, on a thread."""
         opened = self._open[judged.position.partition]
         opened.judged, opened.began = judged, time.perf_counter()
         opened.commit = self._commits().submit(opened.channel.commit, judged)

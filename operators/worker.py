@@ -82,7 +82,7 @@ class Worker:
         self._queues = (WorkQueue(processes), WorkQueue(processes))
 
     def in_cluster(self, number: int) -> None:
-        """Say which of them this one is."""
+        """Say which process of the cluster this one is."""
         assert self._queues is not None, "shared before the fork"
         self.number = number
         from gossip.operators.spread import Spread

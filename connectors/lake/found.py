@@ -161,7 +161,7 @@ class Findings:
             yield f'{text[:-1]},"occurrences":[{",".join(texts)}]}}'
 
     def rows(self) -> Iterator[dict[str, Any]]:
-        """The same as Python values."""
+        """The rows of `json` as Python values."""
         return map(json.loads, self.json())
 
     def tally(self) -> tuple[dict[str, int], str]:

@@ -37,11 +37,6 @@ def location(place: str, options: Mapping[str, str] | None = None) -> Location:
         raise MisuseError(f"{path!a}: a lake's path must be UTF-8; choose another folder") from err
 
 
-def location_of_state(folder: str) -> Location:
-    """The lake of a `--state` folder."""
-    return location(os.path.join(folder, LAKE_FOLDER))
-
-
 def find_location(place: str, options: Mapping[str, str] | None = None) -> Location:
     """The lake that a user means by a folder or URI: the place itself, or the lake inside a state folder."""
     found = location(place, options)

@@ -21,7 +21,7 @@ def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
 
 
 def status_lines(status: dict[str, Any]) -> Iterable[str]:
-    """The same for people."""
+    """A status as lines for people."""
     yield f"Lake: {visible(status['lake'])}"
     for target in status["targets"]:
         place = f"{target['lane']}, label {target['label']}, last written {target['recorded_at']}"

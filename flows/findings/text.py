@@ -119,7 +119,7 @@ def _status(row: Mapping[str, Any]) -> str:
 def _place(place: Mapping[str, Any]) -> Iterable[str]:
     where = f"{place['path'] or place['object_id'] or '-'}:{place['line']}:{place['column']}"
     said = [
-        text for text in (_PRESENCE.get(place["presence"] or ""), "unreachable" * bool(place["unreachable"])) if text
+        text for text in (_PRESENCE.get(place["presence"] or ""), "unreachable" if place["unreachable"] else "") if text
     ]
     yield f"    {where}{'  (' + ', '.join(said) + ')' if said else ''}"
     if place["container_path"]:

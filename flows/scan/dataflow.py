@@ -48,7 +48,7 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
     placed = frozenset(target.index for target in targets if target.option("mode") == "history")
     flow = Dataflow("gossip_scan")
     planners = PlannerSource(worker) if worker.rounds is None else FollowSource(worker, worker.rounds)
-    planned = op.input("planners", flow, planners)
+    planned = op.input("lanes", flow, planners)  # the name that Bytewax's metrics have had for this step
     units = op.filter_map("units", planned, lambda item: item if isinstance(item, ScanUnit) else None)
     plans: Stream[HistoryUnit | PlanReport] = op.filter_map(
         "plans", planned, lambda item: None if isinstance(item, ScanUnit) else item
@@ -83,7 +83,7 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
 def flow(*paths: str, format: str | None = None, output: str | None = None, **options: Any) -> Dataflow:  # noqa: A002
     """The flow for `python -m bytewax.run`: targets as on the command line, findings to stdout or `output`.
 
-    `options` are those of `gossip.flows.run.config.scan_config`. Raises MisuseError for what cannot be scanned.
+    `options` are those of `gossip.flows.run.scan_config`. Raises MisuseError for what cannot be scanned.
     """
     from gossip.connectors.report import open_reporter
     from gossip.flows.run.config import scan_config

@@ -33,7 +33,7 @@ class Lasting:
         self._reporter = reporter
 
     def finding(self, finding: Finding, /) -> None:
-        """Hand it on."""
+        """Hand a finding on."""
         self._reporter.finding(finding)
 
     def close(self, _summary: Summary, /) -> None:

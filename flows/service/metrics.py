@@ -232,7 +232,7 @@ class _Page:
             self._lines.append(f"{name}{{{inner}}} {value!r}" if inner else f"{name} {value!r}")
 
     def text(self) -> str:
-        """All of it."""
+        """The page with all families."""
         return "\n".join(self._lines) + "\n"
 
 

@@ -48,7 +48,6 @@ def run_stream(options: StreamOptions) -> int:
 
 
 def _reporters(options: StreamOptions) -> list[Reporter]:
-
     found: list[Reporter] = [open_reporter(None, path) for path in options.outputs]
     if options.fmt is not None or options.to is None:
         found.append(open_reporter(options.fmt, None, debug=options.debug))

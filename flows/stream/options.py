@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from gossip.flows.service.options import ServiceOptions
 from gossip.schemas.detection import Detection
 
 if TYPE_CHECKING:
@@ -12,7 +13,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class StreamOptions(Detection):
+class StreamOptions(ServiceOptions, Detection):
     """One field an option; see `gossip stream --help`."""
 
     source: str
@@ -26,14 +27,4 @@ class StreamOptions(Detection):
     once: bool = False
     kafka_options: tuple[str, ...] = ()
     state: str | None = None
-    lake: str | None = None
-    storage_options: tuple[str, ...] = ()
-    jobs: int | None = None
-    fmt: str | None = None
-    outputs: tuple[str, ...] = ()
-    tenant_key_file: str | None = None
-    metrics: str | None = None
-    log_format: str = "text"
     exit_zero: bool = False
-    quiet: bool = False
-    debug: bool = False

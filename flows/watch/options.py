@@ -4,20 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from gossip.flows.service.options import ServiceOptions
 
-@dataclass(frozen=True, slots=True)
-class WatchOptions:
+
+@dataclass(frozen=True)
+class WatchOptions(ServiceOptions):
     """One field an option; see `gossip watch --help`."""
 
     config: str
     state: str
-    lake: str | None = None
-    storage_options: tuple[str, ...] = ()
-    jobs: int | None = None
-    fmt: str | None = None
-    outputs: tuple[str, ...] = ()
-    tenant_key_file: str | None = None
-    metrics: str | None = None
-    log_format: str = "text"
-    quiet: bool = False
-    debug: bool = False

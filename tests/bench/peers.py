@@ -14,7 +14,7 @@ import shutil
 import statistics
 import sys
 import tempfile
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -236,6 +236,7 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("-n", "--rounds", type=int, default=5, help="measured runs of each scanner (default: 5)")
     parser.add_argument("--only", action="append", choices=[s.name for s in SCANNERS], help="leave the others out")
     parser.add_argument("--timeout", type=float, default=3600.0, help="seconds for one run (default: 3600)")
+    parser.add_argument("--earlier", metavar="PYTHON", help="one more peer: the Gossip that this Python has installed")
     options = parser.parse_args(arguments)
     if options.rounds < 1:
         parser.error(f"--rounds must be at least 1, not {options.rounds}")
@@ -249,6 +250,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run the comparison. 0 when every run went well, 2 on bad usage, 1 otherwise."""
     options = parse(arguments)
     wanted = [scanner for scanner in SCANNERS if not options.only or scanner.name in options.only]
+    wanted += [replace(SCANNERS[0], name="earlier", program=options.earlier)] if options.earlier else []
     present = [scanner for scanner in wanted if program_path(scanner)]
     for scanner in wanted:
         if scanner not in present:

@@ -199,7 +199,7 @@ def _kinds(value: Mapping[str, Any]) -> Iterator[str]:
 def _imports(root: Path) -> Iterator[str]:
     """What the package names, and README and docs show being imported; the options of a flow."""
     import gossip
-    from gossip.flows.run.config import scan_config
+    from gossip.flows.run import scan_config
 
     pages = "\n".join(page.read_text("utf-8") for page in (root / "README.md", *sorted((root / "docs").rglob("*.md"))))
     shown = {(module, name.strip()) for module, names in _IMPORT.findall(pages) for name in names.split(",")}

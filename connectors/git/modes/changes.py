@@ -63,7 +63,7 @@ class StagedChange:
         self.losses.extend(trees.losses)
 
     def before(self) -> Before:
-        """What it starts from."""
+        """What the change starts from."""
         head = self._repository.head()
         parents = trees_of(self._store, [*([head] if head else []), *self._merged()])
         return change_of_index(TreeReader(self._store), parents, self._repository.staged(set()))
@@ -99,7 +99,7 @@ class CommittedChange:
         self.losses.extend((*self._repository.refs.losses, *self._graph.losses, *trees.losses))
 
     def before(self) -> Before:
-        """What it starts from."""
+        """What the change starts from."""
         ends = commits_at(self._store, (name for name, _ in self._tips))
         return change_of_trees(TreeReader(self._store), self._starts(), trees_of(self._store, ends))
 

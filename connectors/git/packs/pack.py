@@ -126,7 +126,7 @@ class Pack:
 
     @property
     def checksum(self) -> bytes:
-        """What it ends with."""
+        """The checksum that the pack ends with."""
         return self.map[self.end :]
 
     def is_sound(self) -> bool:

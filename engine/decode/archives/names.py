@@ -27,13 +27,6 @@ def display(name: bytes, bytes_max: int) -> str:
     return name.decode("utf-8", "backslashreplace")
 
 
-def shorten(name: str, bytes_max: int) -> str:
-    """A name that is text already, cut like `display` does."""
-    if len(name) * 4 <= bytes_max:
-        return name
-    return display(name.encode("utf-8", "surrogatepass"), bytes_max)
-
-
 def inner_name(name: str) -> str:
     """What a compressed file is called once it is not: `logs/a.gz` is `a`, `a.tgz` is `a.tar`, others keep theirs."""
     base = name.rpartition("/")[2]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import fields, replace
 
 import pytest
 
@@ -64,3 +64,17 @@ def test_a_sheet_says_what_it_carries() -> None:
     assert [again.has(one.fingerprint.hex()) for one in (A, B, C)] == [True, True, False]
     with pytest.raises(PermanentError, match="cannot be read"):
         read_sheet("abc what")
+
+
+def test_no_key_of_a_rule_is_forgotten_in_its_fingerprint() -> None:
+    """Else old results would answer for a rule that has changed. A key that decides nothing is named here."""
+    read: set[str] = set()
+
+    class Watched(Rule):
+        def __getattribute__(self, name: str) -> object:
+            read.add(name)
+            return super().__getattribute__(name)
+
+    assert Watched("a", regex="abc").fingerprint == Rule("a", regex="abc").fingerprint
+    idle = {"counterexamples", "description", "examples", "formerly", "references", "severity", "source", "verbatim"}
+    assert {each.name for each in fields(Rule)} - read == idle
