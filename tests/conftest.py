@@ -37,6 +37,11 @@ def pytest_xdist_auto_num_workers() -> int:
     return usable_cpus() + 1
 
 
+def pytest_sessionstart() -> None:
+    """Look for garbage as seldom as a scan does."""
+    settle_heap()
+
+
 def pytest_collection_finish() -> None:
     """Spare the collector of garbage the thousands of tests, which stay to the end."""
     settle_heap()

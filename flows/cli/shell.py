@@ -17,13 +17,18 @@ def completion(shell: str) -> None:
     zsh:   eval "$(gossip completion zsh)"                    in ~/.zshrc, after compinit
     fish:  gossip completion fish >~/.config/fish/completions/gossip.fish
     """
+    click.echo(script(shell))
+
+
+def script(shell: str) -> str:
+    """The script for a shell: it runs `gossip` when somebody presses Tab."""
     from click.shell_completion import get_completion_class
 
     from gossip.flows.cli.main import VARIABLE, cli
 
     made = get_completion_class(shell)
     assert made is not None, "click knows the shells that the command takes"
-    click.echo(made(cli, {}, "gossip", VARIABLE).source())
+    return made(cli, {}, "gossip", VARIABLE).source()
 
 
 @click.command()

@@ -147,7 +147,8 @@ def test_two_executions_on_a_copied_state(world: World, tmp_path: Path) -> None:
 
 def test_the_state_holds_no_secret(world: World, tmp_path: Path) -> None:
     """Neither a token nor a line around it is in any file, as it lies there or as Parquet gives it back."""
-    ended(start(tmp_path / "state", world.rules, world.targets, 2, GOSSIP_TEST_CRASH="after-occurrences:2"))
+    # The repository alone: its second commit comes after a unit of its history, which is pending then.
+    ended(start(tmp_path / "state", world.rules, world.targets[:1], 2, GOSSIP_TEST_CRASH="after-occurrences:2"))
     assert any((tmp_path / "state" / "pending").rglob("*"))
     search(tmp_path / "state")
     run(tmp_path / "state", world.rules, world.targets, 2, "--show-secrets")

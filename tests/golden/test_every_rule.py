@@ -16,7 +16,7 @@ SMALLEST = overlap_bytes(MATCH_BYTES_MAX) + 1
 def test_all_of_them_in_one_document(segment_bytes: int) -> None:
     """Each is found at its place, as alone; and nothing is, that none of the texts holds."""
     shared = builtin_detector()
-    detector = Detector(shared.rule_set, shared._program, segment_bytes=segment_bytes)
+    detector = Detector(shared.rule_set, shared.program, segment_bytes=segment_bytes)
     data, places = document(planted(1))
     chunks = [data[at : at + 70_001] for at in range(0, len(data), 70_001)]
     matches = detector.scan(chunks).matches

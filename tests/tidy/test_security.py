@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.yamltext import read_yaml
-from tests.models.test_commit import GUARDS as COMMIT_GUARDS
-from tests.models.test_splits import GUARDS as SPLIT_GUARDS
+from tests.models.test_commit import FAULTS as COMMIT_FAULTS
+from tests.models.test_splits import FAULTS as SPLIT_FAULTS
 from tests.tidy.test_tidy import PRODUCT, ROOT
 
 RUNS_CODE = frozenset({"cloudpickle", "dill", "jsonpickle", "marshal", "pickle", "shelve"})
@@ -24,7 +24,7 @@ SAFE_YAML = ROOT / "engine" / "yamltext.py"
 CALLS = frozenset({"eval", "exec", "compile", "__import__"})
 METHODS = frozenset({"os.system", "os.popen", "yaml.load", "yaml.load_all", "yaml.full_load", "yaml.unsafe_load"})
 SEARCHES = frozenset({"compile", "findall", "finditer", "fullmatch", "match", "search", "split", "sub", "subn"})
-GLOBS = ROOT / "connectors" / "git" / "selection.py"
+GLOBS = ROOT / "connectors" / "git" / "refs" / "selection.py"
 """The user's own --branch, which `fnmatch` translates."""
 
 
@@ -111,5 +111,5 @@ def test_every_guard_is_in_the_table() -> None:
     """The page lists the guards that the searches take out, and no others."""
     text = (ROOT / "docs/inside/correctness.md").read_text("utf-8")
     listed = re.findall(r"(?m)^\| ([^|]+) \| [^|]+ \|$", text[text.index("| without this guard") :].split("\n\n")[0])
-    names = [guard.name for guard in (*(guard for guard, _ in COMMIT_GUARDS), *SPLIT_GUARDS)]
+    names = [fault.guard for fault in (*(guard for guard, _ in COMMIT_FAULTS), *SPLIT_FAULTS)]
     assert listed[1:] == names

@@ -17,7 +17,7 @@ from gossip.engine.baseline.book import merged, parse, render
 from gossip.engine.baseline.foreign.reading import FORMATS, read_claims
 from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted, stand_in
-from gossip.flows.watch.settings import _parsed
+from gossip.flows.watch.file import read_watch_file
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import UnitResult
 from gossip.schemas.units import Sighting
@@ -97,7 +97,7 @@ def check_settings(data: bytes) -> None:
     path = Path(folder().name) / "watch.yaml"
     path.write_bytes(data)
     with suppress(MisuseError):
-        _parsed(str(path))
+        read_watch_file(str(path))
 
 
 URLS = ["https://bot:word@example.org:443/a/b.git", "git@example.org:a/b", "ssh://u@[::1]:22/~/a", "kafka://a,b:9/t"]

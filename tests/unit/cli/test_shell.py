@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import click
 import pytest
 
-from gossip.flows.cli.completion import source
 from gossip.flows.cli.main import COMMANDS, cli
 from gossip.flows.cli.manual import page, walk
+from gossip.flows.cli.shell import script
 from tests.support.cli import environment, gossip
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def completed(words: str, folder: Path) -> list[str]:
     (programs / "gossip").write_text(f'#!/bin/sh\nexec "{sys.executable}" -m gossip "$@"\n')
     (programs / "gossip").chmod(0o755)
     done = subprocess.run(
-        ["bash", "--noprofile", "--norc", "-c", ASK.format(source=source("bash"), words=words)],
+        ["bash", "--noprofile", "--norc", "-c", ASK.format(source=script("bash"), words=words)],
         env={**environment(), "PATH": f"{programs}:{os.environ['PATH']}"},
         capture_output=True,
         text=True,

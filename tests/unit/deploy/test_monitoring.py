@@ -24,7 +24,7 @@ def series() -> dict[str, str]:
     """Type by name of all that a watch shows."""
     metrics, board = Metrics(), MetricsPage()
     metrics.begin(["a"], Rounds(1), CommitClock(1), rules=1, absent=0)
-    metrics.standing.put(parked=0, files=1, size=1)
+    metrics.gauges.put(parked=0, files=1, size=1)
     board.put(metrics.text(), ready=True)
     return dict(_SERIES.findall(_metrics(board)[1].decode()))
 
