@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from operator import attrgetter
+from operator import itemgetter
 from typing import Any, Literal, NamedTuple
 
 Level = Literal["low", "medium", "high"]
@@ -148,5 +148,5 @@ class Finding(NamedTuple):
 _NO_COLUMNS = ("secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id")
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """The columns of every record. A new field of `Finding` is one, unless it is named above."""
-_columns_of = attrgetter(*FINDING_FIELDS)
+_columns_of = itemgetter(*map(Finding._fields.index, FINDING_FIELDS))
 _LISTS = ("decode_path", "container_path", "tags")

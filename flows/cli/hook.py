@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from gossip.flows.cli.options import detection_options
+from gossip.flows.process.tuning import settle_heap
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -57,6 +58,7 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     pre-commit scans what is staged, pre-push the commits that the remote has not, pre-receive what a push brings,
     before any ref moves. Everything is said on stderr. Exit codes are those of `gossip scan`; Git goes on with 0 only.
     """
+    settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
     from gossip.flows.hooks.options import HookOptions
     from gossip.flows.hooks.run import run_hook
 

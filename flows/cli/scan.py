@@ -10,6 +10,7 @@ import click
 
 from gossip.flows.cli.options import declared, detection_options
 from gossip.flows.process.stdio import is_pipe, is_terminal
+from gossip.flows.process.tuning import settle_heap
 from gossip.flows.run.lake_names import usual_state
 from gossip.flows.scan.options import ScanOptions
 from gossip.schemas.detection import DETECTION_OPTIONS
@@ -33,6 +34,7 @@ def scan(*, verbose: bool, as_json: bool, **values: object) -> None:
     With --state a scan can be stopped in any way and goes on when it is started again. It reports what this run found;
     `gossip findings --state DIR` shows what all runs found.
     """
+    settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
     from gossip.flows.scan.command import run_scan
 
     options = ScanOptions(**values)  # type: ignore[arg-type]
