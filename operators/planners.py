@@ -45,7 +45,7 @@ class PlannerSource(FixedPartitionedSource[Planned, None]):
 
 
 class Planner(StatefulSourcePartition[Planned, None]):
-    """Plans the targets of one planner."""
+    """Plans its share of the targets, one after the other."""
 
     def __init__(self, worker: Worker, planner: int) -> None:
         self._worker = worker

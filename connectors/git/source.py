@@ -19,13 +19,7 @@ from blake3 import blake3
 
 from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.git.history.graph import read_graph
-from gossip.connectors.git.history.walk import (
-    History,
-    Introduced,
-    Walker,
-    introduce,
-    walk_commits,
-)
+from gossip.connectors.git.history.walk import History, Introduced, Walker, introduce, walk_commits
 from gossip.connectors.git.modes.changes import INDEX, CommittedChange, StagedChange
 from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
 from gossip.connectors.git.modes.head import RepositoryHead

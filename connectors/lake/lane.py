@@ -16,10 +16,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.written import Written
-from gossip.schemas.ledger import (
-    LaneContext,
-    UnitRecord,
-)
+from gossip.schemas.ledger import LaneContext, UnitRecord
 from gossip.schemas.rows import Accepted, Stamp, ledger_columns, occurrence_columns
 
 if TYPE_CHECKING:

@@ -17,20 +17,10 @@ from gossip.engine.memory.ledger import ledger_state
 from gossip.engine.memory.policies import LedgerRow, Running, Standing, standing
 from gossip.engine.memory.records import Records
 from gossip.engine.memory.target import TargetMemory
-from gossip.schemas.ledger import (
-    KIND_RULES,
-    STATUS_OF_LABEL,
-    LaneContext,
-    UnitRecord,
-)
+from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, LaneContext, UnitRecord
 from gossip.schemas.memory import LedgerState, News, PendingResults
 from gossip.schemas.protocols import Seen
-from gossip.schemas.tables import (
-    KIND_ABSENT,
-    KIND_FOUND,
-    KIND_PRESENT,
-    OCCURRENCES,
-)
+from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
 
 if TYPE_CHECKING:
     from typing import Any

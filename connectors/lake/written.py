@@ -12,12 +12,7 @@ from typing import Any, NamedTuple
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.table import LakeTable
 from gossip.schemas.errors import PermanentError
-from gossip.schemas.ledger import (
-    STATUS_OF_LABEL,
-    LaneContext,
-    UnitRecord,
-    status_of,
-)
+from gossip.schemas.ledger import STATUS_OF_LABEL, LaneContext, UnitRecord, status_of
 from gossip.schemas.rows import Accepted
 from gossip.schemas.tables import KIND_FOUND
 

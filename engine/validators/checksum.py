@@ -8,16 +8,7 @@ import re
 import zlib
 from typing import Final
 
-from gossip.engine.validators.base import (
-    INDETERMINATE,
-    VALID,
-    Options,
-    Validator,
-    Verdict,
-    judged,
-    known_only,
-    whole,
-)
+from gossip.engine.validators.base import INDETERMINATE, VALID, Options, Validator, Verdict, judged, known_only, whole
 from gossip.engine.validators.codec import base62, base64
 
 _GEOMETRY: Final = ("prefix_skip", "payload_len", "checksum_len")

@@ -6,16 +6,7 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from gossip.engine.validators.base import (
-    INDETERMINATE,
-    INVALID,
-    Facts,
-    Options,
-    Validator,
-    Verdict,
-    known_only,
-    text,
-)
+from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Options, Validator, Verdict, known_only, text
 from gossip.engine.validators.codec import base64, json_object, utc
 
 _FACT_CHARS_MAX: Final = 100

@@ -14,9 +14,7 @@ from blake3 import blake3
 
 from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, reading
 from gossip.connectors.git.history.trees import TreeReader, introduced
-from gossip.connectors.git.history.walk import (
-    planned_commits,
-)
+from gossip.connectors.git.history.walk import planned_commits
 from gossip.connectors.git.modes.changes import INDEX
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.refs.selection import RefSelection

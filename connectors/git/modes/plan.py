@@ -8,9 +8,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.units import batched
 from gossip.connectors.git.history.graph import Graph
-from gossip.connectors.git.history.walk import (
-    histories,
-)
+from gossip.connectors.git.history.walk import histories
 from gossip.connectors.git.modes.changes import BlobAt
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.engine.findings import display_path

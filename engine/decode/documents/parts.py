@@ -4,12 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from gossip.engine.decode.documents.limits import (
-    LABEL_CHARS_MAX,
-    OUTPUT_BYTES_MAX,
-    PARTS_MAX,
-    PROBLEM_CHARS_MAX,
-)
+from gossip.engine.decode.documents.limits import LABEL_CHARS_MAX, OUTPUT_BYTES_MAX, PARTS_MAX, PROBLEM_CHARS_MAX
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,12 +5,7 @@ from __future__ import annotations
 import base64
 from collections import defaultdict
 
-from gossip.engine.decode.documents.limits import (
-    NAME_CHARS_MAX,
-    NAMES_MAX,
-    OUTPUT_BYTES_MAX,
-    PLIST_OBJECTS_MAX,
-)
+from gossip.engine.decode.documents.limits import NAME_CHARS_MAX, NAMES_MAX, OUTPUT_BYTES_MAX, PLIST_OBJECTS_MAX
 from gossip.engine.decode.documents.parts import Output, assignment
 from gossip.engine.decode.documents.xmlsafe import read_xml
 

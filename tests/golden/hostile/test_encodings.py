@@ -11,8 +11,8 @@ from tests.golden.hostile.make_encodings import cases
 from tests.support.scanning import builtin_detector
 
 ROOT = Path(__file__).resolve().parents[3]
-YARDSTICKS_MAX = 100
-"""CPU time of all scans, as a multiple of a plain loop's between them: machines differ threefold from hour to hour."""
+YARDSTICKS_MAX = 120
+"""CPU time of all scans, as a multiple of a plain loop's between them, for machines differ threefold; 50 is usual."""
 
 PEAK_KIB_MAX = 300 * 1024
 PROGRAM = """

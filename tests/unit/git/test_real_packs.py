@@ -17,15 +17,7 @@ from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.packs.multi import MultiPackIndex
 from gossip.connectors.git.packs.pack import BLOB, OFS_DELTA, REF_DELTA, Pack
 from gossip.schemas.errors import PermanentError
-from tests.support.realgit import (
-    as_git_reads,
-    as_libgit2_reads,
-    chained_history,
-    git,
-    needs_git,
-    pack_some,
-    packs_of,
-)
+from tests.support.realgit import as_git_reads, as_libgit2_reads, chained_history, git, needs_git, pack_some, packs_of
 from tests.unit.git.handmade import index_v2, multi_index
 from tests.unit.git.reading import scanned
 
