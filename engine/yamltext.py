@@ -13,10 +13,18 @@ _TYPED = re.compile(r"(?s)[\u2018\u2019\u201a\u201c\u201d\u201e\u00ab\u00bb].*[\
 """A text in quotes of word processors, which to YAML are letters of it."""
 _UNSPACED = re.compile(r"(?m)^[ -]*[\w.-]+:(?=[^\S\t\n ])")
 """A key before a blank that is none to YAML, so that the lines below it make no sense."""
+BRACKETS_MAX = 100
+"""Open at once. PyYAML looks at each open one for each token (its scanner.py, `stale_possible_simple_keys`)."""
 
 
 class _Loader(yaml.SafeLoader):
     """Plain values only, and no text that has no bytes or whose quotes are none."""
+
+    def fetch_flow_collection_start(self, token: type[yaml.Token]) -> None:
+        if self.flow_level >= BRACKETS_MAX:
+            what = f"more than {BRACKETS_MAX} brackets are open"
+            raise yaml.scanner.ScannerError(problem=what, problem_mark=self.get_mark())
+        super().fetch_flow_collection_start(token)
 
     def construct_scalar(self, node: yaml.ScalarNode | yaml.MappingNode) -> str:
         value = super().construct_scalar(node)

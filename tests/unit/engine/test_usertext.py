@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import json
 import os
 from typing import TYPE_CHECKING
 
@@ -103,3 +104,12 @@ def test_slips_in_yaml(text: str, why: str) -> None:
     with pytest.raises(ValueError, match="line") as caught:
         read_yaml(text)
     assert str(caught.value) == why
+
+
+@pytest.mark.parametrize(("opens", "closes"), [("[", "]"), ('{"a": ', "}")])
+def test_yaml_is_refused_at_the_first_bracket_too_many(opens: str, closes: str) -> None:
+    """Up to the limit it is read, also twice in a row."""
+    deepest = opens * 100 + "1" + closes * 100
+    assert read_yaml(f"- {deepest}\n- {deepest}") == [json.loads(deepest)] * 2
+    with pytest.raises(ValueError, match=f"^line 1, column {100 * len(opens) + 1}: more than 100 brackets are open$"):
+        read_yaml(opens * 9000)
