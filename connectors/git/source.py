@@ -137,8 +137,8 @@ class GitSource:
         """
         self._repository.tips()
         if alone and self._mode == "history":
-            self._store().prepare()
-        return len(self._store().packs)
+            self._store().packs.prepare()
+        return len(self._store().packs.files)
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
         """Whether what was covered has to be walked again to know what is missing in it."""
@@ -152,7 +152,7 @@ class GitSource:
         """Ids of the blobs; of files of the checkout, names, sizes and times."""
         if unit.kind == "pack":
             assert isinstance(unit.payload, PackUnit)
-            file = self._store().pack_at(Path(unit.payload.pack))
+            file = self._store().packs.at(Path(unit.payload.pack))
             assert file is not None, "planned by this source"
             names = file.index
             wanted = zip(unit.payload.entries, unit.payload.wanted, strict=True)

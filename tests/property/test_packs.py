@@ -62,7 +62,7 @@ def test_packs_of_libgit2(chain: list[bytes], unit: int, held: int, nodes: int, 
             read = read_pack(pack)
         assert (read.blobs, dict(read.times), read.errors) == (names, dict.fromkeys(names, 1), {})
         store = ObjectStore(folder / "objects")
-        assert {name: store.find(name) is not None and store.read(name)[1] for name in names} == names
+        assert {name: store.packs.find(name) is not None and store.read(name)[1] for name in names} == names
     finally:
         shutil.rmtree(folder)
 

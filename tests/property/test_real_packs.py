@@ -68,8 +68,8 @@ def test_every_object_is_as_libgit2_reads_it(  # noqa: PLR0913
         store = ObjectStore(path / "objects")
         assert {name: store.read(name) for name in names} == wanted
         assert all(map(store.has, names))
-        loose = {name for name, _ in store.loose()}
-        assert loose | {name for name in names if store.find(name)} == set(names)
+        loose = set(store.loose())
+        assert loose | {name for name in names if store.packs.find(name)} == set(names)
         assert store.losses == []
         blobs = {}
         with pytest.MonkeyPatch.context() as patch:
@@ -79,5 +79,5 @@ def test_every_object_is_as_libgit2_reads_it(  # noqa: PLR0913
                 read = read_pack(pack)
                 assert (read.errors, read.foreign, read.damaged) == ({}, [], [])
                 blobs.update(read.blobs)
-        packed = {name: item[1] for name, item in wanted.items() if item[0] == BLOB and store.find(name)}
+        packed = {name: item[1] for name, item in wanted.items() if item[0] == BLOB and store.packs.find(name)}
         assert blobs == packed

@@ -104,7 +104,7 @@ def test_packs_are_read_as_libgit2_reads_them(chains: list[list[tuple[int, bytes
                     repo.create_blob(b"".join(lines))
             repo.pack()
             store = ObjectStore(Path(folder) / "objects")
-            (file,) = store.packs
+            (file,) = store.packs.files
             read = {}
             for part, _ in plan_pack(file.pack, file.index, None, PackPlan([], [])):
                 for rebuilt in UnitReader(file.pack, part).objects():

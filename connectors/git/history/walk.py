@@ -96,7 +96,9 @@ def planned_commits(store: ObjectStore, graph: Graph) -> Iterator[PlannedCommit]
 
 def histories(store: ObjectStore, graph: Graph, files: tuple[tuple[bytes, bytes], ...]) -> Iterator[History]:
     """The commits of a graph in runs of COMMITS_PER_UNIT, the files with the last one."""
-    many = sum(file.index.count for file in store.packs) <= min(len(graph.commits) * OBJECTS_PER_COMMIT, OBJECTS_MAX)
+    many = sum(file.index.count for file in store.packs.files) <= min(
+        len(graph.commits) * OBJECTS_PER_COMMIT, OBJECTS_MAX
+    )
     commits = planned_commits(store, graph)
     first = 0
     while len(run := tuple(islice(commits, COMMITS_PER_UNIT))) == COMMITS_PER_UNIT:
@@ -127,7 +129,7 @@ class Walker:
         """Read all trees of the packs in one go, and the names of all objects."""
         if not self._all:
             self._all = True
-            for file in self.store.packs:
+            for file in self.store.packs.files:
                 names = [name for first in range(256) for name in file.index.names(first)]
                 self.present.update(names)
                 if file.checks is None:

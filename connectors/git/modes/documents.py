@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 def open_pack(store: ObjectStore, unit: PackUnit, observer: Observer) -> Iterator[Opened]:
     """The wanted blobs of a unit of a pack."""
-    file = store.pack_at(Path(unit.pack))
+    file = store.packs.at(Path(unit.pack))
     if file is None:
         yield Loss("vanished", unit.pack, "the repository was packed anew during the scan; scan again")
         return

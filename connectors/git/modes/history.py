@@ -93,12 +93,12 @@ class WholeHistory:
 
     def _content(self, plan: Plan) -> Iterator[ScanUnit]:
         store = self._store()
-        planned = len(store.packs)
+        planned = len(store.packs.files)
         yield from chain.from_iterable(map(plan.pack, range(planned)))
-        yield from plan.objects(name for name, _ in store.loose() if store.find(name) is None)
+        yield from plan.objects(name for name in store.loose() if store.packs.find(name) is None)
         # What was loose at the first look may have been packed before the second.
-        while store.look_again():
-            first, planned = planned, len(store.packs)
+        while store.packs.look_again():
+            first, planned = planned, len(store.packs.files)
             yield from chain.from_iterable(map(plan.pack, range(first, planned)))
         yield from plan.files(self.checkout.paths)
 

@@ -39,7 +39,7 @@ class Plan:
 
     def pack(self, number: int) -> Iterator[ScanUnit]:
         """Units of the blobs of a pack that no earlier pack has. Those whose bases lie elsewhere go one by one."""
-        file, earlier = self._store.packs[number], self._store.packs[:number]
+        file, earlier = self._store.packs.files[number], self._store.packs.files[:number]
         found = PackPlan([], [])
 
         def known(name: bytes) -> bool:

@@ -46,9 +46,9 @@ def commits_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
 
 def all_commits(store: ObjectStore) -> Iterator[bytes]:
     """Ids of the commits of all packs and of the loose ones; some more than once."""
-    for file in store.packs:
+    for file in store.packs.files:
         yield from _packed(store, file)
-    for name, _ in store.loose():
+    for name in store.loose():
         if _kind(store, name) == COMMIT:
             yield name
 

@@ -43,3 +43,16 @@ def _with_alternates(folder: Path, depth: int, seen: set[Path], losses: list[Los
             losses.append(Loss("unreadable", str(other), why))
             continue
         yield from _with_alternates(other, depth + 1, seen, losses)
+
+
+def names_in(folder: Path, losses: list[Loss]) -> list[str]:
+    """The names in a subfolder of an object folder. One that cannot be listed is added to `losses`, once."""
+    try:
+        return os.listdir(folder)
+    except (FileNotFoundError, NotADirectoryError):
+        return []  # Git removes folders that are empty
+    except OSError as err:
+        loss = Loss("unreadable", str(folder), err.strerror or str(err))
+        if loss not in losses:
+            losses.append(loss)
+        return []

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import zlib
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.packs.formats import FORMATS
+from gossip.connectors.git.objects.alternates import names_in
+from gossip.connectors.git.packs.formats import FORMATS, ObjectFormat, is_hex_id
 from gossip.connectors.git.packs.pack import BLOB, COMMIT, OBJECT_BYTES_MAX, TAG, TREE, TooLargeError
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -17,6 +21,24 @@ _KINDS = {b"commit": COMMIT, b"tree": TREE, b"blob": BLOB, b"tag": TAG}
 
 class MissingObjectError(PermanentError):
     """The object is not in the repository: a partial or damaged clone."""
+
+
+def loose_names(folders: Sequence[Path], start: str, form: ObjectFormat, losses: list[Loss]) -> Iterator[bytes]:
+    """Ids of the loose objects whose first two digits fit the glob `start`: each once, in order within a folder."""
+    seen: set[str] = set()
+    for folder in folders:
+        for part in sorted(folder.glob(start)):
+            for rest in sorted(names_in(part, losses)):
+                name = part.name + rest
+                if len(name) == 2 * form.size and is_hex_id(name) and name not in seen:
+                    seen.add(name)
+                    yield bytes.fromhex(name)
+
+
+def loose_path(folders: Sequence[Path], name: bytes) -> Path | None:
+    """The file of a loose object in the first of these object folders that has one."""
+    text = name.hex()
+    return next(filter(os.path.isfile, (folder / text[:2] / text[2:] for folder in folders)), None)
 
 
 def read_loose(path: Path) -> tuple[int, bytes]:

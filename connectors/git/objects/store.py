@@ -1,24 +1,21 @@
 """Random access to a repository's objects: packs, loose objects, and those of its alternates.
 
 Packs are read by us, base by base with a cache, because trees and commits of neighbouring commits lie in the same delta
-chains. Nothing is written, and no lock is taken. Git may pack anew at any time: packs stay readable once they are
-mapped, and where an object is not found, packs that came later are looked for.
+chains. Nothing is written, and no lock is taken. Where an object is not found, packs that came later are looked for.
 """
 
 from __future__ import annotations
 
-import os
-import time
 from collections import OrderedDict
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.objects.alternates import object_folders
-from gossip.connectors.git.objects.loose import MissingObjectError, read_loose
+from gossip.connectors.git.objects.loose import MissingObjectError, loose_names, loose_path, read_loose
+from gossip.connectors.git.objects.packed import Packs
 from gossip.connectors.git.packs.file import PackFile
-from gossip.connectors.git.packs.formats import SHA1, ObjectFormat, is_hex_id
-from gossip.connectors.git.packs.multi import MultiPackIndex
+from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
 from gossip.connectors.git.packs.pack import OFS_DELTA, REF_DELTA, TREE, Entry
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
@@ -31,9 +28,6 @@ READS_PER_RELEASE = 4096
 """Objects read between two times that the pages of packs are let go of; each read may bring in 64 KiB."""
 RETRIES_MAX = 64
 """Other copies of damaged objects, bases included, that are tried for one object."""
-_FINAL = ("pack-", "loose-")
-"""What Git calls its packs once they are whole, the second in `git maintenance`: without an index they are damaged."""
-_MOVE_SECONDS, _MOVE_LOOKS = 0.2, 10
 
 
 class ObjectStore:
@@ -45,156 +39,53 @@ class ObjectStore:
         """`objects` is the repository's object folder; `borrowed` are others that its objects may be in.
         `verify`: check all that is read from packs.
         """
-        self._verify = verify
         self.form = form
-        """Of all ids."""
+        """The format of all ids."""
         self.losses: list[Loss] = []
         """Packs and alternates that cannot be read at all."""
         self.folders = object_folders((objects, *borrowed), self.losses)
-        self._stamps = self._pack_stamps()
-        self._multi = {folder: multi for folder in self.folders if (multi := _multi_of(folder, form)) is not None}
-        self.packs = [pack for folder in self.folders for pack in self._packs_in(folder)]
-        # Where another pack has an object too, that one is asked.
-        self.packs.sort(key=lambda file: bool(file.doubt))
-        self._tables = self._complete_tables()
-        covered = {number for _, numbers in self._tables for number in numbers}
-        self._others = [number for number in range(len(self.packs)) if number not in covered]
-        """Packs whose objects no table has."""
+        self.packs = Packs(self.folders, form, self.losses, verify=verify)
         self._cache: OrderedDict[tuple[int, int], tuple[int, bytes]] = OrderedDict()
         self._cache_bytes = 0
         self._resolving: set[bytes] = set()
         self._reads = 0
         self._retries = 0
 
-    def _complete_tables(self) -> list[tuple[MultiPackIndex, list[int]]]:
-        """Multi-pack indexes of which all packs are there and beyond doubt, with the packs' numbers."""
-        numbers = {(file.path.parent.parent, file.path.stem): n for n, file in enumerate(self.packs) if not file.doubt}
-        found = []
-        for folder, multi in self._multi.items():
-            if all((folder, name) in numbers for name in multi.packs):
-                found.append((multi, [numbers[folder, name] for name in multi.packs]))
-        return found
-
-    def _packs_in(self, folder: Path) -> Iterator[PackFile]:
-        return self._usable(self._pack_paths(folder))
-
-    def _pack_paths(self, folder: Path) -> list[Path]:
-        try:
-            names = os.listdir(folder / "pack")
-        except (FileNotFoundError, NotADirectoryError):
-            return []
-        except OSError as err:
-            self._lose_folder(folder / "pack", err)
-            return []
-        # Git reads what has an index, whatever its name (prepare_pack in its odb/source-packed.c).
-        packs = (name for name in names if name.endswith(".pack"))
-        there = set(names)
-        return sorted(
-            folder / "pack" / name for name in packs if name.startswith(_FINAL) or f"{name[:-5]}.idx" in there
-        )
-
-    def _lose_folder(self, folder: Path, err: OSError) -> None:
-        loss = Loss("unreadable", str(folder), err.strerror or str(err))
-        if loss not in self.losses:
-            self.losses.append(loss)
-
-    def _usable(self, paths: Iterable[Path]) -> Iterator[PackFile]:
-        for path in paths:
-            file = PackFile(path, self._multi.get(path.parent.parent), self.form, verify=self._verify)
-            try:
-                doubt = file.doubt  # opened here, so that a damaged one is reported once
-            except (PermanentError, OSError) as err:
-                if isinstance(err, FileNotFoundError):
-                    # To Git a pack without an index is none: a fetch that was ended leaves such. The walk tells whether
-                    # anything is missing.
-                    if _is_moving(path):
-                        yield from self._usable([path] if path.exists() else ())
-                else:
-                    self.losses.append(Loss("damaged-object", str(path), str(err)))
-            else:
-                if doubt:
-                    self.losses.append(Loss("damaged-object", str(path), doubt))
-                yield file
-
-    def prepare(self) -> None:
-        """Read the headers of all packs, once for the processes that are forked later."""
-        for file in self.packs:
-            with suppress(PermanentError):  # a loss once it is planned
-                file.headers  # noqa: B018
-
-    def _pack_stamps(self) -> list[int]:
-        """Changes with the packs that there are."""
-        found = []
-        for folder in self.folders:
-            try:
-                found.append((folder / "pack").stat().st_mtime_ns)
-            except OSError:
-                found.append(0)
-        return found
-
-    def look_again(self) -> bool:
-        """Whether there were new packs, which are now known. Those that are gone stay: they are mapped."""
-        stamps = self._pack_stamps()
-        if stamps == self._stamps:
-            return False
-        self._stamps = stamps
-        known = {file.path for file in self.packs}
-        for folder in self.folders:
-            paths = self._pack_paths(folder)
-            self.packs.extend(self._usable(path for path in paths if path not in known))
-        self._others.extend(range(len(known), len(self.packs)))
-        return len(self.packs) > len(known)
-
-    def pack_at(self, path: Path) -> PackFile | None:
-        """The pack of a path; None if it was removed before this store was opened."""
-        found = next((file for file in self.packs if file.path == path), None)
-        return self.pack_at(path) if found is None and self.look_again() else found
-
-    def find(self, name: bytes) -> tuple[int, int] | None:
-        """(pack number, offset) of a packed object."""
-        for multi, numbers in self._tables:
-            found = multi.find(name)
-            if found is not None and found[0] < len(numbers):
-                return numbers[found[0]], found[1]
-        for number in self._others:
-            index = self.packs[number].index
-            entry = index.find(name)
-            if entry is not None:
-                return number, index.offset(entry)
-        return None
-
     def has(self, name: bytes) -> bool:
         """Whether the object is there, packed or loose."""
-        there = self.find(name) is not None or self._loose_path(name) is not None
-        return there or (self.look_again() and self.find(name) is not None) or name == self.form.empty_tree
+        there = self.packs.find(name) is not None or loose_path(self.folders, name) is not None
+        return there or (self.packs.look_again() and self.packs.find(name) is not None) or name == self.form.empty_tree
 
     def own(self, name: bytes) -> bool:
         """Whether the object is there and not only borrowed from an alternate object folder."""
         folder = self.folders[0]
-        packs = (file for file in self.packs if file.path.parent.parent == folder)
-        return any(file.index.find(name) is not None for file in packs) or self._loose_in_folder(folder, name)
+        packs = (file for file in self.packs.files if file.path.parent.parent == folder)
+        return any(file.index.find(name) is not None for file in packs) or bool(loose_path([folder], name))
 
     def new(self, name: bytes) -> bool:
         """Whether the object is in the repository's folder and in none that it borrows from."""
         own = self.folders[0]
-        packs = (file for file in self.packs if file.path.parent.parent != own)
+        packs = (file for file in self.packs.files if file.path.parent.parent != own)
         if any(file.index.find(name) is not None for file in packs):
             return False
-        return self.own(name) and not any(self._loose_in_folder(folder, name) for folder in self.folders[1:])
+        return self.own(name) and not loose_path(self.folders[1:], name)
+
+    def loose(self) -> Iterator[bytes]:
+        """The id of every loose object, once."""
+        return loose_names(self.folders, "[0-9a-f][0-9a-f]", self.form, self.losses)
 
     def starting_with(self, text: str) -> list[bytes]:
         """Ids whose hexadecimal form begins with `text` (at least two digits), in order."""
         first = bytes.fromhex(text[:2])
-        found = {name for file in self.packs for name in file.index.names(first[0])}
-        for folder in self.folders:
-            found.update(name for name, _ in self._listed(folder / text[:2]))
+        found = {name for file in self.packs.files for name in file.index.names(first[0])}
+        found.update(loose_names(self.folders, text[:2], self.form, self.losses))
         return sorted(name for name in found if name.hex().startswith(text))
 
     def read(self, name: bytes) -> tuple[int, bytes]:
         """(kind, content) of an object. Raises MissingObjectError, or PermanentError where no copy of it is sound."""
         if not self._resolving:
             self._retries = 0
-        found = self.find(name)
+        found = self.packs.find(name)
         if found is not None:
             try:
                 return self._checked(name, *found)
@@ -203,11 +94,11 @@ class ObjectStore:
                 if other is None:
                     raise
                 return other
-        path = self._loose_path(name)
+        path = loose_path(self.folders, name)
         if path is not None:
             with suppress(MissingObjectError):  # packed between the two looks
                 return read_loose(path)
-        if self.look_again():
+        if self.packs.look_again():
             return self.read(name)
         if name == self.form.empty_tree:
             return TREE, b""
@@ -215,7 +106,7 @@ class ObjectStore:
 
     def _other_copy(self, name: bytes, damaged: int) -> tuple[int, bytes] | None:
         """The object from another pack, or a loose one, if there is a sound one."""
-        for number, file in enumerate(self.packs):
+        for number, file in enumerate(self.packs.files):
             if number == damaged or self._retries >= RETRIES_MAX:
                 continue
             with suppress(PermanentError):
@@ -223,7 +114,7 @@ class ObjectStore:
                 if entry is not None:
                     self._retries += 1
                     return self._checked(name, number, file.index.offset(entry))
-        path = self._loose_path(name)
+        path = loose_path(self.folders, name)
         if path is not None:
             with suppress(PermanentError):
                 return read_loose(path)
@@ -231,16 +122,16 @@ class ObjectStore:
 
     def _checked(self, name: bytes, number: int, offset: int) -> tuple[int, bytes]:
         kind, data = self._packed(number, offset)
-        checks = self.packs[number].checks
+        checks = self.packs.files[number].checks
         if checks is not None:
             checks.content(name, kind, data)
         return kind, data
 
     def _packed(self, number: int, offset: int) -> tuple[int, bytes]:
-        file = self.packs[number]
+        file = self.packs.files[number]
         self._reads += 1
         if self._reads % READS_PER_RELEASE == 0:
-            for each in self.packs:
+            for each in self.packs.files:
                 each.pack.release_pages()
         chain: list[bytes] = []
         offsets: list[int] = []
@@ -302,48 +193,6 @@ class ObjectStore:
             _, (_, dropped) = self._cache.popitem(last=False)
             self._cache_bytes -= len(dropped)
 
-    def _loose_path(self, name: bytes) -> Path | None:
-        for folder in self.folders:
-            if self._loose_in_folder(folder, name):
-                return folder / name.hex()[:2] / name.hex()[2:]
-        return None
-
-    def _loose_in_folder(self, folder: Path, name: bytes) -> bool:
-        text = name.hex()
-        return os.path.isfile(folder / text[:2] / text[2:])
-
-    def _listed(self, part: Path) -> Iterator[tuple[bytes, Path]]:
-        """(id, path) of the loose objects whose ids begin alike. A folder that cannot be listed is a loss."""
-        try:
-            paths = sorted(part.iterdir())
-        except (FileNotFoundError, NotADirectoryError):
-            return  # packed meanwhile: Git removes folders that are empty
-        except OSError as err:
-            self._lose_folder(part, err)
-            return
-        for path in paths:
-            name = part.name + path.name
-            if len(name) == 2 * self.form.size and is_hex_id(name):
-                yield bytes.fromhex(name), path
-
-    def loose(self) -> Iterator[tuple[bytes, Path]]:
-        """(id, path) of every loose object, each id once, in id order within a folder."""
-        seen: set[bytes] = set()
-        for folder in self.folders:
-            for part in sorted(folder.glob("[0-9a-f][0-9a-f]")):
-                for name, path in self._listed(part):
-                    if name not in seen:
-                        seen.add(name)
-                        yield name, path
-
-
-def _multi_of(folder: Path, form: ObjectFormat) -> MultiPackIndex | None:
-    """The multi-pack index of an object folder; None without one that is sound: the packs have their own."""
-    try:
-        return MultiPackIndex(folder / "pack" / "multi-pack-index", form)
-    except (PermanentError, OSError):
-        return None
-
 
 def _stored(file: PackFile, offset: int) -> tuple[Entry, bytes]:
     """An entry's header, and its data inflated. Raises PermanentError."""
@@ -351,14 +200,3 @@ def _stored(file: PackFile, offset: int) -> tuple[Entry, bytes]:
     if file.checks is not None:
         file.checks.stored(offset, end)
     return entry, file.pack.inflate(entry, end)
-
-
-def _is_moving(pack: Path) -> bool:
-    """Whether a pack that lacks its index is gone or has it in a moment: Git removes the index first and writes it
-    last.
-    """
-    for _ in range(_MOVE_LOOKS):
-        if pack.with_suffix(".idx").exists() or not pack.exists():
-            return True
-        time.sleep(_MOVE_SECONDS / _MOVE_LOOKS)
-    return False

@@ -108,9 +108,9 @@ def check_pack(data: bytes) -> None:
     path = put("pack/pack-1.pack", PACK_HEAD + packed)
     put("pack/pack-1.idx", index)
     store = ObjectStore(Path(folder().name))
-    if not store.packs:
+    if not store.packs.files:
         return
-    (file,) = store.packs
+    (file,) = store.packs.files
     read: dict[bytes, bytes | str] = {}
     names = [file.index.name(at) for at in range(file.index.count)]
     if [file.index.find(name) for name in names] != list(range(len(names))):

@@ -161,7 +161,7 @@ def test_an_offset_that_leads_nowhere_costs_one_object(offset: bytes, tmp_path: 
     store = ObjectStore(tmp_path)
     with pytest.raises(PermanentError, match="runs past the end"):
         store.read(items[1].name)
-    (file,) = store.packs
+    (file,) = store.packs.files
     assert file.end_of(file.index.offset(3)) == file.pack.end
 
 

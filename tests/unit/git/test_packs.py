@@ -98,8 +98,8 @@ def test_store_reads_every_object(shape: str, tmp_path: Path) -> None:
         len(built.missing) + 1
     )
     assert store.losses == []
-    loose = {name for name, _ in store.loose()}
-    assert loose | {name for name in wanted if store.find(name)} == set(wanted)
+    loose = set(store.loose())
+    assert loose | {name for name in wanted if store.packs.find(name)} == set(wanted)
 
 
 NAMES = [(bytes([n % 7]) + object_id(b"%d" % n)[1:], 12 + 3 * n) for n in range(900)]

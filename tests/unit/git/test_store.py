@@ -32,7 +32,7 @@ def test_loose_object(tmp_path: Path) -> None:
     store = ObjectStore(tmp_path)
     assert store.read(name) == (BLOB, b"abc")
     assert store.has(name)
-    assert [listed for listed, _ in store.loose()] == [name]
+    assert list(store.loose()) == [name]
 
 
 BAD = {
@@ -91,7 +91,7 @@ def test_other_files_are_no_objects(tmp_path: Path) -> None:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_bytes(b"")
     store = ObjectStore(tmp_path)
-    assert (list(store.loose()), store.packs, store.losses) == ([], [], [])
+    assert (list(store.loose()), store.packs.files, store.losses) == ([], [], [])
 
 
 def alternate(of: Path, *lines: str) -> None:
@@ -170,7 +170,7 @@ def test_alternates_in_a_circle_are_no_loss(ring: list[str], tmp_path: Path) -> 
     store = ObjectStore(a)
     assert all(store.has(name) for name in names)
     assert store.losses == []
-    assert len(store.packs) == 1
+    assert len(store.packs.files) == 1
 
 
 def test_damaged_pack_files_are_losses(tmp_path: Path) -> None:
@@ -183,7 +183,7 @@ def test_damaged_pack_files_are_losses(tmp_path: Path) -> None:
     lone = write_pack(tmp_path, [blob(b"lone")], "4")
     lone.with_suffix(".idx").unlink()
     store = ObjectStore(tmp_path)
-    assert [file.path for file in store.packs] == [good]
+    assert [file.path for file in store.packs.files] == [good]
     assert [(loss.kind, loss.where) for loss in store.losses] == [("damaged-object", str(path)) for path in (bad, cut)]
 
 
