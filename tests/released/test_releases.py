@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import tarfile
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
@@ -20,6 +19,7 @@ from tests.released.offers import offers
 from tests.released.outputs import outputs
 from tests.support.cli import ROOT, Ran, gossip, scan
 from tests.support.notes import assert_package_brings_scheme, assert_suite_passes
+from tests.support.unpacking import unpack
 
 RELEASES = sorted(folder.parent for folder in Path(__file__).parent.glob("*/offers.txt"))
 STEPS_MAX = 4
@@ -42,8 +42,7 @@ class Disk:
     """What a release left: a repository with five secrets, a state, rules and a baseline."""
 
     def __init__(self, release: Path, folder: Path) -> None:
-        with tarfile.open(release / "disk.tar.gz") as archive:
-            archive.extractall(folder, filter="data")
+        unpack(release / "disk.tar.gz", folder)
         self.folder = folder / "disk"
         self.old = [json.loads(line) for line in (self.folder / "findings.jsonl").read_text().splitlines()]
         """What the release itself said of its findings."""

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import tarfile
 from pathlib import Path
 
 from gossip.connectors.lake.location import location
 from gossip.schemas.tables import OCCURRENCES
 from tests.support.lake import age, lane, unit
+from tests.support.unpacking import unpack
 
 
 def test_an_aged_lake(tmp_path: Path) -> None:
     """It has the columns and the settings of the release that wrote format 2."""
-    with tarfile.open(Path(__file__).parent / "0.1.0" / "disk.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack(Path(__file__).parent / "0.1.0" / "disk.tar.gz", tmp_path)
     writer = lane(tmp_path / "aged")
     writer.add(unit(1))
     writer.commit()

@@ -12,7 +12,7 @@ from tests.golden.hostile.make_documents import cases
 
 ROOT = Path(__file__).resolve().parents[3]
 SECONDS_MAX = 15
-"""Of CPU time, for one document. The slowest takes four on a slow machine."""
+"""Of CPU time, for one document. The slowest takes seven on a slow machine."""
 
 PEAK_KIB_MAX = 300 * 1024
 
