@@ -18,8 +18,7 @@ from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-from collections.abc import Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
 _FINAL = ("pack-", "loose-")
 """What Git calls its packs once they are whole, the second in `git maintenance`: without an index they are damaged."""
