@@ -16,6 +16,7 @@ from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, r
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import planned_commits
 from gossip.connectors.git.modes.changes import INDEX
+from gossip.connectors.git.modes.plan import Plan
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.repository import Checkout, Repository
@@ -25,7 +26,6 @@ from gossip.schemas.units import HistoryUnit, ScanUnit, Target
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
-from gossip.connectors.git.modes.plan import Plan
 
 UNITS_BEFORE_HISTORY, UNITS_BETWEEN = 16, 2
 

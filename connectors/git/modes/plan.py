@@ -11,6 +11,7 @@ from gossip.connectors.git.history.graph import Graph
 from gossip.connectors.git.history.walk import histories
 from gossip.connectors.git.modes.changes import BlobAt
 from gossip.connectors.git.objects.store import ObjectStore
+from gossip.connectors.git.packs.plan import PackPlan, plan_pack
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
@@ -18,7 +19,6 @@ from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
-from gossip.connectors.git.packs.plan import PackPlan, plan_pack
 
 OBJECTS_PER_UNIT = 256
 OBJECT_BYTES_GUESS = 16 * 1024
