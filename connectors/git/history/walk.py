@@ -96,9 +96,8 @@ def planned_commits(store: ObjectStore, graph: Graph) -> Iterator[PlannedCommit]
 
 def histories(store: ObjectStore, graph: Graph, files: tuple[tuple[bytes, bytes], ...]) -> Iterator[History]:
     """The commits of a graph in runs of COMMITS_PER_UNIT, the files with the last one."""
-    many = sum(file.index.count for file in store.packs.files) <= min(
-        len(graph.commits) * OBJECTS_PER_COMMIT, OBJECTS_MAX
-    )
+    packed = sum(file.index.count for file in store.packs.files)
+    many = packed <= min(len(graph.commits) * OBJECTS_PER_COMMIT, OBJECTS_MAX)
     commits = planned_commits(store, graph)
     first = 0
     while len(run := tuple(islice(commits, COMMITS_PER_UNIT))) == COMMITS_PER_UNIT:

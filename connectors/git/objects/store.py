@@ -58,17 +58,15 @@ class ObjectStore:
 
     def own(self, name: bytes) -> bool:
         """Whether the object is there and not only borrowed from an alternate object folder."""
-        folder = self.folders[0]
-        packs = (file for file in self.packs.files if file.path.parent.parent == folder)
-        return any(file.index.find(name) is not None for file in packs) or bool(loose_path([folder], name))
+        return self._lies_in(self.folders[:1], name)
 
     def new(self, name: bytes) -> bool:
         """Whether the object is in the repository's folder and in none that it borrows from."""
-        own = self.folders[0]
-        packs = (file for file in self.packs.files if file.path.parent.parent != own)
-        if any(file.index.find(name) is not None for file in packs):
-            return False
-        return self.own(name) and not loose_path(self.folders[1:], name)
+        return not self._lies_in(self.folders[1:], name) and self.own(name)
+
+    def _lies_in(self, folders: list[Path], name: bytes) -> bool:
+        packs = (file for file in self.packs.files if file.path.parent.parent in folders)
+        return any(file.index.find(name) is not None for file in packs) or loose_path(folders, name) is not None
 
     def loose(self) -> Iterator[bytes]:
         """The id of every loose object, once."""
