@@ -8,6 +8,7 @@ import signal
 import subprocess
 import threading
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import psutil
@@ -65,7 +66,11 @@ def start(arguments: list[str], jobs: str) -> subprocess.Popen[bytes]:
 def reads(child: subprocess.Popen[bytes], path: str) -> bool:
     """Whether a process has a file open."""
     folder = f"/proc/{child.pid}/fd"
-    return any(os.path.realpath(os.path.join(folder, name)) == os.path.realpath(path) for name in os.listdir(folder))
+    for name in os.listdir(folder):
+        with suppress(FileNotFoundError):  # closed since it was listed
+            if os.path.samefile(os.path.join(folder, name), path):
+                return True
+    return False
 
 
 def family(child: subprocess.Popen[bytes]) -> list[psutil.Process]:
