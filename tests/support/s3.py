@@ -6,6 +6,7 @@ import os
 import shutil
 import socket
 import subprocess
+import sysconfig
 import time
 import urllib.error
 import urllib.request
@@ -33,7 +34,8 @@ def free_port() -> int:
 
 def moto_command(port: int) -> list[str] | None:
     """How moto's server is started; None where it is not installed."""
-    moto = shutil.which("moto_server")
+    # The README's command does not activate the environment that has it.
+    moto = shutil.which("moto_server") or shutil.which("moto_server", path=sysconfig.get_path("scripts"))
     return [moto, "-H", "127.0.0.1", "-p", str(port)] if moto else None
 
 
