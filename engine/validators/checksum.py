@@ -17,9 +17,9 @@ _PAYLOAD_LEN_MAX: Final = 4096
 _GITHUB: Final = re.compile(rb"gh[oprsu]_[0-9A-Za-z]{30,}")
 _FINE_GRAINED: Final = re.compile(rb"github_pat_[0-9A-Za-z]{22}_[0-9A-Za-z]{59}")
 _GITLAB: Final = re.compile(
-    rb"(?P<prefix>[A-Za-z0-9]{1,20}-(?:t[0-9]_)?)(?P<payload>[A-Za-z0-9_-]{27,300})"
-    rb"\.(?:(?P<version>[0-9a-z]{2})\.)?(?P<length>[0-9a-z]{2})(?P<crc>[0-9a-z]{7})"
+    rb"(?P<head>[A-Za-z0-9_-]{27,350})\.(?:[0-9a-z]{2}\.)?(?P<length>[0-9a-z]{2})(?P<crc>[0-9a-z]{7})"
 )
+_GITLAB_PREFIX: Final = re.compile(rb"(?:[A-Za-z0-9]{1,20}-)?gl[a-z]{2,6}-(?:t[0-9]_)?")
 _GITLAB_FIELDS: Final = {b"c": "cell", b"g": "group", b"o": "organization", b"p": "project", b"u": "user"}
 _GRAFANA: Final = re.compile(rb"glsa_[0-9A-Za-z]{32}_([0-9a-f]{8})")
 _MATRIX: Final = re.compile(
@@ -127,17 +127,16 @@ def gitlab(secret: bytes) -> Verdict:
     found = _GITLAB.fullmatch(secret)
     if found is None:
         return INDETERMINATE
-    routing = _routing(found["payload"])
-    if int(found["crc"], 36) != zlib.crc32(secret[:-7]):
-        # An instance may put a prefix of its own before all tokens, as in `acme-glpat-`. The checksum is of that too,
-        # and it is not in the secret. So only a payload that routes nowhere proves a fake.
-        return judged(holds=False) if _length_holds(found) and not routing else INDETERMINATE
-    return Verdict("valid", routing)
-
-
-def _length_holds(found: re.Match[bytes]) -> bool:
-    """Whether the length that a routable token states is that of its payload: then it is one, whatever its checksum."""
-    return int(found["length"], 36) == len(found["payload"])
+    # An instance chooses what stands before the payload, so only the stated length says where that begins.
+    head, length = found["head"], int(found["length"], 36)
+    start = max(0, len(head) - length)
+    routing = _routing(head[start:])
+    # In `acme-glpat-`, the first word is the instance's and under the checksum, or it only happens to stand there.
+    checked = secret[:-7]
+    if int(found["crc"], 36) in (zlib.crc32(checked), zlib.crc32(checked.partition(b"-")[2])):
+        return Verdict("valid", routing)
+    # The instance's word may have been left out. So only a payload that routes nowhere proves a fake.
+    return judged(holds=False) if _GITLAB_PREFIX.fullmatch(head[:start]) and not routing else INDETERMINATE
 
 
 def _routing(payload: bytes) -> tuple[tuple[str, str], ...]:

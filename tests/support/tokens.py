@@ -73,11 +73,11 @@ def github_fine_grained_sha(rng: Random) -> bytes:
     return (body + check + chars(rng, 8)).encode()
 
 
-def gitlab(rng: Random, routing: bytes = b"o:1\nu:1z", version: str = "") -> bytes:
+def gitlab(rng: Random, routing: bytes = b"o:1\nu:1z", version: str = "", prefix: str = "glpat" + "-") -> bytes:
     """A routable token: routing, random bytes and their count in base64, then its length, then CRC-32 in base 36."""
     payload = url64(routing + rng.randbytes(16) + b"\x10")
     base36 = string.digits + string.ascii_lowercase
-    body = "glpat" + "-" + payload + "." + version + digits(len(payload), base36, 2)
+    body = prefix + payload + "." + version + digits(len(payload), base36, 2)
     return (body + digits(zlib.crc32(body.encode()), base36, 7)).encode()
 
 

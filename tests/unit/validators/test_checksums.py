@@ -113,6 +113,19 @@ def test_old_and_foreign_tokens_of_gitlab_are_undecided() -> None:
     assert [validate(text) for text in (old, shorter)] == [Verdict("indeterminate")] * 2
 
 
+@pytest.mark.parametrize("prefix", ["acme-gl" + "pat-", "acme-gl" + "rt-t1_", "acmetok-", "acme_", "acme", ""])
+def test_gitlab_counts_any_prefix_in(prefix: str) -> None:
+    """An instance puts its name before the usual prefix, or another in its place: the stated length finds the payload."""
+    validate, secret = make_validator("gitlab"), tokens.gitlab(Random(1), version="01.", prefix=prefix)
+    assert validate(secret) == Verdict("valid", (("organization", "1"), ("user", "71")))
+    assert validate(changed(secret, len(secret) - 1)) == Verdict("indeterminate")
+
+
+def test_a_word_before_a_token_of_gitlab_need_not_be_part_of_it() -> None:
+    """It looks like the name of an instance, and the checksum is not of it."""
+    assert make_validator("gitlab")(b"old-" + tokens.gitlab(Random(1))).status == "valid"
+
+
 def test_crc32_base62_leaves_what_follows_alone() -> None:
     """Text behind the checksum does not count; too short text and other characters are undecided."""
     validate, secret = make_validator(CRC), tokens.github(Random(1))
