@@ -25,7 +25,7 @@ class Verdict:
     status: Literal["valid", "invalid", "indeterminate"]
     facts: Facts = ()
     locked: bool = False
-    """Real, but of no use without a passphrase that it does not hold."""
+    """Real, but of no use to a finder: it needs a passphrase that it does not hold, or is meant to be public."""
 
 
 Validator = Callable[[bytes], Verdict]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 import re
 from typing import Final
 from urllib.parse import urlsplit
@@ -28,11 +29,28 @@ _SIGNATURE_BYTES: Final = {
 }
 """What a signature may have, where the algorithm fixes it (RFC 7518, 8037, 8812, 9864; EdDSA is over either curve)."""
 
+_PLAYGROUND_KEYS: Final = (
+    b"your-256-bit-secret",
+    b"a-string-secret-at-least-256-bits-long",
+    b"qwertyuiopasdfghjklzxcvbnm123456",
+)
+"""What jwt.io and the Online JWT Builder sign with, unless told otherwise: people make tokens for tests there."""
+_SAMPLE_CLAIMS: Final[tuple[dict[str, object], ...]] = (
+    {"iss": None, "sub": "1234567890"},
+    {"iss": None, "name": "John Doe"},
+    {"iss": None, "name": "Jane Doe"},
+    {"iss": "joe", "exp": 1300819380},
+    {"iss": "Online JWT Builder"},
+    {"iss": "supabase-demo"},
+)
+"""Of these two sites, of RFC 7515 and 7519, and of every local Supabase. None: the claim is not there."""
+
 
 def token(secret: bytes) -> Verdict:
     """A signed (three parts) or sealed (five parts) token: a header in JSON with `alg`, and claims in JSON.
 
-    A header that is no JSON object is proof of a fake; so is a signature of a length that its `alg` cannot have.
+    A header that is no JSON object is proof of a fake; so is a signature of a length that its `alg` cannot have,
+    and so are the claims and keys of published samples.
     Expiry is a fact, not a verdict: what the time is, only the caller knows.
     """
     if _SEALED_FORM.fullmatch(secret):
@@ -55,7 +73,19 @@ def token(secret: bytes) -> Verdict:
     wanted = _SIGNATURE_BYTES.get(alg)
     if raw is None or (wanted is not None and len(raw) not in wanted):
         return INVALID
-    return Verdict("valid", (*_name("alg", alg), *_name("type", header.get("typ")), *_claims(claims)))
+    if _sample(claims, head + b"." + body, raw):
+        return INVALID
+    # Of a Supabase project's two keys, that with the role `anon` is sent to every browser.
+    role = claims.get("role") if claims.get("iss") == "supabase" else None
+    facts = (*_name("alg", alg), *_name("type", header.get("typ")), *_claims(claims), *_name("role", role))
+    return Verdict("valid", facts, locked=role == "anon")
+
+
+def _sample(claims: dict[str, object], signed: bytes, signature: bytes) -> bool:
+    """Whether a token says what a published one says, or is signed with a key that a playground fills in."""
+    if any(all(claims.get(name) == value for name, value in sample.items()) for sample in _SAMPLE_CLAIMS):
+        return True
+    return any(hmac.digest(key, signed, "sha256") == signature for key in _PLAYGROUND_KEYS)
 
 
 def _part(part: bytes) -> dict[str, object] | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import functools
+import hmac
 import json
 from random import Random
 
@@ -288,3 +289,35 @@ def test_ethereum_keys_are_numbers_of_the_curve() -> None:
     validate = make_validator("ethereum")
     keys = [b"0x" + b"00" * 31 + b"01", b"ab" * 32, b"00" * 32, b"0x" + b"f" * 64, b"0x12"]
     assert [validate(key) for key in keys] == [UNDECIDED, UNDECIDED, INVALID, INVALID, UNDECIDED]
+
+
+@pytest.mark.parametrize(
+    ("claims", "status"),
+    [
+        ({"iat": 1, "sub": "1234567890"}, "invalid"),
+        ({"sub": "7", "name": "Jane Doe"}, "invalid"),
+        ({"iss": "joe", "exp": 1300819380}, "invalid"),
+        ({"iss": "supabase-demo", "role": "service_role"}, "invalid"),
+        ({"iss": "https://id.acme.io", "sub": "7", "name": "John Doe"}, "valid"),
+        ({"iss": "joe", "exp": 1767225600}, "valid"),
+        ({"iss": ["joe"], "sub": {}, "name": []}, "valid"),
+    ],
+)
+def test_claims_of_published_samples(claims: dict[str, object], status: str) -> None:
+    """They stay samples in any order and spelling; a test account of a real issuer is none."""
+    assert make_validator("jwt")(changed_jwt(body=json.dumps(claims).encode())).status == status
+
+
+@pytest.mark.parametrize(("key", "status"), [(b"your-256-bit-secret", "invalid"), (b"secret", "valid")])
+def test_tokens_signed_with_the_key_of_a_playground(key: bytes, status: str) -> None:
+    """Whatever their claims. A weak key that somebody chose is another matter: it may guard something."""
+    signed = tokens.jwt(Random(1)).rpartition(b".")[0]
+    assert make_validator("jwt")(changed_jwt(signature=hmac.digest(key, signed, "sha256"))).status == status
+
+
+@pytest.mark.parametrize(("role", "locked"), [("anon", True), ("service_role", False)])
+def test_the_role_tells_the_keys_of_supabase_apart(role: str, *, locked: bool) -> None:
+    """One is for browsers, the other passes every policy."""
+    verdict = make_validator("jwt")(tokens.jwt(Random(1), {"iss": "supabase", "role": role}))
+    assert (verdict.status, verdict.locked, dict(verdict.facts)["role"]) == ("valid", locked, role)
+    assert not make_validator("jwt")(tokens.jwt(Random(1), {"role": role})).locked
