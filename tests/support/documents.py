@@ -65,6 +65,22 @@ def pdf(token: str = TOKEN, *, content: bytes | None = None, extra: dict[int, by
     return bytes(out)
 
 
+def pdf_stream(data: bytes, entries: bytes = b"") -> bytes:
+    """A compressed stream, as an object of `pdf`."""
+    packed = zlib.compress(data)
+    return b"<< %s /Length %d /Filter /FlateDecode >>\nstream\n%s\nendstream" % (entries, len(packed), packed)
+
+
+def pdf_pages(count: int, content: bytes, extra: dict[int, bytes] | None = None) -> bytes:
+    """The same page many times. Object 5 is its font `/F1`, and 7 its drawing `/X`."""
+    resources = b"/Resources << /Font << /F1 5 0 R >> /XObject << /X 7 0 R >> >>"
+    pages = {
+        2: b"<< /Type /Pages /Count %d /Kids [%s] >>" % (count, b"3 0 R " * count),
+        3: b"<< /Type /Page /Parent 2 0 R /Contents 4 0 R %s >>" % resources,
+    }
+    return pdf(content=content, extra=pages | (extra or {}))
+
+
 def sqlite(statements: list[tuple[str, tuple[object, ...]]]) -> bytes:
     """A database in memory after `statements`, where deleted content stays."""
     db = sqlite3.connect(":memory:", isolation_level=None)

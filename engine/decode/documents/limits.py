@@ -104,5 +104,5 @@ PDF_OPERANDS_MAX = 500_000
 PDF_FORMS_MAX = 1000
 """Reusable drawings that one page may draw; they may draw each other."""
 
-PDF_CALLS_MAX = 6_000_000
-"""Function calls that reading one PDF may take: about four seconds, or 450 pages full of text."""
+PDF_STEPS_MAX = 6_000_000
+"""Steps that reading one PDF may take (see `pdf_work`): some seconds, or 450 pages full of text."""

@@ -4,52 +4,24 @@ from __future__ import annotations
 
 import io
 import logging
-import sys
-from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+from pypdf import PdfReader, apply_configuration
+from pypdf.errors import PyPdfError
+from pypdf.generic import IndirectObject
 
 from gossip.engine.decode.documents.limits import (
     NAME_CHARS_MAX,
-    PDF_CALLS_MAX,
     PDF_FORMS_MAX,
     PDF_INPUT_BYTES_MAX,
     PDF_OBJECTS_MAX,
     PDF_OPERANDS_MAX,
     PDF_PAGES_MAX,
+    PDF_STEPS_MAX,
     PDF_STREAM_BYTES_MAX,
 )
 from gossip.engine.decode.documents.parts import Output, assignment
-
-if TYPE_CHECKING:
-    from pypdf import PdfReader
-
-
-class _SpentError(BaseException):
-    """The budget of calls is spent. Not an Exception, because the library goes on after many of those."""
-
-
-class _Budget:
-    """Counts calls of Python functions in this thread while it is entered; raises _SpentError when there are too many.
-
-    A file can make its reader work for hours: drawings that draw each other, long streams named by every page. A clock
-    would end that at another place on every machine. Tracing calls makes the reader three times slower; a profile
-    function, which also sees calls of C functions, six times.
-    """
-
-    def __init__(self, calls: int) -> None:
-        self._left = calls
-        self._before = sys.gettrace()
-
-    def _count(self, _frame: FrameType, event: str, _argument: object) -> None:
-        self._left -= 1
-        if self._left < 0:
-            raise _SpentError
-
-    def __enter__(self) -> None:
-        sys.settrace(self._count)
-
-    def __exit__(self, *_error: object) -> None:
-        sys.settrace(self._before)
+from gossip.engine.decode.documents.pdf_work import Budget, SpentError, page_text
 
 
 def extract_pdf(data: bytes, out: Output, _name: str) -> None:
@@ -61,16 +33,13 @@ def extract_pdf(data: bytes, out: Output, _name: str) -> None:
         out.damaged(f"PDF of {len(data)} bytes, at most {PDF_INPUT_BYTES_MAX} are opened")
         return
     try:
-        with _Budget(PDF_CALLS_MAX):
-            _read(data, out)
-    except _SpentError:
+        with Budget(PDF_STEPS_MAX) as budget:
+            _read(data, out, budget)
+    except SpentError:
         out.cut()
 
 
-def _read(data: bytes, out: Output) -> None:
-    from pypdf import PdfReader, apply_configuration
-    from pypdf.errors import PyPdfError
-
+def _read(data: bytes, out: Output, budget: Budget) -> None:
     # The library reports damage to the log, in words that quote the document.
     logging.getLogger("pypdf").setLevel(logging.CRITICAL + 1)
     # Images are no text, and the library would start a program to decode some.
@@ -93,7 +62,7 @@ def _read(data: bytes, out: Output) -> None:
                 out.damaged("encrypted with a password")
                 return
             _properties(reader, out)
-            _pages(reader, out)
+            _pages(reader, out, budget)
         except PyPdfError as err:
             out.damaged(f"damaged: reading stopped with {type(err).__name__}")
 
@@ -107,20 +76,18 @@ def _properties(reader: PdfReader, out: Output) -> None:
 
 def _said(value: object) -> str:
     """A property as text. One that holds others says what they say, less references, whose text is an address."""
-    from pypdf.generic import IndirectObject
-
     if isinstance(value, dict | list):
         return " ".join(map(_said, value.values() if isinstance(value, dict) else value))
     return "" if isinstance(value, IndirectObject) else str(value)
 
 
-def _pages(reader: PdfReader, out: Output) -> None:
+def _pages(reader: PdfReader, out: Output, budget: Budget) -> None:
     """Add the text of each page; one that is damaged does not keep the others from being read."""
     for number, page in enumerate(reader.pages, 1):
         if number > PDF_PAGES_MAX:
             out.stop()
         try:
-            text = page.extract_text()
+            text = page_text(page, budget)
         except Exception as err:
             # Broad as in `extract`: fonts and encodings fail in every way there is.
             out.damaged(f"a page is damaged: reading stopped with {type(err).__name__}")
