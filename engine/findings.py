@@ -22,8 +22,11 @@ from gossip.schemas.finding import Finding, Part, level_of
 from gossip.schemas.units import Place, Sighting
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from gossip.engine.detect.detector import Detector
     from gossip.engine.detect.match import Match
+    from gossip.schemas.protocols import Document
 
 _LOCATOR = b"."
 """A target is one item: a finding keeps its identity when the secret moves to another file of it."""
@@ -53,7 +56,7 @@ class FindingMaker:
     ) -> Sighting:
         """A match as it may leave the worker: hashed and redacted."""
         if container:
-            version += b"".join(b"\0" + name.encode("utf-8", "surrogateescape") for name in container)
+            version = _version_inside(version, container)
         secret_hash, unix_hash, shown = self._known(match.secret)
         return Sighting(
             rule=match.rule,
@@ -96,7 +99,19 @@ class FindingMaker:
         """What a rule without a regex reports: the document itself. Its hash is that of the path."""
         version = object_version_id(path + b"\0" + object_id.encode())
         certain = confidence(self._detector.rule_set.rules[rule], Evidence())
-        return Sighting(rule, self._hash(path), "", 0, 0, 1, 1, 1, 1, version, object_id, pending, certain)
+        sighting = Sighting(rule, self._hash(path), "", 0, 0, 1, 1, 1, 1, version, object_id, pending, certain)
+        # Programs that ask for secrets count on a text in every finding.
+        return sighting._replace(secret=b"") if self._show_secrets else sighting
+
+    def member_sightings(self, container: tuple[str, ...], document: Document) -> Iterator[Sighting]:
+        """The same for a member of an archive, by the end of its path, `!conf/a.p12`: in a history nobody knows yet
+        where the archive lies.
+        """
+        path = b"".join(b"!" + name.encode("utf-8", "surrogateescape") for name in container)
+        for rule, pending in self._detector.path_findings(path):
+            version = self._version_id(_version_inside(document.version(), container))
+            sighting = self.path_sighting(rule, path, document.object_id, pending)
+            yield sighting._replace(version_id=version, container_path=container)
 
     def finding(self, sighting: Sighting, place: Place, target: str, item: bytes) -> Finding | None:
         """The finding at a place, None where the place makes it none."""
@@ -146,6 +161,10 @@ class FindingMaker:
             severity=rule.severity,
             first_rule_id=rule.first_name if rule.formerly else "",
         )
+
+
+def _version_inside(version: bytes, container: tuple[str, ...]) -> bytes:
+    return version + b"".join(b"\0" + name.encode("utf-8", "surrogateescape") for name in container)
 
 
 def display_path(path: bytes) -> str:

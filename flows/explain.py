@@ -83,7 +83,10 @@ def run_explain(places: tuple[str, ...], detection: Detection, fmt: str) -> None
                 click.echo(text)
         if not met:
             raise MisuseError(f"{visible(file)}: has no text {visible(inside)}")
-        for number, _ in detector.path_findings(os.fsencode(file)):
+        raw = os.fsencode(file)
+        for number, pending in detector.path_findings(raw):
+            if detector.place_rejects(number, pending, raw, ""):
+                continue
             click.echo(f"{visible(file)}: {rule_set.rules[number].id} reports it by its path, whatever it holds")
 
 

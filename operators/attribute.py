@@ -58,8 +58,7 @@ def _measured_walk(worker: Worker, batch: WalkBatch) -> WalkResult:
 
 def walk_batch(tools: Tools, batch: WalkBatch) -> WalkResult:
     """The places of some history units of one target; a history that cannot be read is a loss."""
-    rules = tools.detector.path_rules
-    wanted = (lambda path: bool(tools.detector.path_findings(path))) if rules else None
+    wanted = tools.path_wanted if tools.detector.path_rules else None
     results = [_walked(tools, WalkUnit(history, batch.wanted), wanted) for history in batch.histories]
     if len(results) == 1:
         return results[0]

@@ -20,7 +20,7 @@ from gossip.schemas.observer import CONFIRM, READ
 from gossip.schemas.protocols import Document, Lineage, Skip
 from gossip.schemas.results import UnitResult
 from gossip.schemas.summary import Loss, Totals
-from gossip.schemas.units import ScanUnit
+from gossip.schemas.units import ScanUnit, Sighting
 
 
 def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
@@ -96,9 +96,12 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
         result.totals.whole["content"] += 1
     counted = _Counted(document.chunks)
     sightings: list[tuple[Match, tuple[str, ...]]] = []
+    members: dict[tuple[str, ...], None] = {}
     scanned = 0
     try:
         for item in contents(_base_name(document), counted, tools.policy, time.monotonic, document.seekable):
+            if item.container:
+                members[item.container] = None
             if isinstance(item, Text):
                 scanned += 1
                 # What one rule finds in one reading, another may have found in the other: they are compared by all.
@@ -115,6 +118,9 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
     result.totals.documents += bool(scanned)
     if not _stands_in(counted.first, result) and sightings:
         _report(tools, target, document, _chosen(tools, unit, sightings), result)
+    if members:
+        named = (sighting for member in members for sighting in tools.maker.member_sightings(member, document))
+        _place(tools, target, document, [one for one in named if unit.again is None or one.rule in unit.again], result)
     if document.path is not None:
         _by_path(tools, target, document, result)
 
@@ -223,7 +229,11 @@ def _report(
 ) -> None:
     version = document.version()
     sightings = [tools.maker.sighting(match, version, document.object_id, container) for match, container in matches]
-    if document.place is None:
+    _place(tools, target, document, sightings, result)
+
+
+def _place(tools: Tools, target: int, document: Document, sightings: list[Sighting], result: UnitResult) -> None:
+    if document.place is None or not sightings:
         result.sightings.extend(sightings)
         return
     place = document.place()
@@ -235,7 +245,7 @@ def _report(
 
 def _by_path(tools: Tools, target: int, opened: Document | Skip, result: UnitResult) -> None:
     """Rules without a regex: they need no content, so a binary file is theirs too."""
-    if not tools.detector.path_rules or opened.path is None:
+    if opened.path is None or not tools.path_wanted(opened.path):
         return
     object_id = opened.object_id if isinstance(opened, Document) else ""
     place = opened.place() if isinstance(opened, Document) and opened.place else None

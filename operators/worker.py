@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from datetime import UTC, datetime
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
 
 from gossip.engine.decode.content import Policy
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from gossip.operators.spread import Spread, WorkQueue
 
 FirstLook = Callable[[frozenset[int]], Detector]
+_PATHS_KNOWN_MAX = 16_384
 
 
 def _no_first_look(_again: frozenset[int]) -> Detector:
@@ -146,6 +147,11 @@ class Tools:
         """Makes findings under the run's tenant."""
         config = self.config
         return FindingMaker(self.detector, config.tenant, config.tenant_key, show_secrets=config.show_secrets)
+
+    @cached_property
+    def path_wanted(self) -> Callable[[bytes], bool]:
+        """Says whether a rule without a regex is for a path. A history names the same paths again and again."""
+        return lru_cache(_PATHS_KNOWN_MAX)(lambda path: bool(self.detector.path_findings(path)))
 
     def source(self, target: int) -> Source:
         """The source of a target. Raises what opening it raises."""

@@ -113,7 +113,7 @@ class HookReporter:
     def _block(self, findings: list[Finding]) -> list[str]:
         """A secret and its first places."""
         first = findings[0]
-        lines = [f"  {self._place(first)}  {visible(first.rule_id)}, {first.level}  {visible(first.preview)}"]
+        lines = [f"  {self._place(first)}  {visible(first.rule_id)}, {first.level}  {visible(first.preview)}".rstrip()]
         if first.commit:
             lines.append(f"    in commit {first.commit[:12]}, {visible(first.author)}, {visible(first.date[:10])}")
         lines += [f"    also {self._place(other)}" for other in findings[1 : PLACES_SHOWN_MAX + 1]]

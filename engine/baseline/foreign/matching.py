@@ -69,7 +69,7 @@ class _Known:
             for path in set(spellings(finding)):
                 self._by_path.setdefault(path, []).append(finding)
             self._by_content.setdefault((own.KIND, finding.secret_hash), []).append(finding)
-            if finding.secret is not None:
+            if finding.secret:
                 secret = finding.secret.encode("utf-8", "surrogateescape")
                 self._by_content.setdefault(secret, []).append(finding)
                 for key in ((kind, said) for kind in kinds for said in self._digests(kind, secret)):
