@@ -100,8 +100,7 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
     scanned = 0
     try:
         for item in contents(_base_name(document), counted, tools.policy, time.monotonic, document.seekable):
-            if item.container:
-                members[item.container] = None
+            members[item.container] = None
             if isinstance(item, Text):
                 scanned += 1
                 # What one rule finds in one reading, another may have found in the other: they are compared by all.
@@ -118,9 +117,7 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
     result.totals.documents += bool(scanned)
     if not _stands_in(counted.first, result) and sightings:
         _report(tools, target, document, _chosen(tools, unit, sightings), result)
-    if members:
-        named = (sighting for member in members for sighting in tools.maker.member_sightings(member, document))
-        _place(tools, target, document, [one for one in named if unit.again is None or one.rule in unit.again], result)
+    _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
         _by_path(tools, target, document, result)
 
@@ -250,3 +247,11 @@ def _by_path(tools: Tools, target: int, opened: Document | Skip, result: UnitRes
     object_id = opened.object_id if isinstance(opened, Document) else ""
     place = opened.place() if isinstance(opened, Document) and opened.place else None
     result.findings.extend(tools.path_findings(target, opened.path, object_id, place))
+
+
+def _members_by_path(
+    tools: Tools, unit: ScanUnit, document: Document, members: Iterable[tuple[str, ...]], result: UnitResult
+) -> None:
+    """The same for the members of an archive, if their rule was to look."""
+    named = (sighting for member in members for sighting in tools.maker.member_sightings(member, document))
+    _place(tools, unit.target, document, [one for one in named if unit.again is None or one.rule in unit.again], result)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from pypdf import PageObject
 from pypdf.generic import ContentStream, DictionaryObject, NameObject
@@ -77,7 +77,7 @@ class Budget:
         if self._left < 0:
             raise SpentError
 
-    def __enter__(self) -> Budget:
+    def __enter__(self) -> Self:
         self.trace(calls=True)
         return self
 
