@@ -12,6 +12,12 @@ SCORED_BYTES_MAX = 512
 bounded one is a state of its own, and building the states took RE2 longer than all the rest of a first scan.
 """
 
+READ_BEHIND_BYTES, READ_AHEAD_BYTES = 2 * 1024, 13 * 1024
+"""What a rule's reader sees around a match: with the match, no more than MATCH_BYTES_MAX."""
+
+JUDGED_BYTES_MAX = 640
+"""Of a longer value, the scorer is shown this beginning."""
+
 KEYWORD_RADIUS_BYTES = 256
 """A rule's keyword must stand within this distance of the match (spec: radius of 202 of 223 rules)."""
 

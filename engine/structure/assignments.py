@@ -1,0 +1,113 @@
+"""A value behind its name, in settings, code, URLs, headers and prose."""
+
+from __future__ import annotations
+
+import re
+
+from gossip.engine.structure.entry import Entry, Placed, Span, placed
+from gossip.engine.structure.literals import QUOTES, closing, past, unwrapped
+from gossip.engine.structure.names import NAME_BYTES, read_name
+
+BEFORE_BYTES, AFTER_BYTES = 120, 60
+"""What the scorer is shown of the line on each side."""
+_NAME = re.compile(rb"(?i:[a-z_-]{2,20} (?=key))?[\w.$/\x80-\xff-]*")
+_SETTING = re.compile(rb"(?:\xef\xbb\xbf)?[\s#/*;+-]*(?:<!-- )?(?:(?i:export|env|arg|set) )?(?:[A-Za-z]+ ){0,4}")
+"""Before a name whose value has the rest of the line to itself."""
+_PHRASE = re.compile(
+    rb"[A-Z]?[a-z\x80-\xff]+\d{0,4}(?P<more>(?: [\w\x80-\xff-]+){1,15})[!?]?(?=\.?[ \t]*(?:\r?\Z| #|\*/|-->|[\"';}]))"
+)
+_REST = re.compile(rb"""[^\s"'`\\]+["'`][^\s"'`\\]*\w\w(?=[ \t]*(?:\r?\Z| #))""")
+"""A quote inside of a value that has the rest of its line is a character like others."""
+_WORD = re.compile(rb"[^\s\"'`\\]*")
+_ELEMENT = re.compile(rb"(?:[^<\]\r\n]|\](?!\]>))*")
+_NEXT = re.compile(rb"(?:[;,&|]|&amp;)(?:[A-Z]?[a-z_.-]{2,}[A-Za-z_]*|[A-Z_]{3,})=|</\w|<br|&(?:quot|lt|gt|#\d+);")
+"""In a value without quotes, what belongs to the next one or to the markup around."""
+_QUERY = re.compile(rb"[&#)<>]")
+_ENDS = {b"?": _QUERY, b"&": _QUERY, b";": re.compile(rb";|&\w+[=;]|</"), b"${": re.compile(rb"\}")}
+"""The same by what precedes the name: in a query, in a connection string, and in the default of a variable."""
+_ENCLOSING = (b'"', b"'", b";", b"${")
+_CLOSERS = {ord(")"): b"(", ord("]"): b"[", ord("}"): b"{"}
+_PIECE = re.compile(rb"""["'] ?[+.] ?["']([^"'\\]+)""")
+_THEN_VALUE = re.compile(rb"""["'][\])]? ?(?:[:,]|=>|or|\|\||\?[?:]) ?["']""")
+"""After a literal that is a name itself, as in `password = getenv("DB_PASSWORD", "...")`."""
+_MEMBER = re.compile(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
+_HELD_BYTES_MIN = 20
+_RECORD = re.compile(rb"(?i)\s\W*(?:value|default)\W*[:=]")
+
+
+def as_matched(text: bytes, full: Span, value: Span) -> list[Placed]:
+    """The value as the regex took it, named by the word in which the match begins."""
+    name, glue, before = _named(text, full[0], value[0])
+    return [(Entry(name, text[value[0] : value[1]], glue, before, _after(text, value[1])), value)]
+
+
+def login(text: bytes, full: Span, value: Span) -> list[Placed]:
+    """The same where the value follows the name of a user, and so is a password."""
+    before = text[max(0, full[0] - BEFORE_BYTES) : value[0]].rpartition(b"\n")[2]
+    return [(Entry(b"password", text[value[0] : value[1]], b"://", before, _after(text, value[1])), value)]
+
+
+def assignment(text: bytes, full: Span, value: Span) -> list[Placed]:
+    """The value that begins where the regex says, to its true end."""
+    start = value[0]
+    name, glue, before = _named(text, full[0], start)
+    meaning = read_name(name)
+    if not meaning.kind or before.endswith((b'href="', b'href="#')) or text.startswith(b"::", start - 1):
+        return []
+    if start and text[start - 1] in QUOTES:
+        end = closing(text, start)
+        if text.startswith(b"{", start) and meaning.telling and (held := _held(text, start, end)):
+            return [placed(name, text, held)]
+        if (then := _THEN_VALUE.match(text, end)) and read_name(text[start:end]).telling:
+            name, glue, start, end = text[start:end], then[0], then.end(), closing(text, then.end())
+    else:
+        end = _bare_end(text, start, glue, before)
+    span = unwrapped(text, (start, end))
+    if _RECORD.search(glue):
+        return [placed(name, text, span)]
+    joined = text[span[0] : span[1]]
+    while piece := _PIECE.match(text, end):
+        joined, end = joined + piece[1], piece.end()
+    return [(Entry(name, joined, glue, before, _after(text, end)), span)]
+
+
+def _named(text: bytes, at: int, value: int) -> tuple[bytes, bytes, bytes]:
+    """The name around `at`, what follows it up to the value, and what precedes it on its line."""
+    lead = text[max(0, at - BEFORE_BYTES) : at].rpartition(b"\n")[2]
+    before = lead.rstrip(NAME_BYTES)
+    named = lead[len(before) :] + text[at:value]
+    cut = past(_NAME, named, 0)
+    return named[:cut], named[cut:], before
+
+
+def _held(text: bytes, start: int, end: int) -> Span | None:
+    """Of a JSON object that is the value, the first long member; none where the members have telling names."""
+    members = [(read_name(member[1]), member) for member in _MEMBER.finditer(text, start, end)]
+    if any(name.telling for name, _ in members):
+        return None
+    return next(
+        (member.span(2) for name, member in members if not name.against and len(member[2]) >= _HELD_BYTES_MIN), None
+    )
+
+
+def _after(text: bytes, end: int) -> bytes:
+    return text[end : end + AFTER_BYTES].partition(b"\n")[0].rstrip(b"\r")
+
+
+def _bare_end(text: bytes, start: int, glue: bytes, before: bytes) -> int:
+    """The end of a value without quotes."""
+    if glue.startswith(b">") or glue.endswith((b'">', b"<td>", b"CDATA[")):
+        return start + len(text[start : past(_ELEMENT, text, start)].rstrip())
+    opener = b"${" if before.endswith(b"${") else before[-1:]
+    alone = _SETTING.fullmatch(before)
+    words = _PHRASE.match(text, start) if alone or opener in _ENCLOSING else None
+    # `PASSWORD=word command` is a line of a shell.
+    if words and (glue != b"=" or words["more"].count(b" ") > 1):
+        return words.end()
+    if alone and (rest := _REST.match(text, start)):
+        return rest.end()
+    end = past(_WORD, text, start)
+    following = (_ENDS.get(opener, _NEXT) if len(before) > 1 else _NEXT).search(text, start, end)
+    value = text[start : following.start() if following else end]
+    unopened = bytes(closer for closer, bracket in _CLOSERS.items() if bracket not in value)
+    return start + len(value.rstrip(b",;.|" + unopened))

@@ -1,0 +1,101 @@
+"""Passwords among the words of a command line. The options are those of each program's manual page."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import pairwise
+
+from gossip.engine.structure.entry import Placed, Span, placed
+from gossip.engine.structure.literals import QUOTES, closing, past
+
+_WORDS_MAX = 40
+_OPTIONS = {
+    program.encode(): option
+    for option, programs in {
+        b"-p": "sshpass login mongo mongosh mongodump mongorestore mongoexport mongoimport cqlsh cypher-shell twine "
+        "rabbitmqadmin psexec",
+        b"-P": "sqlcmd osql bcp ipmitool mosquitto_pub mosquitto_sub zip unzip",
+        b"-a": "redis-cli valkey-cli",
+        b"-w": "ldapsearch ldapadd ldapmodify ldapdelete ldappasswd ldapwhoami",
+        b"-k": "openssl nuget",
+        b"-N": "ssh-keygen",
+        b"-pw": "plink pscp",
+        b"-String": "convertto-securestring",
+    }.items()
+    for program in programs.split()
+}
+"""The option whose value is the password. `login` stands for `docker login`, `az login` and their like."""
+_JOINED = {
+    program.encode(): re.compile(pattern)
+    for pattern, programs in {
+        rb"-p(.+)": "mysql mysqldump mysqladmin mariadb mariadb-dump 7z 7za rar unrar",
+        rb"\w+/([^@/]+)(?:@.*)?": "sqlplus expdp impdp",
+        rb"[^%]+%(.+)": "smbclient rpcclient",
+        rb"([^\\/].{5,})": "use",
+        rb"[\w.@-]+,(.+)": "lftp",
+    }.items()
+    for program in programs.split()
+}
+"""The word that holds the password, beside something else."""
+_LAST = frozenset((b"htpasswd", b"mosquitto_passwd", b"add_user", b"change_password", b"wpa_passphrase"))
+_HALF = re.compile(rb":(.+)|([^:]+):(?:[xX]|x-oauth-basic|api_token)?")
+"""After curl's `-u`: a password without a user, or a key in the user's place."""
+_LOGIN, _LOGIN_BYTES_MAX = re.compile(rb"""\w:([^\s"'`/]+)\Z"""), 128
+"""Before the protocol: https://github.com/go-sql-driver/mysql#dsn-data-source-name"""
+_GAP = re.compile(rb"""(?:["']?,|[ \t]|[\\`^]\r?\n)+""")
+"""Between words, also where they are the items of a list."""
+_WORD = re.compile(rb"""(?:[^\s"'`;|&<>()\[\]\\]|\\\\\w+\\\w|\\(?![rn])\w)*""")
+
+
+def command(text: bytes, _full: Span, value: Span) -> Iterator[Placed]:
+    """The password that is given to the program whose name the regex took."""
+    program = text[value[0] : value[1]].lower()
+    if program == b"@tcp" and (login := _LOGIN.search(text, max(0, value[0] - _LOGIN_BYTES_MAX), value[0])):
+        yield placed(b"password", text, login.span(1))
+    words = list(_words(text, value[1] + 4 * text.startswith(b".exe", value[1])))
+    if not words:
+        return
+    if program in {b"-u", b"--user"}:
+        if half := _HALF.fullmatch(text, *words[0]):
+            yield placed(b"password" if half[1] else b"api key", text, half.span(half.lastindex or 0))
+    elif program in {b"echo", b"printf"}:
+        start, end = words[-1]
+        if b"chpasswd" in text[end : end + 32]:
+            start = text.find(b":", start, end) + 1 or start
+        yield placed(b"password", text, (start, end))
+    elif program == b"secret":
+        given = (word for option, word in pairwise(words) if text[option[0] : option[1]] in {b"-b", b"--body"})
+        yield from (placed(b"secret", text, word) for word in given)
+    elif span := _password(program, text, words):
+        yield placed(b"password", text, _unquoted(text, span))
+
+
+def _password(program: bytes, text: bytes, words: list[Span]) -> Span | None:
+    if program in _LAST:
+        return words[-1]
+    if program in _JOINED:
+        return next((found.span(1) for word in words if (found := _JOINED[program].fullmatch(text, *word))), None)
+    option = _OPTIONS.get(program)
+    for (start, end), following in zip(words, [*words[1:], None], strict=True):
+        if option and text.startswith(option, start, end):
+            return following if end - start == len(option) else (start + len(option), end)
+    return None
+
+
+def _words(text: bytes, at: int) -> Iterator[Span]:
+    """The rest of a command, word by word, without quotes around whole words."""
+    for _ in range(_WORDS_MAX):
+        start = past(_GAP, text, at)
+        end = past(_WORD, text, start)
+        if end < len(text) and text[end] in b"\"'" and end - start <= len(b"-p"):
+            end = min(closing(text, end + 1) + 1, len(text))
+        if start in {at, end} or text.startswith(b"#", start):
+            return
+        yield _unquoted(text, (start, end))
+        at = end
+
+
+def _unquoted(text: bytes, span: Span) -> Span:
+    start, end = span
+    return (start + 1, end - 1) if end - start > 1 and text[start] in QUOTES and text[start] == text[end - 1] else span

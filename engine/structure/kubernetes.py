@@ -1,0 +1,70 @@
+"""The data of a Kubernetes Secret, in YAML or JSON.
+
+https://kubernetes.io/docs/concepts/configuration/secret/
+"""
+
+from __future__ import annotations
+
+import re
+from codecs import BOM_UTF8
+from collections.abc import Iterator
+
+from gossip.engine.structure.entry import Placed, Span, placed
+from gossip.engine.structure.names import read_name
+
+_JSON_DATA = re.compile(rb'"(?:stringD|d)ata":\s*\{([^{}]*)\}')
+_JSON_ITEM = re.compile(rb'"([\w.-]+)":\s*"([^"]+)"')
+_YAML_ITEM = re.compile(
+    rb"""\n[ +]+["']?([\w.-]+)["']?: +(?:[|>][-+]?\r?\n +)?["']?([^\s"']+)["']?(?= *(?:[\r\n#]|\Z))"""
+)
+_PLAIN = frozenset(
+    """account bucket ca cert certificate clientid crt database db domain email host hostname hosts id login
+    name namespace port project pub region release server tenant type url user username""".split()
+)
+"""Last words of keys for what is kept beside secrets."""
+
+
+def secret_data(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
+    """The values of the object whose `kind` the match is, but for those whose own names tell what they are."""
+    if text.startswith(BOM_UTF8):
+        # Like the end of a line, it is in no column.
+        text = b"\n" * len(BOM_UTF8) + text[len(BOM_UTF8) :]
+    lead = text[text.rfind(b"\n", 0, full[0]) + 1 : full[0]]
+    items = _json_items(text, full) if lead.endswith(b'"') else _yaml_items(text, full[0] - len(lead), len(lead))
+    for item in items:
+        name = read_name(item[1])
+        if not (name.telling or name.against or _PLAIN.intersection(name.words[-1:])):
+            yield placed(b"secret", text, item.span(2))
+
+
+def _json_items(text: bytes, kind: Span) -> Iterator[re.Match[bytes]]:
+    following = text.find(b'"kind"', kind[1])
+    floor, ceiling = max(0, text.rfind(b'"kind"', 0, kind[0])), len(text) if following < 0 else following
+    for data in _JSON_DATA.finditer(text, floor, ceiling):
+        between = text[data.end() : kind[0]] or text[kind[1] : data.start()]
+        if between.count(b"{") == between.count(b"}") and between.find(b"{") <= between.find(b"}"):
+            yield from _JSON_ITEM.finditer(text, *data.span(1))
+
+
+def _yaml_items(text: bytes, line: int, column: int) -> Iterator[re.Match[bytes]]:
+    """`line`: where the line of the kind begins; `column`: where the keys of its object do."""
+    start = line
+    while start and b"-" not in text[start : start + column]:
+        earlier = text.rfind(b"\n", 0, start - 1) + 1
+        if not _belongs(text[earlier:start], column, b" +-"):
+            break
+        start = earlier
+    at, inside = start, False
+    while at < len(text):
+        end = text.find(b"\n", at) + 1 or len(text)
+        if at > line and not _belongs(text[at:end], column, b" +"):
+            return
+        if text[at + column : end][:1].isalpha():
+            inside = text.startswith((b"data:", b"stringData:"), at + column)
+        elif inside and (item := _YAML_ITEM.match(text, at - 1)):
+            yield item
+        at = end
+
+
+def _belongs(line: bytes, column: int, margin: bytes) -> bool:
+    return not line[:column].rstrip().strip(margin) and not line.startswith((b"---", b"kind:", b"```"), column)

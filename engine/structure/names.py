@@ -1,0 +1,109 @@
+"""What a name says of its value."""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from typing import Literal, NamedTuple
+
+Kind = Literal["password", "secret", "token", "key", "any token", "any key", "auth", ""]
+"""`any`: nothing says what it opens, and parsers, coins and dictionaries have such too."""
+
+WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
+NAME_BYTES = bytes(c for c in range(256) if c > 127 or re.match(r"[\w.$/-]", chr(c)))
+_SYNONYM = re.compile("securestring|contrase[ñn\ufffd]a|пароль|密码", re.IGNORECASE)
+_KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
+    (
+        "password",
+        re.compile(
+            r"(?:pass(?:wor[dt]s?|wr?d|w|phrase|code|e|in|out)|(?<!by)(?<!com)(?<!sur)(?<!low)(?<!high)(?<!mini)pass"
+            r"|pwd?|kennwort|wachtwoord|senha|clave|psk|identified|masterauth)\Z"
+        ),
+    ),
+    ("secret", re.compile(r"(?:secrets?|credentials?|creds)\Z")),
+    ("any token", re.compile(r"(?:tokens?|ticket)\Z")),
+    ("any key", re.compile(r"(?<!mon)(?<!hot)(?<!tur)(?<!hoc)keys?\Z")),
+    ("auth", re.compile(r"(?:auth(?:ori[sz]ation|entication|enticator|code)?|\A[th]?otp)\Z")),
+)
+_INSIDE = re.compile(r"password|secret(?!ar)|apikey|token(?!i[sz])")
+"""These count also where other letters follow them at once."""
+_OPENING = re.compile(
+    r"api|access|secret|priv|auth|sign|crypt|cipher|master|licen[sc]e|account|app|admin|root|shared|session|jwt|hmac"
+    r"|aes|client|consumer|subscription|service|server|deploy|bot|refresh|bearer|live|webhook|security|personal|vault"
+)
+"""Before `key` or `token`: it opens something."""
+_PUBLIC = re.compile(
+    r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum|(?:pub|public|publishable|anon) ?(?:\w+ )?key"
+    r"|public key token|site ?key|recv keys?)\b"
+)
+_ABOUT = frozenset(
+    """addr address addresses alg algorithm alias arn at attribute audience checksum cipher class column count
+    description digest dir endpoint err error exchange expiry field file filename format guid hash help hint host id
+    ident identifier ids info label length location mechanism message method mint mode model msg name names
+    namespace nonce path pattern placeholder policy prefix prompt property provider recipient ref regex scheme sha size
+    source strategy suffix symbol table timeout title ttl type uid uri url user username uuid version""".split()
+)
+"""Last words of names whose values only tell of a secret, as `secretName`."""
+_FILE = re.compile(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
+_NO_SECRET = re.compile(
+    r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
+    r"|from|to|buy|sell|quote|reward|collateral) ?token"
+    r"|(?:idempoten\w+|dedup\w*|cache|partition|sort|row|foreign|object|socket|websocket"
+    r"|alert|incident|group|order|translation|restore|resource) ?keys?"
+    r"|(?:existing|pull) secrets?)\Z|\A(?:application|image|audio|video) (?:x|vnd) "
+)
+"""Tokens and keys that say where to go on, which request or coin is meant, or under what something is filed; media
+types.
+"""
+_MISNAMED = re.compile(r"(?:\Asecret_|(?:vault|role).?secret.?)id\Z|auth.user.info\Z", re.IGNORECASE)
+"""Passwords all the same: that of Vault's AppRole (https://developer.hashicorp.com/vault/docs/auth/approle), and the
+login of Kafka's schema registry.
+"""
+_SAME = frozenset(
+    """b base bytes confirm confirmation data default dev hex inline live new old plain prod production raw
+    repeat staging str string text val value""".split()
+)
+"""After the word for a secret, these still mean the secret."""
+
+
+class Name(NamedTuple):
+    """A name, read."""
+
+    words: tuple[str, ...]
+    kind: Kind
+    """By the last of its words that means a secret."""
+    last: bool
+    """No word of another meaning follows that one."""
+    against: Literal["public", "about", ""]
+    """It says outright that its value is public or encrypted, or only tells of a secret."""
+
+    @property
+    def telling(self) -> bool:
+        """Whether the value is a secret, if it is what the name says."""
+        return bool(self.kind) and self.last and not self.against and self.kind != "any key"
+
+
+@lru_cache(maxsize=8192)
+def read_name(name: bytes) -> Name:
+    """A name in any style: `DB_PASSWORD`, `dbPassword`, `db password`, `PGPASSWORD`."""
+    text = _SYNONYM.sub(" password ", name.decode("utf-8", "replace"))
+    words = tuple(word.lower() for word in WORD.findall(text) if not word.isdigit())
+    spelled = " ".join(words)
+    kind, at = _kind(words)
+    if _MISNAMED.search(text):
+        return Name(words, kind, last=True, against="")
+    about = words and (words[-1] in _ABOUT or _NO_SECRET.search(spelled) or _FILE.search(text))
+    against: Literal["public", "about", ""] = "public" if _PUBLIC.search(spelled) else "about" if about else ""
+    return Name(words, kind, _SAME.issuperset(words[at + 1 :]), against)
+
+
+def _kind(words: tuple[str, ...]) -> tuple[Kind, int]:
+    """The kind, and the number of the word that tells it."""
+    for at in reversed(range(len(words))):
+        for kind, pattern in _KINDS:
+            if pattern.search(words[at]):
+                if kind.startswith("any") and _OPENING.search(" ".join(words[max(0, at - 2) : at + 1])):
+                    return "key" if kind == "any key" else "token", at
+                return kind, at
+    inside = _INSIDE.search(" ".join(words))
+    return (_kind((inside[0],))[0] if inside else ""), -1

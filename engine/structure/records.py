@@ -1,0 +1,155 @@
+"""A name and its value as two fields of one record, and the default in the declaration of a name.
+
+Fields look much the same in JSON, YAML, HCL, TOML, attributes of XML, options of commands and keyword arguments, so one
+walk reads them all. It ends at whatever is no field: a bracket, the dash of the next item, a line less indented.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import islice
+from typing import NamedTuple
+
+from gossip.engine.structure.entry import Placed, Span, placed
+from gossip.engine.structure.literals import past, quoted, unwrapped
+from gossip.engine.structure.names import NAME_BYTES, read_name
+
+_FIELDS_MAX = 8
+_BEHIND_BYTES = 600
+"""How far before its name a value is looked for."""
+_GAP = re.compile(rb"(?:\n\+|[\s,;]|\\[rnt\r\n]|(?<=\s)(?:#|//) [^\n]*)*")
+"""Between fields: also comments, the marks of a diff, and line ends inside of a string."""
+_KEY = re.compile(
+    rb"""(?:<\w+ \w+=)?"(?:\w+\.)?(?P<attribute>name|value)">"""
+    rb"""|<(?P<element>[\w:.-]+)(?: [^<>]*)?>\s*(?:<!\[CDATA\[)?|--(?P<option>[\w-]+)[ =]+"""
+    rb"""|[\\"':]*(?P<key>\w[\w.-]*(?::\w+(?==["']))?)[\\"']*[ \t]*(?:=>|[:=])[ \t]*(?:[|>][-+]?\r?\n[ \t]*)?"""
+)
+_CONTENT = re.compile(rb"([^<]*)(?:</[\w:.-]+>)?")
+_REST_OF_LINE = re.compile(rb"\S*(?:[ \t]+[^\s#]\S*)*")
+_BARE = re.compile(rb"\[[^\[\]]*\]|\{[^{}]*\}|[^\s,}\])\\]*")
+_VALUE_KEY = re.compile(
+    rb"(?i)(?:\w+[:_-]|param(?:eter)?|default|string|secret|current)?value|val|default|secret.?string"
+)
+_VALUE_WORD = re.compile(rb"(?i)value")
+_PART = re.compile(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
+"""After the name of a field of a form, its value and the next boundary: RFC 7578."""
+_NAME_KEY = re.compile(rb"(?i)name\Z|key\Z")
+_DECLARED = re.compile(
+    rb"""(?i)(?:pass|pwd|secret|token|key)[\w.-]{0,24}(?=(\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]"""
+    rb"""|(?:: ?[\w\[\] |]{1,24})? ?= ?[\w.]+\()))"""
+)
+"""The end of a name, and what opens its declaration."""
+
+
+class _Field(NamedTuple):
+    key: bytes
+    value: Span
+    end: int
+
+
+def record(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
+    """The value beside the name, whose field the match begins in: `{"name": "DB_PASSWORD", "value": "..."}`."""
+    at = _key_start(text, full[0])
+    fields = _fields(text, at, _indent(text, at))
+    first = next(fields, None)
+    if first is None or not read_name(name := text[first.value[0] : first.value[1]]).kind:
+        return
+    end = first.end
+    for number, field in enumerate(fields):
+        # Property lists alternate `<key>` and the type of the value.
+        if _VALUE_KEY.fullmatch(field.key) or (not number and field.key in {b"string", b"content"}):
+            yield placed(name, text, unwrapped(text, field.value))
+            return
+        if field.key == first.key:
+            break
+        end = field.end
+    if part := _PART.match(text, end):
+        yield placed(name, text, part.span(1))
+        return
+    span = _value_before(text, at, first.value) or _element_text(text, end)
+    if span:
+        yield placed(name, text, unwrapped(text, span))
+
+
+def declaration(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
+    """The defaults of the names that are declared in the match: `variable "db_password" { default = "..." }`."""
+    for found in _DECLARED.finditer(text, *full):
+        start = _key_start(text, found.start())
+        name = text[start : found.end()].lstrip(b"<\\\"'")
+        if not read_name(name).telling:
+            continue
+        below = _indent(text, start) + 1 if found[1].rstrip().endswith(b":") else -1
+        for field in _fields(text, found.end(1), below):
+            if _VALUE_KEY.fullmatch(field.key):
+                yield placed(name, text, unwrapped(text, field.value))
+            if _NAME_KEY.search(field.key):
+                break
+
+
+def _fields(text: bytes, at: int, indent: int) -> Iterator[_Field]:
+    """The fields from `at` on, as long as those that begin a line are indented so far."""
+    for _ in range(_FIELDS_MAX):
+        at = past(_GAP, text, at)
+        key, own = _KEY.match(text, at), _indent(text, at)
+        if key is None or (0 <= own < indent and text[at : at + 1].isalpha() and b"=" not in key[0]):
+            return
+        start = key.end()
+        if key["element"] or key["attribute"]:
+            span, at = _content(text, start)
+        elif literal := quoted(text, start):
+            span, at = literal
+        elif own >= 0 and not key["option"] and key[0].endswith((b" ", b"\t")):
+            end = past(_REST_OF_LINE, text, start)
+            span, at = (start, end), _past_deeper(text, end, own)
+        else:
+            at = past(_BARE, text, start)
+            span = start, at
+        yield _Field(key[key.lastindex or 0], span, at)
+
+
+def _content(text: bytes, start: int) -> tuple[Span, int]:
+    """The text of an element, and the end of the element."""
+    found = _CONTENT.match(text, start)
+    assert found is not None, "it matches nothing, too"
+    return (start, start + len(found[1].rstrip().removesuffix(b"]]>"))), found.end()
+
+
+def _past_deeper(text: bytes, at: int, indent: int) -> int:
+    """The end of the lines that go on with a value of YAML."""
+    deeper = b"\n" + b" " * (indent + 1)
+    while text.startswith((deeper, b"\r" + deeper), at) and (end := text.find(b"\n", at + 2)) >= 0:
+        at = end
+    return at
+
+
+def _indent(text: bytes, at: int) -> int:
+    """The column of what begins a line or an item of YAML; -1 for anything else."""
+    lead = text[text.rfind(b"\n", 0, at) + 1 : at]
+    return -1 if lead.strip(b" \t-+") else len(lead)
+
+
+def _key_start(text: bytes, at: int) -> int:
+    """Where the key begins that `at` is in, with its quote or bracket."""
+    floor = max(0, at - _BEHIND_BYTES)
+    return floor + len(text[floor:at].rstrip(NAME_BYTES).rstrip(b"<\\\"'"))
+
+
+def _value_before(text: bytes, at: int, name: Span) -> Span | None:
+    """The value from which fields lead to the name."""
+    words = list(_VALUE_WORD.finditer(text, max(0, at - _BEHIND_BYTES), at))
+    for word in islice(reversed(words), 2):
+        start = _key_start(text, word.start())
+        fields = _fields(text, start, _indent(text, start))
+        first = next(fields, None)
+        if first and _VALUE_KEY.fullmatch(first.key) and any(field.value == name for field in fields):
+            return first.value
+    return None
+
+
+def _element_text(text: bytes, at: int) -> Span | None:
+    """What the element holds whose tag ends at `at`, itself or in a `<value>`."""
+    if not text.startswith(b">", at):
+        return None
+    child = next(_fields(text, at + 1, -1), None)
+    return child.value if child and _VALUE_KEY.fullmatch(child.key) else _content(text, past(_GAP, text, at + 1))[0]
