@@ -10,6 +10,7 @@ from gossip.engine.detect.lines import blocks_of, reach_of
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX
 from gossip.engine.rules.patterns import LoosePattern, Pattern
+from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -39,7 +40,9 @@ class Confirmer:
         self._everywhere = [i for i, plan in enumerate(program.plans) if plan.everywhere]
         # Nobody asks for the matches of a rule that is not reported, unless they are a part of another's.
         self._unasked = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
-        self._judge = judge.judge
+        self._judge = judge
+        self._far = frozenset(i for i, rule in enumerate(rule_set.rules) if not READERS[rule.reader].lined)
+        """Rules whose readers see more than the key of an outcome holds."""
         self._outcomes = Outcomes(rule_set)
         self._probes = program.probes
         self._reach = reach_of(program.plans)[1]
@@ -97,6 +100,8 @@ class Confirmer:
 
     def _known(self, rule: int, low: int, high: int, root: Buffer) -> Iterable[Kept]:
         """Matches in one window of a document."""
+        if rule in self._far:
+            return self._judged(rule, (low, high), root, root)
         key = self._outcomes.window_key(rule, root.data, low, high)
         outcome = self._outcomes.find(key)
         if outcome is None:
@@ -122,17 +127,16 @@ class Confirmer:
         for rule in self._asked(root, windows):
             floor = decided.get(rule, 0) - segment.base
             # Matches that start at or past this offset are the next segment's.
-            limit = size if segment.last else size - self._plans[rule].width - LINE_CONTEXT_BYTES
+            plan = self._plans[rule]
+            limit = size if segment.last else size - plan.width - plan.ahead - LINE_CONTEXT_BYTES
             for low, high in windows[rule]:
-                for found in self._found(rule, root.data, (max(low, floor), high), limit):
+                for found in self.found(rule, root.data, (max(low, floor), high), limit):
                     floor = found.end()
-                    kept = self._kept(rule, found, root, root)
-                    if kept is not None:
-                        yield kept
+                    yield from self._kept(rule, found, root, root)
             decided[rule] = max(decided.get(rule, 0), segment.base + floor)
         if not segment.last:
             for rule, plan in enumerate(self._plans):
-                settled = segment.base + size - plan.width - LINE_CONTEXT_BYTES
+                settled = segment.base + size - plan.width - plan.ahead - LINE_CONTEXT_BYTES
                 decided[rule] = max(decided.get(rule, 0), settled)
 
     def _asked(self, buffer: Buffer, windows: Windows) -> list[int]:
@@ -141,38 +145,35 @@ class Confirmer:
         return [rule for rule in sorted(windows) if rule not in self._unasked]
 
     def _judged(self, rule: int, window: tuple[int, int], buffer: Buffer, top: Buffer) -> Iterator[Kept]:
-        for found in self._found(rule, buffer.data, window, len(buffer.data)):
-            kept = self._kept(rule, found, buffer, top)
-            if kept is not None:
-                yield kept
+        for found in self.found(rule, buffer.data, window, len(buffer.data)):
+            yield from self._kept(rule, found, buffer, top)
 
-    def _found(self, rule: int, data: bytes, window: tuple[int, int], limit: int) -> Iterator[Found]:
+    def found(self, rule: int, data: bytes, window: tuple[int, int], limit: int) -> Iterator[Found]:
         """What RE2 finds in a window of matches that start before `limit`."""
         pattern = self._patterns.get(rule)
         if pattern is None:
             pattern = self._patterns[rule] = pattern_of(self._plans[rule])
         width = self._plans[rule].width
         position, high = window
-        while position < min(high, limit):
-            found = pattern.search(data, position, high)
-            if found is None or found.start() >= limit:
+        last = min(high, limit)
+        while position < last and (found := pattern.search(data, position, high)):
+            start, position = found.spans[0]
+            if start >= limit:
                 return
-            start = found.start()
-            if found.end() - start > width:
+            if position - start > width:
                 found = pattern.match(data, start, min(high, start + width))
-                if found is None:
-                    position = start + 1
-                    continue
-            position = found.end()
-            yield found
+                position = found.end() if found else start + 1
+            if found:
+                yield found
 
-    def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer) -> Kept | None:
-        judged = self._judge(rule, found, buffer)
-        if isinstance(judged, Gate):
-            self._suppressed[judged.name] += 1
-            return None
-        span, full = buffer.outer(judged.start, judged.end, top), buffer.outer(found.start(), found.end(), top)
-        return Kept(rule, span, full, judged, buffer.data[judged.start : judged.end], buffer.steps, buffer.escaped)
+    def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer) -> Iterator[Kept]:
+        for one in self._judge.candidates(rule, found, buffer):
+            judged = self._judge.judge(one)
+            if isinstance(judged, Gate):
+                self._suppressed[judged.name] += 1
+            else:
+                span, full = buffer.outer(*one.span, top), buffer.outer(*one.full, top)
+                yield Kept(rule, span, full, judged, one.secret, buffer.steps, buffer.escaped)
 
 
 def pattern_of(plan: RulePlan) -> Pattern | LoosePattern:

@@ -32,12 +32,13 @@ from gossip.engine.limits import (
     DECODE_DEPTH_MAX,
     DECODE_REACH_BYTES,
     FINDINGS_PER_DOCUMENT_MAX,
+    READ_BEHIND_BYTES,
     SEGMENT_BYTES,
     check_segment_bytes,
     overlap_bytes,
 )
 from gossip.engine.rules.model import GENERIC_TAG
-from gossip.engine.rules.patterns import byte_form, compile_bytes
+from gossip.engine.rules.patterns import Found, byte_form, compile_bytes
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
@@ -97,7 +98,7 @@ class Detector:
         self._paths: dict[int, Any] = {}
         self.joiner = Joiner(rule_set)
         """Puts the parts of multi-part rules together."""
-        self.judge = Judge(rule_set, witness)
+        self.judge = Judge(rule_set, self._specific, witness)
         self._confirmer = Confirmer(rule_set, program, self.suppressed, self.joiner.components, self.judge)
         self._texts = Outcomes(rule_set)
         self.generic = frozenset(i for i, rule in enumerate(rule_set.rules) if GENERIC_TAG in rule.tags)
@@ -105,7 +106,9 @@ class Detector:
         self._silent = frozenset(i for i, rule in enumerate(rule_set.rules) if rule.skip_report)
         self._decode_depth = decode_depth
         self._decodes = any(probe.transform >= 0 for probe in program.probes)
-        self._widest = max((plan.width for plan in program.plans), default=0)
+        self._widest = max(
+            (plan.width + (plan.ahead and plan.ahead + READ_BEHIND_BYTES) for plan in program.plans), default=0
+        )
         self._segment_bytes = segment_bytes
         check_segment_bytes(segment_bytes, self._overlap())
         self.path_rules = tuple(i for i, rule in enumerate(rule_set.rules) if rule.regex is None)
@@ -213,6 +216,11 @@ class Detector:
         """Windows by rule and hits by transform."""
         hits = self._prefilter.streamed(data)
         return windows_of(hits.windows + hits.lined, self.program.probes, len(data)), hits.encoded
+
+    def _specific(self, text: bytes) -> Iterator[tuple[int, Found]]:
+        """The matches of rules that are neither generic nor parts of others, before any gate."""
+        for rule in sorted(self._read(text)[0].keys() - self.generic - self.joiner.unsure):
+            yield from ((rule, found) for found in self._confirmer.found(rule, text, (0, len(text)), len(text)))
 
     def _inside(self, buffer: Buffer, top: Buffer, budget: Budget) -> Iterator[Kept]:
         """Matches in a decoded buffer, and in what is decoded from it."""

@@ -109,8 +109,8 @@ class Explainer:
             key=(one.number, start, end),
             pending=one.pending,
         )
-        if rule.scorer:
-            candidate.scored = reasons(one.instruments.scorer, buffer.data, one.full, span)
+        if one.entry is not None:
+            candidate.scored = reasons(one.instruments.scorer, one.entry)
         for gate in gates_of(rule):
             candidate.gates.append(Measurement(gate.name, passed=gate is not rejecting, measured=gate.measured(one)))
             if gate is rejecting:

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import cache
+from collections.abc import Callable, Iterable
+from functools import cache, lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.gates.candidate import Candidate, Instruments
 from gossip.engine.detect.gates.table import Gate, gates_of
+from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
-    from gossip.engine.detect.buffer import Buffer
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.patterns import Found
     from gossip.schemas.finding import Validation
@@ -30,29 +31,51 @@ class Judged(NamedTuple):
 
 Witness = Callable[[Candidate, Gate | None], None]
 """Is shown every candidate once it was judged, with the gate that rejected it."""
+Specific = Callable[[bytes], Iterable[tuple[int, "Found"]]]
+"""Gives the matches that rules which are not generic have in a text, each with the index of its rule."""
+_OBJECTIONS_MAX = 4096
+_OBJECTING = ("allowlist", "validator")
 
 
 class Judge:
     """Leads the candidates of one rule set through their gates."""
 
-    def __init__(self, rule_set: RuleSet, witness: Witness | None = None) -> None:
-        self.instruments = Instruments(rule_set)
+    def __init__(self, rule_set: RuleSet, specific: Specific, witness: Witness | None = None) -> None:
+        self.instruments = Instruments(rule_set, lru_cache(_OBJECTIONS_MAX)(self._objection))
+        self._specific = specific
         self._rules = rule_set.rules
         self._gates = cache(lambda number: gates_of(rule_set.rules[number]))
         self._witness = witness
 
-    def judge(self, number: int, found: Found, buffer: Buffer) -> Judged | Gate:
-        """What the gates made of a match of the rule with this index, or the first gate that rejected it."""
+    def candidates(self, number: int, found: Found, buffer: Buffer) -> list[Candidate]:
+        """What a match of the rule with this index puts before the gates: itself, or the entries read there."""
         rule = self._rules[number]
-        one = Candidate(number, rule, buffer, found.spans[0], secret_span(found, rule.secret_group), self.instruments)
-        rejecting = None
-        for gate in self._gates(number):
-            if not gate.passes(one):
-                rejecting = gate
-                break
+        full, group = found.spans[0], secret_span(found, rule.secret_group)
+        if not rule.scorer:
+            return [Candidate(number, rule, buffer, full, group, self.instruments)]
+        read = READERS[rule.reader].entries(buffer.data, full, group)
+        return [Candidate(number, rule, buffer, whole, span, self.instruments, entry) for entry, whole, span in read]
+
+    def judge(self, one: Candidate) -> Judged | Gate:
+        """What the gates made of a candidate, or the first gate that rejected it."""
+        rejecting = self._rejecting(one)
         if self._witness is not None:
             self._witness(one, rejecting)
         return rejecting or Judged(*one.span, one.pending, one.confidence, one.validation, one.facts)
+
+    def _rejecting(self, one: Candidate) -> Gate | None:
+        for gate in self._gates(one.number):
+            if not gate.passes(one):
+                return gate
+        return None
+
+    def _objection(self, secret: bytes) -> str:
+        whole = [(number, found) for number, found in self._specific(secret) if found.span() == (0, len(secret))]
+        for number, found in whole:
+            for one in self.candidates(number, found, Buffer(secret)):
+                if (gate := self._rejecting(one)) and gate.name in _OBJECTING:
+                    return f"rejected by the {gate.name} of {one.rule.id}"
+        return ""
 
 
 def secret_span(found: Found, group: int) -> tuple[int, int]:

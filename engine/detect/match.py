@@ -56,10 +56,12 @@ def without_shadowed(matches: Iterable[Match], generic: frozenset[int]) -> tuple
 
     Two findings for one leak are one false alarm. Of two that overlap, one falls if
     - it is a generic rule's and the other is a specific rule's;
-    - both are generic rules' and take the same bytes, and the other is surer;
+    - both are generic rules' in the same text, and the other begins later, as the password in a connection string
+      does; or else is longer; or else is surer;
+    - both are generic rules', and it was found only in a copy of the other's text without its escapes;
     - it is a generic rule's over encoded text, and the other was decoded from that text;
-    - it was decoded, and the other has the same rule and the same secret, or the same rule in text that only
-      differs by escapes.
+    - the other has the same rule and the same secret, as when a reader comes to a value from two matches, or the
+      same rule in text that only differs by escapes.
     """
     ordered = sorted(matches, key=by_place)
     if len(ordered) < 2:
@@ -83,19 +85,22 @@ def _falls(one: Match, at: int, ordered: Sequence[Match], widest: int, generic: 
     return False
 
 
-def _place(match: Match) -> tuple[int, int, tuple[str, ...]]:
-    return match.start, match.end, match.decode_path
+def _rank(match: Match) -> tuple[int, ...]:
+    return match.start, match.end, match.confidence, -match.rule
 
 
 def _says_better(other: Match, one: Match, first: bool, generic: frozenset[int]) -> bool:  # noqa: FBT001
     if one.rule in generic and other.rule not in generic:
         return True
-    if one.rule != other.rule and one.rule in generic and _place(one) == _place(other):
-        return (other.confidence, -other.rule) > (one.confidence, -one.rule)
-    deeper = len(other.decode_path) > len(one.decode_path)
-    if one.rule in generic and other.rule in generic and deeper and not other.escaped:
+    both = one.rule in generic and other.rule in generic
+    if both and one.decode_path == other.decode_path and (one.secret in other.secret or other.secret in one.secret):
+        return (_rank(other), first) > (_rank(one), False)
+    if both and one.escaped and len(other.decode_path) < len(one.decode_path):
         return True
-    if one.rule != other.rule or not one.decode_path or deeper:
+    deeper = len(other.decode_path) > len(one.decode_path)
+    if both and deeper and not other.escaped:
+        return True
+    if one.rule != other.rule or deeper:
         return False
     if len(other.decode_path) == len(one.decode_path):
         return first and other.secret == one.secret

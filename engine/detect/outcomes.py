@@ -14,6 +14,7 @@ from blake3 import blake3
 
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES, OUTCOMES_HELD_MAX
 from gossip.engine.rules.patterns import Pattern
+from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -88,6 +89,7 @@ class Outcomes:
         self._reach = [
             max(LINE_CONTEXT_BYTES, rule.context.lookbehind if rule.context else 0) + 4 for rule in rule_set.rules
         ]
+        self._ahead = [READERS[rule.reader].ahead for rule in rule_set.rules]
 
     def find(self, key: bytes) -> Outcome | None:
         """What is known under a key."""
@@ -108,7 +110,7 @@ class Outcomes:
         them, as far as gates look.
         """
         reach = self._reach[rule]
-        floor, ceiling = max(0, low - reach), min(len(data), high + reach)
+        floor, ceiling = max(0, low - reach), min(len(data), high + self._ahead[rule] + reach)
         line = data.rfind(b"\n", floor, low)
         before = data.rfind(b"\n", floor, line) if line > floor else line
         first = floor if before < 0 else min(before, max(floor, low - _BESIDE_BYTES))

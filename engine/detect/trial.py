@@ -37,17 +37,18 @@ def try_rules(detector: Detector, data: bytes, path: bytes = b"") -> list[Trial]
             if found is None:
                 break
             at = max(found.end(), at + 1)
-            line = data.count(b"\n", 0, found.start()) + 1
-            judged = detector.judge.judge(number, found, buffer)
-            if isinstance(judged, Gate):
-                trials.append(Trial(rule.id, line, None, judged.name))
-                continue
-            match = reported.pop((number, judged.start, judged.end), None)
-            verdict = FOUND
-            if match is None:
-                verdict = "component" if rule.skip_report or rule.components else "shadowed"
-            elif detector.place_rejects(number, match.pending, path, ""):
-                verdict = "path or allowlist"
-            trials.append(Trial(rule.id, line, judged.confidence, verdict))
+            for one in detector.judge.candidates(number, found, buffer):
+                line = data.count(b"\n", 0, one.full[0]) + 1
+                judged = detector.judge.judge(one)
+                if isinstance(judged, Gate):
+                    trials.append(Trial(rule.id, line, None, judged.name))
+                    continue
+                match = reported.pop((number, judged.start, judged.end), None)
+                verdict = FOUND
+                if match is None:
+                    verdict = "component" if rule.skip_report or rule.components else "shadowed"
+                elif detector.place_rejects(number, match.pending, path, ""):
+                    verdict = "path or allowlist"
+                trials.append(Trial(rule.id, line, judged.confidence, verdict))
     trials += [Trial(rule_set.rules[m.rule].id, m.line, m.confidence, FOUND) for m in reported.values()]
     return trials

@@ -28,13 +28,14 @@ from gossip.engine.rules.syntax.forms import (
     within,
 )
 from gossip.engine.rules.syntax.nodes import Atom, Concat, Node
+from gossip.engine.structure.readers import READERS
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Allowlist, Rule, RuleSet
     from gossip.schemas.detection import DecodeMode
 
-PROGRAM_FORMAT = 9
+PROGRAM_FORMAT = 10
 """Part of the cache key: raise it when a program's fields change their meaning, or the same rules compile to others."""
 _TELLING_BYTES_MIN = 4
 """A shorter beginning of a pattern would be found everywhere."""
@@ -60,6 +61,8 @@ class RulePlan:
     """Of a rule that the scorer judges: the most line breaks that a match has before the end of a hit, and after it,
     if that is known.
     """
+    ahead: int = 0
+    """How far past a match its reader looks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,8 +188,11 @@ def _plan(rule: Rule, source: str) -> tuple[Node | None, RulePlan]:
         raise MisuseError(f"{where}: key regex: matches the empty string, so it would match everywhere{instead}")
     limit = SCORED_BYTES_MAX if rule.scorer else MATCH_BYTES_MAX
     width = limit if most is None else min(most, limit)
-    around = breaks_around(parsed.node) if rule.scorer else None
-    plan = RulePlan(pattern.decode("ascii"), width, everywhere=False, breaks=around)
+    if rule.reader != "match" and not rule.scorer:
+        raise MisuseError(f"{where}: key reader: what it reads is for the scorer; add scorer = true")
+    reader = READERS[rule.reader]
+    around = breaks_around(parsed.node) if rule.scorer and reader.lined else None
+    plan = RulePlan(pattern.decode("ascii"), width, everywhere=False, breaks=around, ahead=reader.ahead * rule.scorer)
     loose, groups_most = unbounded(parsed.node)
     return parsed.node, replace(plan, loose=render(loose, "re2"), most=groups_most) if any(groups_most) else plan
 

@@ -15,6 +15,7 @@ from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
 from gossip.engine.rules.selection import check_selectors, names, selected
 from gossip.engine.rules.table import RULE_KEYS, TOP_KEYS, Reader, plain_keys
+from gossip.engine.structure.readers import READERS
 from gossip.engine.usertext import read_text
 from gossip.schemas.errors import MisuseError
 
@@ -36,6 +37,7 @@ _REPLACED = {
     "minConfidence": "min_confidence",
     "mustContain": "must_contain",
     "path": "path",
+    "reader": "reader",
     "references": "references",
     "regex": "regex",
     "required": "components",
@@ -253,6 +255,7 @@ def _rule(data: dict[str, Any], file: str, index: int, inherited: frozenset[str]
         char_class=gates.char_class(reader),
         context=gates.local_context(reader),
         scorer=reader.flag("scorer"),
+        reader=reader.choice("reader", tuple(READERS), "match"),
         uuid=gates.uuid_allowed(reader, regex),
         validator=gates.validator(reader),
         min_confidence=reader.whole("minConfidence", 0, 10) if "minConfidence" in data else None,

@@ -139,6 +139,8 @@ class Rule:
     skip_report: bool = False
     formerly: tuple[str, ...] = ()
     """Ids that the rule had, the first one first: findings keep theirs."""
+    reader: str = "match"
+    """Of a scored rule: what reads names and values at a match, see `structure.readers`."""
     source: str = field(default="", compare=False, repr=False)
     """The file that defines it, for messages."""
 
@@ -174,6 +176,8 @@ class Rule:
         ]
         if self.scorer:
             canonical.append(["scorer", scorer_version()])
+        if self.reader != "match":
+            canonical.append(["reader", self.reader])
         return derive(TAG_RULE, var(json.dumps(canonical, ensure_ascii=True).encode()))
 
 

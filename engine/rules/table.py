@@ -50,6 +50,7 @@ RULE_KEYS = frozenset(
         "mustContain",
         "path",
         "prefilter",
+        "reader",
         "references",
         "regex",
         "required",

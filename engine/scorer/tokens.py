@@ -12,6 +12,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from gossip.engine.scorer.model import load_scorer
+from gossip.engine.scorer.words import UNSEEN
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -24,12 +25,11 @@ _LETTER_TOKENS_MAX = 0.7
 """No letter adds more, however surprising."""
 _JOINED_TOKENS = 0.4
 """Of a single mark before letters, which is often part of their token."""
-_UNSEEN = 180
 
 
 @cache
 def _table() -> Mapping[str, int]:
-    return load_scorer().triples
+    return load_scorer().lexicon.triples
 
 
 def token_ratio(text: bytes) -> float:
@@ -51,5 +51,5 @@ def token_ratio(text: bytes) -> float:
 
 def _of_letters(word: str) -> float:
     framed, get = f"^{word}$", _table().get
-    bits = sum([get(framed[at : at + 3], _UNSEEN) for at in range(len(word))]) / 10
+    bits = sum([get(framed[at : at + 3], UNSEEN) for at in range(len(word))]) / 10
     return max(1.0, min(bits / _TOKEN_BITS, len(word) * _LETTER_TOKENS_MAX))

@@ -15,35 +15,34 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.scorer.model import load_scorer
+from gossip.engine.structure.entry import Entry
 
 FILES_MAX = 2000
 ROUNDS = 5
 
-Case = tuple[bytes, tuple[int, int], tuple[int, int]]
-
 
 class _Recorder:
     def __init__(self) -> None:
-        self.cases: list[Case] = []
+        self.cases: list[Entry] = []
 
-    def confidence(self, data: bytes, full: tuple[int, int], secret: tuple[int, int]) -> int:
-        self.cases.append((data, full, secret))
+    def confidence(self, entry: Entry) -> int:
+        self.cases.append(entry)
         return 0
 
 
 def main(folder: Path) -> None:
-    """Collect the matches of a folder, then judge them again and again."""
+    """Collect the matches of a folder, then judge them a few times, each with a scorer that remembers nothing."""
     rules = load_builtin()
     detector = Detector(rules, compile_rules(rules))
     recorder = _Recorder()
     detector.judge.instruments.scorer = recorder  # type: ignore[assignment]
     for path in sorted(folder.rglob("*.py"))[:FILES_MAX]:
         detector.scan([path.read_bytes()])
-    scorer = load_scorer()
     best = float("inf")
     for _ in range(ROUNDS):
+        scorer = load_scorer()
         start = time.perf_counter()
-        passed = sum(scorer.confidence(*case) > 0 for case in recorder.cases)
+        passed = sum(scorer.confidence(case) > 0 for case in recorder.cases)
         best = min(best, time.perf_counter() - start)
     count = len(recorder.cases)
     print(f"{count} matches, {best / count * 1e6:.1f} microseconds each, {passed} pass")

@@ -10,6 +10,7 @@ import pytest
 from gossip.engine.rules.patterns import Pattern, byte_form, read_pattern
 from gossip.engine.rules.syntax.forms import widths
 from gossip.engine.rules.syntax.nodes import Alternate, Concat, Group, Node, Repeat
+from gossip.engine.structure.readers import READERS
 from tests.support import encodings as e
 from tests.support.planted import Planted, planted, scanned
 from tests.support.scanning import builtin_detector
@@ -103,8 +104,9 @@ def parts(node: Node) -> Iterator[Node]:
 @cache
 def fixed_length(one: Planted) -> bool:
     """Whether the rule's secrets all have the length of this one."""
-    regex = builtin_detector().rule_set.rules[one.rule].regex
-    assert regex is not None
+    rule = builtin_detector().rule_set.rules[one.rule]
+    if (regex := rule.regex) is None or rule.scorer:
+        return False
     node = read_pattern(regex).node
     found = Pattern(byte_form(regex)).search(one.text, one.match.full_start, len(one.text))
     assert found is not None
@@ -130,8 +132,8 @@ def too_long(one: Planted) -> Iterator[bytes]:
 
 def glued(one: Planted) -> Iterator[bytes]:
     """With a letter before it, where the rule asks for the beginning of a word."""
-    regex, start = builtin_detector().rule_set.rules[one.rule].regex or "", one.match.full_start
-    if regex.startswith(r"\b") and one.text[start : start + 1].isalnum():
+    rule, start = builtin_detector().rule_set.rules[one.rule], one.match.full_start
+    if READERS[rule.reader].lined and (rule.regex or "").startswith(r"\b") and one.text[start : start + 1].isalnum():
         yield one.text[:start] + b"Z" + one.text[start:]
 
 

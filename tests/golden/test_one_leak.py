@@ -35,7 +35,7 @@ FILES: dict[str, tuple[str, Found]] = {
     ),
     "terraform.tfstate": (
         json.dumps({"version": 4, "outputs": {"db_password": {"type": "string", "value": WORD}}}, indent=1),
-        ("generic-api-key", WORD, 6, 14),
+        ("generic-declared-default", WORD, 6, 14),
     ),
 }
 

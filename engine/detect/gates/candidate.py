@@ -12,6 +12,7 @@ from gossip.engine.detect.gates.allowlist import Allowlists
 from gossip.engine.detect.gates.window import window
 from gossip.engine.rules.model import Rule, RuleSet
 from gossip.engine.scorer.model import Scorer, load_scorer
+from gossip.engine.structure.entry import Entry
 from gossip.engine.validators import Validator, make_validator
 from gossip.schemas.finding import Validation
 
@@ -19,7 +20,9 @@ from gossip.schemas.finding import Validation
 class Instruments:
     """What the gates of one rule set share. Scorer and validators are loaded when the first candidate needs them."""
 
-    def __init__(self, rule_set: RuleSet) -> None:
+    def __init__(self, rule_set: RuleSet, objection: Callable[[bytes], str]) -> None:
+        self.objection = objection
+        """What a rule that knows a secret by its form has against it; empty for nothing."""
         self.allowlists = Allowlists(rule_set)
         self.allow_comments = rule_set.allow_comments
         self.validator: Callable[[str], Validator] = cache(lambda spec: make_validator(json.loads(spec)))
@@ -43,6 +46,8 @@ class Candidate:
     span: tuple[int, int]
     """The secret, likewise."""
     instruments: Instruments
+    entry: Entry | None = field(default=None, repr=False)
+    """Of a scored rule: name and value."""
     pending: tuple[int, ...] = ()
     """Allowlists that wait for the document's place."""
     confidence: int = 0

@@ -13,12 +13,13 @@ from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.gates.candidate import Candidate
 from gossip.engine.detect.gates.context import context_holds
 from gossip.engine.detect.gates.entropy import entropy_text, entropy_verdict
+from gossip.engine.detect.gates.heading import listed_as_other
 from gossip.engine.detect.gates.inline import allowed_anywhere, line_around
 from gossip.engine.detect.gates.keyword import keyword_evidence, keyword_near, keyword_text
 from gossip.engine.detect.gates.safelist import documented, is_uuid, placeholder
 from gossip.engine.detect.gates.window import assignment_shape, lower_percent, too_much_prose
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, WINDOW_RADIUS_BYTES
-from gossip.engine.rules.model import Rule
+from gossip.engine.rules.model import GENERIC_TAG, Rule
 from gossip.engine.scorer.reasons import reasons
 
 
@@ -37,12 +38,14 @@ class Gate(NamedTuple):
 
 
 def _scored(one: Candidate) -> bool:
-    one.confidence = one.instruments.scorer.confidence(one.buffer.data, one.full, one.span)
+    assert one.entry is not None, "else the gate does not apply"
+    one.confidence = one.instruments.scorer.confidence(one.entry)
     return one.confidence > 0
 
 
 def _score_text(one: Candidate) -> str:
-    score = reasons(one.instruments.scorer, one.buffer.data, one.full, one.span)
+    assert one.entry is not None, "else the gate does not apply"
+    score = reasons(one.instruments.scorer, one.entry)
     early = "; dropped before all was weighed" if not one.confidence and score.total >= score.needed else ""
     return f"{score.total} of at least {score.needed}{early}"
 
@@ -114,6 +117,14 @@ GATES = (
         applies=lambda rule: rule.scorer,
         passes=_scored,
         measured=_score_text,
+    ),
+    Gate(
+        "heading",
+        "a scored value stands under a heading such as `encryptedData` or among checksums, or is the name of the "
+        "account beside it",
+        applies=lambda rule: rule.scorer,
+        passes=lambda one: one.entry is None or not listed_as_other(one.buffer.data, *one.span, one.entry.name),
+        measured=lambda _one: "the lines around it must not list something else",
     ),
     Gate(
         "must-contain",
@@ -202,6 +213,14 @@ GATES = (
         applies=lambda rule: rule.validator,
         passes=_validated,
         measured=_validation_text,
+    ),
+    Gate(
+        "other-rule",
+        "the rule is `generic`, and one that is not matches the secret by itself and rejects it by allowlist or "
+        "validator",
+        applies=lambda rule: GENERIC_TAG in rule.tags,
+        passes=lambda one: not one.instruments.objection(one.secret),
+        measured=lambda one: one.instruments.objection(one.secret) or "no rule for its form rejects it",
     ),
     Gate(
         "confidence",

@@ -157,7 +157,10 @@ def beginning(node: Node) -> Trigger:
 
     For patterns whose value may be almost any text: it would be reported at every one of its ends.
     """
-    cut = trigger(_cut(node, inside=False)[0])
+    start, long = _cut(node, inside=False)
+    cut = trigger(start)
+    if not long:
+        return cut
     least, most = widths(cut.node)[0], widths(node)[1]
     return Trigger(cut.node, cut.back, None if most is None else most - least)
 

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from base64 import b64encode
+from dataclasses import replace
 
 import pytest
 
@@ -9,7 +10,7 @@ from gossip.engine.detect.gates.safelist import placeholder
 from gossip.engine.detect.match import Match
 from gossip.engine.entropy import shannon_bits
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES
-from gossip.engine.rules.model import Rule
+from gossip.engine.rules.model import Allowlist, Rule
 from tests.unit.engine.detecting import TOKEN, Seen, detector, matches, seen, token_rule
 
 FOUND = Seen((TOKEN,), {})
@@ -213,12 +214,30 @@ def test_generic_rule_gives_way() -> None:
 
 
 def test_generic_rule_stays_elsewhere() -> None:
-    """It gives way only where the bytes of the secret overlap, and only to a rule that is not generic or takes the
-    same bytes.
-    """
+    """It gives way only where the bytes of the secret overlap, and to a generic rule only where one holds the other."""
     assert found_rules(b"key=abcdefgh " + TOKEN, GENERIC, SPECIFIC) == (["generic", "specific"], {})
-    other = Rule("other", regex="bcd[a-z]+", tags=("generic",))
-    assert found_rules(b"key=abcdefgh", GENERIC, other) == (["generic", "other"], {})
+    other = Rule("other", regex="gh-[a-z]+", tags=("generic",))
+    assert found_rules(b"key=abcdefgh-ijkl", GENERIC, other) == (["generic", "other"], {})
+
+
+def test_the_inner_of_two_generic_matches_stays() -> None:
+    """The password in a connection string, not the string; of two that begin together, the longer."""
+    inner, short = (
+        Rule(name, regex=regex, tags=("generic",)) for name, regex in (("inner", "cd[a-z]+"), ("short", "abc"))
+    )
+    assert found_rules(b"key=abcdefgh", GENERIC, inner) == (["inner"], {"shadowed": 1})
+    assert found_rules(b"key=abcdefgh", short, GENERIC) == (["generic"], {"shadowed": 1})
+
+
+def test_what_a_specific_rule_has_against_a_value_holds_for_generic_ones() -> None:
+    """Its allowlist and its validator, where it takes the whole value, and needs nothing around it."""
+    samples = (Allowlist(stopwords=("12345678",)),)
+    listed = replace(SPECIFIC, allowlists=samples)
+    assert found_rules(b"key=" + TOKEN, GENERIC, listed) == ([], {"allowlist": 1, "other-rule": 1})
+    assert found_rules(b"key=" + TOKEN + b"x", GENERIC, listed) == (["generic"], {"allowlist": 1})
+    assert found_rules(b"key=" + TOKEN, GENERIC, replace(listed, keywords=("acme",))) == (["generic"], {"keyword": 1})
+    card = Rule("card", regex="[0-9]{16}", validator='"luhn"')
+    assert found_rules(b"key=4539578763621487", GENERIC, card) == ([], {"validator": 1, "other-rule": 1})
 
 
 def test_generic_rule_stays_where_the_specific_one_was_rejected() -> None:

@@ -3,109 +3,135 @@
 from __future__ import annotations
 
 from base64 import b64encode
+from dataclasses import replace
 from pathlib import Path
+
+import pytest
 
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
-from gossip.engine.rules.loader import load_file
+from gossip.engine.rules.loader import load_builtin, load_file
 from gossip.engine.rules.model import Rule, RuleSet
-from gossip.engine.scorer.features import RULED_OUT, features
-from gossip.engine.scorer.model import Scorer, load_scorer, scorer_version
+from gossip.engine.rules.patterns import byte_form, compile_bytes
+from gossip.engine.scorer.features import facts_of, read_value
+from gossip.engine.scorer.model import Scorer, load_scorer, ruled_out, scorer_version
+from gossip.engine.scorer.words import Lexicon
+from gossip.engine.structure.entry import Entry
+from gossip.engine.structure.names import read_name
+from gossip.schemas.errors import MisuseError
 
-LINE = b"# x\nlet user = 1; dbToken = 'ab-C1'; end"
-FULL, VALUE = (LINE.index(b"Token"), LINE.index(b"'; end")), (LINE.index(b"ab-C1"), LINE.index(b"'; end"))
-TABLE = {"^ab": 20, "ab$": 40}
+ENTRY = Entry(b"dbToken", b"ab-C1", b" = '", b"let user = 1; ", b"'; end")
+LEXICON = Lexicon({"^ab": 20, "ab$": 40}, usual="open this", other="sesame what need")
+RANDOM = b"q7Vz9" + b"kRw2Xm4T"
 
 
 def test_facts() -> None:
-    """All of them, of one match."""
-    of_value_and_name, grams, line = features(LINE, FULL, VALUE, TABLE)
-    assert sorted(of_value_and_name) == sorted(
+    """All of them, of one entry."""
+    outline, details = facts_of(ENTRY, LEXICON)
+    assert outline == sorted(
         [
-            *("c:aA0-", "s:5", "cs:aA0-:5", "r:6", "cr:aA0-:6", "sr:5:6", "rm:aA0-:4", "ru:0:5"),
-            *("sh:a-A0", "t:aA0-:4", "e:9", "es:5:4", "^a", "$0", "$1", "m:-", "rnd:5:6"),
-            *("v:ab", "v:c", "v:0", "=ab-c1"),
-            *("w:db", "w:token", "w:db token", "wc:token:aA0-:", "w$:token", "w^:db", "nk:m"),
-            *("g: = '", "gk:=q", "up:1", "eq:0"),
+            *("c:random:aA0-", "cs:random:aA0-:5", "g: = '", "gk:=q", "gm:=q:random:0"),
+            *("k:any token", "kc:any token:random:aA0-", "km:any token:random", "ks:any token:random:5", "make:random"),
+            *("s:random:5", "share:0:5", "w:db", "w:db token", "w:token"),
+            *("wm:token:random",),
         ]
     )
-    assert grams == sorted(f"~{gram}" for gram in ("^ab", "ab-", "b-c", "-c1", "c1$", "^ab-", "ab-c", "b-c1", "-c1$"))
-    assert line == sorted(["a:'", "a2:'; w", "q:''", "b:;", "l:let", "l:user", "l:1", "p:user", "p:1", "f:end"])
+    assert details == sorted(
+        [
+            *("$0", "^a", "a:'; ", "b:;", "cr:aA0-:1"),
+            *("e:random:5:4", "eq:0", "f:end", "l:1", "l:let"),
+            *("l:user", "m:random:-", "mr:random:3", "p:1", "r:3"),
+            *("ru:0:5", "sh:a-A0", "t:random:4", "up:1", "~-c1$"),
+            *("~^ab-", "~ab-c", "~b-c1"),
+        ]
+    )
 
 
-def test_names_and_values_that_rule_a_secret_out() -> None:
-    """What is public, encrypted or a hash by its name or by its form."""
-    ruled_out = []
-    for name, value in (
-        *((b"publicKey", b"ab-C1"), (b"hash_key", b"ab-C1"), (b"keyHash", b"ab-C1"), (b"key_sha256", b"ab-C1")),
-        *((b"secretName", b"gossip"), (b"pageToken", b"ab-C1"), (b"key", b"$2a$b"), (b"key", b"ab...C1")),
-        *((b"key", b64encode(b'{\n "a": 1}')), (b"key", b"[a-z0-9]+"), (b"key", b"\\U0001F5AE")),
-    ):
-        line = name + b"='" + value + b"'"
-        facts = features(line, (0, len(line)), (line.index(b"'") + 1, len(line) - 1), TABLE)[0]
-        ruled_out.append([fact for fact in RULED_OUT if fact in facts])
-    assert ruled_out == [["public"], [], *[["about"]] * 4, *[["open"]] * 5]
-    pair = b"user, password = 'jane', 'ab-C1'"
-    assert "other" in features(pair, (6, 23), (18, 22), TABLE)[2]
-    call = b"f(user='x', password='jane', n='ab-C1')"
-    assert "other" not in features(call, (12, 27), (22, 26), TABLE)[2]
-    kind = b'"AWS::IAM::AccessKey": "ab-C1"'
-    assert "about" in features(kind, (11, 29), (24, 29), TABLE)[2]
-    hiera = b'"db::server::root_key": "ab-C1"'
-    assert "about" not in features(hiera, (13, 30), (25, 30), TABLE)[2]
-    nested = b'{"key": {"value": "ab-C1"}}'
-    assert "other" in features(nested, (2, 15), (10, 15), TABLE)[2]
-    quoted = b'{"key:ab-C1": 1}'
-    assert "other" in features(quoted, (2, 11), (6, 11), TABLE)[2]
-    assert {load_scorer().weights[fact] for fact in RULED_OUT} == {-10_000}
+@pytest.mark.parametrize(
+    ("name", "kind", "telling"),
+    [
+        *((name, "password", True) for name in ("DB_PASSWORD", "PGPASSWORD", "dbPwd2", "password_prod", "Contraseña")),
+        *(("clientSecret", "secret", True), ("secret_id", "secret", True), ("apiKey", "key", True)),
+        *(("key", "any key", False), ("passwordSalt", "password", False), ("secretName", "secret", False)),
+        *(("pageToken", "any token", False), ("public_key", "any key", False), ("token.ts", "any token", False)),
+        *((name, "", False) for name in ("monkey", "compass", "secretary", "tokenizer")),
+    ],
+)
+def test_names(name: str, kind: str, telling: bool) -> None:
+    """What a name is of, and whether it leaves no doubt."""
+    read = read_name(name.encode())
+    assert (read.kind, read.telling) == (kind, telling)
 
 
-def test_facts_do_not_depend_on_what_is_far_away() -> None:
-    """Segments of a document may begin and end anywhere outside the line's neighbourhood."""
-    near = b"x = 1\n" * 40 + LINE + b"\n" + b"y = 2\n" * 40
-    far = b"z" * 5000 + b"\n" + near + b"q" * 5000
-    at, other = near.index(LINE), far.index(LINE)
-    spans = [tuple((a + shift, b + shift) for a, b in (FULL, VALUE)) for shift in (at, other)]
-    assert features(near, *spans[0], TABLE) == features(far, *spans[1], TABLE)
+def test_words() -> None:
+    """The fewest that spell the letters; none where they would be too short to be meant."""
+    spelled = [LEXICON.words(letters) for letters in ("open", "opensesame", "opensesamex", "isitmy")]
+    assert spelled == [["open"], ["open", "sesame"], [], []]
+
+
+def test_a_value_is_judged_for_what_it_is() -> None:
+    """Base64 by what it says, a login by its password, a token by what follows its prefix."""
+    values = (b64encode(b"open sesame"), b64encode(b"jane:" + RANDOM), b"acme_key_" + RANDOM * 2, b"isthiswhatweneed")
+    read = [read_value(value, LEXICON) for value in values]
+    assert [(value.text, value.outline.make, value.outline.wording) for value in read] == [
+        ("open sesame", "words", "2/1"),
+        (RANDOM.decode(), "random", ""),
+        (RANDOM.decode() * 2, "random", ""),
+        ("isthiswhatweneed", "words", "sentence"),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("entry", "kind"),
+    [
+        (ENTRY, ""),
+        (ENTRY._replace(name=b"publicKey"), "public"),
+        (ENTRY._replace(name=b"keyHash"), "about"),
+        (ENTRY._replace(value=b"$2a$b"), "hash"),
+        (ENTRY._replace(value=b"ab...C1"), "cut"),
+        (ENTRY._replace(value=b64encode(b'{\n "a": 1}')), "document"),
+        (ENTRY._replace(value=b"[a-z0-9]+"), "pattern"),
+        (ENTRY._replace(value=b"\\U0001F5AE"), "escaped"),
+        (ENTRY._replace(after=b"${NAME}"), "reference"),
+        (ENTRY._replace(before=b"user, ", after=b"', 'x'"), "name"),
+        (ENTRY._replace(before=b"f(user='x', ", after=b"', n='x')"), ""),
+        (ENTRY._replace(after=b"': 1}"), "name"),
+        (ENTRY._replace(before=b'"AWS::IAM::'), "address"),
+        (ENTRY._replace(before=b'"db::server::'), ""),
+    ],
+)
+def test_what_rules_a_secret_out(entry: Entry, kind: str) -> None:
+    """Its name, its form or its place; then no weight helps."""
+    generous = Scorer(1000, {}, LEXICON, ((0, 4),), 0)
+    assert (ruled_out(entry), generous.confidence(entry)) == (kind, 0 if kind else 4)
 
 
 def test_sum_and_steps() -> None:
     """The bias and the weight of each fact once; the first step that is reached gives the confidence."""
-    weights, grams = {"c:aA0-": 20, "v:ab": 5, "p:user": 25, "elsewhere": 900}, {"ab-": 5}
+    weights = {"c:random:aA0-": 20, "w:token": 5, "~ab-c": 5, "p:1": 25, "elsewhere": 900}
 
-    def judged(bias: int, gates: tuple[int, int] = (-100, -100)) -> int:
-        return Scorer(bias, weights, grams, TABLE, ((5, 7), (0, 4)), gates).confidence(LINE, FULL, VALUE)
+    def judged(bias: int, floor: int = -100) -> int:
+        return Scorer(bias, weights, LEXICON, ((5, 7), (0, 4)), floor).confidence(ENTRY)
 
     assert [judged(bias) for bias in (-50, -51, -56)] == [7, 4, 0]
-    assert [judged(-50, gates) for gates in ((-25, -20), (-24, -100), (-100, -19))] == [7, 0, 0]
+    assert [judged(-50, floor) for floor in (-25, -24)] == [7, 0]
 
 
 def test_what_is_remembered_changes_nothing() -> None:
-    """The same matches again, and more values than are remembered, with the same answers."""
+    """The same entries again, and more than are remembered, with the same answers."""
     scorer = load_scorer()
-    lines = [b"password" + b" = 'Kq%dzV%dx'\n" % (n, n * n) for n in range(5000)]
-
-    def judged(line: bytes) -> int:
-        return scorer.confidence(line, (0, len(line) - 1), (line.index(b"'") + 1, line.rindex(b"'")))
-
-    first = [judged(line) for line in lines]
-    assert first == [judged(line) for line in lines]
-    assert first[::500] == [load_scorer().confidence(x, (0, len(x) - 1), (12, len(x) - 2)) for x in lines[::500]]
+    entries = [Entry(b"password", b"Kq%dzV%dx" % (n, n * n)) for n in range(5000)]
+    first = list(map(scorer.confidence, entries))
+    assert first == list(map(scorer.confidence, entries))
+    assert first[::500] == [load_scorer().confidence(entry) for entry in entries[::500]]
 
 
 def test_shipped_weights() -> None:
     """They are a model: steps fall, and a random value given to a name of a secret beats a word and a reference."""
     scorer = load_scorer()
     assert list(scorer.steps) == sorted(scorer.steps, reverse=True)
-
-    def judged(text: bytes, value: bytes) -> int:
-        at = text.index(value)
-        return scorer.confidence(text, (text.index(b"pass"), at + len(value)), (at, at + len(value)))
-
-    made_up = b"q7" + b"Vz9" + b"kRw2"
-    assert judged(b'password = "' + made_up + b'"', made_up) >= 4
-    assert judged(b'password = "password"', b'password"'[:-1]) < 4
-    assert judged(b"password = self.settings.value", b"self.settings.value") == 0
+    values = (RANDOM, b"password", b"self.settings.value")
+    assert [scorer.confidence(Entry(b"password", value, b' = "')) >= 4 for value in values] == [True, False, False]
 
 
 def test_rule_with_scorer(tmp_path: Path) -> None:
@@ -117,6 +143,25 @@ def test_rule_with_scorer(tmp_path: Path) -> None:
     detector = Detector(rules, compile_rules(rules))
     assert detector.scan([b"token=get_token"]).matches == []
     assert dict(detector.suppressed) == {"scorer": 1}
+    assert [match.secret for match in detector.scan([b"token=" + RANDOM * 2]).matches] == [RANDOM * 2]
     plain = Rule("r", regex=r"token=(\w{4,40})")
     assert plain.fingerprint != rules.rules[0].fingerprint
     assert len(scorer_version()) == 32
+
+
+def test_rule_with_reader(tmp_path: Path) -> None:
+    """It is part of the rule's identity, and needs the scorer. A value that two matches lead to is one finding."""
+    path = tmp_path / "rules.toml"
+    path.write_text("[[rules]]\nid = 'r'\nregex = 'pass|word'\nscorer = true\nreader = 'table'\n")
+    rules = load_file(path)
+    found = Detector(rules, compile_rules(rules)).scan([b"user;password\njane;" + RANDOM + b"\n"]).matches
+    assert [(match.secret, match.line, match.column) for match in found] == [(RANDOM, 2, 6)]
+    assert rules.rules[0].fingerprint != replace(rules.rules[0], reader="match").fingerprint
+    with pytest.raises(MisuseError, match="rule 'r': key reader: what it reads is for the scorer; add scorer = true"):
+        compile_rules(RuleSet((replace(rules.rules[0], scorer=False),)))
+
+
+def test_the_busiest_regex_is_small_enough_for_the_quick_engine_of_re2() -> None:
+    """`Prog::Flatten` prepares it only for up to 512 instructions."""
+    regex = next(rule.regex for rule in load_builtin().rules if rule.id == "generic-api-key")
+    assert compile_bytes(byte_form(regex)).programsize <= 512

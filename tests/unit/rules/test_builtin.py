@@ -13,6 +13,7 @@ from gossip.engine.rules.compiler import Program, compile_rules
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import GENERIC_TAG, Rule, RuleSet
+from gossip.engine.structure.readers import READERS
 from gossip.flows.run.cache_folder import default_cache_folder
 
 FORMATS = {
@@ -76,7 +77,8 @@ def incomplete(rule: Rule) -> list[str]:
         "three examples": len(rule.examples) >= 3,
         "three counterexamples": len(rule.counterexamples) >= 3,
         "description": len(rule.description) >= 20,
-        "keywords": bool(rule.keywords),
+        # They are looked for beside the value, which may lie far from what a reader started at.
+        "keywords": bool(rule.keywords) or not READERS[rule.reader].lined,
         "references": bool(rule.references) and all(url.startswith("https://") for url in rule.references),
         "distinct examples": len(set(rule.examples)) == len(rule.examples),
     }
@@ -121,7 +123,7 @@ def test_secrets_are_found_in_all_surroundings(builtin: RuleSet, program: Progra
     detector = Detector(builtin, program)
     missed, reported = set(), set()
     for number, rule in enumerate(builtin.rules):
-        if rule.regex is None or rule.skip_report or rule.id in FORMATS:
+        if rule.regex is None or rule.skip_report or rule.id in FORMATS or not READERS[rule.reader].lined:
             continue
         text = expand(rule.examples[0], f"{rule.id}/0").encode()
         matches = detector.scan([text]).matches

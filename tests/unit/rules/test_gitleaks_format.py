@@ -226,7 +226,8 @@ def test_a_generic_rule_gives_way(tmp_path: Path) -> None:
         "[[rules]]\nid = 'acme-key'\nregex = '''acme_[a-z0-9]{12}'''\n"
     )
     rules = load_file(path)
-    matches = Detector(rules, compile_rules(rules)).scan([b"key = acme_k3x9w2q7m5t8\nkey = k3x9w2q7m5t8z1\n"]).matches
+    text = b"key = acme_k3x9w2q7m5t8\nkey = k3x9w2q7m5t8z1\n"  # gossip:allow
+    matches = Detector(rules, compile_rules(rules)).scan([text]).matches
     assert [(rules.rules[match.rule].id, match.secret) for match in matches] == [
         ("acme-key", b"acme_k3x9w2q7m5t8"),
         ("generic-key", b"k3x9w2q7m5t8z1"),

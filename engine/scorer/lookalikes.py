@@ -1,0 +1,125 @@
+"""Look-alikes: values that are no secrets by their form, whatever they are called."""
+
+from __future__ import annotations
+
+import re
+import string
+
+from gossip.engine.structure.entry import Entry
+from gossip.engine.structure.names import read_name
+
+_FORMS = {
+    "reference": (
+        r"\$\{|\$\(|\$[A-Za-z_]\w{0,14}\Z|\$[A-Za-z_.:]+\d{0,2}\Z|[#%]?\{[\w .:|$'\"\[\]()-]*\}",
+        r"\{[{%]|<[%?]|%\(|%\w+%\Z|__[A-Z_]+__\Z",
+        r".*(?:<[A-Za-z\[][\w :.\[\]-]{2,40}[>{]|[$#]\{[\w.]+[}(]|\{\{ ?[\w.]+ ?\}\}|\{[a-z_]{3,}\})|<.*>\Z",
+    ),
+    "code": (
+        r"[\"'`]? ?[+.,] |[\"'`]?\+[\w.]+\+[\"'`]?\Z|0x[0-9a-fA-F]{1,8}\Z",
+        r"[!&*@$]?(?:(?:[A-Z]?[a-z_]{2,}|[a-z])(?:[A-Z][a-z]+)*(?:\.|::|->))+[A-Za-z_]+(?:[(\[,;?=]|\Z)",
+        r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\Z|\[\]\w+[({]",
+        r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\Z)",
+        r"[A-Za-z_][\w.]*\[\w+\]\Z|[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
+        # Rules of validation, as `required|max:64`, and options, as `id=a,env=b`
+        r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\Z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
+    ),
+    "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)",),
+    "escaped": (r".*\\(?:u(?!00[0-7])|U000)[0-9A-Fa-f]{4}|.*\\x1b\[",),
+    "binary": (r".*[\x00-\x08\x0e-\x1f\x7f]",),
+    "cut": (r".*(?:\.\.\.|\xe2\x80\xa6|\*{4})|eyJ[\w-]+\.eyJ[\w-]{1,400}\.[a-z_-]{0,19}\Z",),
+    "repeated": (
+        r".?(?P<unit>.{1,8})(?P=unit){3,}.{0,3}\Z|.*(?P<one>[^A])(?P=one){11}",
+        r".*(?:00000000-|0102030405|11223344|2233445566|(?i:a1b2c3d4|1a2b3c4d|abcd.?efgh))",
+    ),
+    # The UUIDs of encyclopedias and of Swagger, the client of RFC 6749, the pass phrase of xkcd 936
+    "sample": (r"123e4567-e89b|550e8400-e29b|3fa85f64-5717|12345678-|czZCaGRSa3F0Mz|(?i:correct.?horse.?battery)",),
+    # The word `password` on the forms of other countries
+    "label": (
+        r"(?i:(?:.*[ -])?(?:passwort|kennwort|senha|wachtwoord|heslo|adgangskode|salasana|passord|paroo?l[aei]?",
+        r"lozinka|geslo|pasahitza|contrase..a|contrasenya|contrasinal|cyfrinair|wagwoord|nenosiri|pasvorto|zaporka",
+        r"palavra.passe|has\xc5\x82o|l\xc3\xb6senord|jelsz\xc3\xb3|kata sandi",
+        r"mot de passe))(?:[:?!.]?\Z|[a-z]{0,2} |-\D+\Z)",
+    ),
+    "message": (r"[^ ]+ .*[.?:]\Z",),
+    "address": (
+        r"\[?0x[0-9a-fA-F]{40}\Z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\Z|addr1\w{50}|eip155:|did:[a-z]+:",
+        r"[a-z][a-z0-9+.-]*://|[au]rn:|projects/[\w-]+/|/subscriptions/|alias/|@Microsoft\.KeyVault",
+        r"(?:~|\.{1,2})?/[a-z._-]{2,}/[a-z]{2}|(?:~|\.{1,2})/[a-z.]{3}|[A-Z]:\\\\?[A-Za-z ]+\\",
+        r"[\w./-]+\.(?:pem|crt|key|p12|pfx|jks|json|ya?ml|txt|png|jpe?g|svg|pdf|csv|html|js|gz|zip|com|org|net|io)\Z",
+    ),
+    "version": (r"(?:npm:|workspace:)?[\^~>=<v ]*\d{1,4}\.\d{1,4}\.[\dx]{1,5}(?![0-9A-Za-z])",),
+    "time": (r"\d{4}-\d\d-\d\d|(?:\d{1,4}h)?\d{1,2}m\d{1,2}s\Z|P\d{1,3}DT\d{1,2}H",),
+    "hash": (
+        r"\\?\$+(?:[0-9][a-z]?|[yPHS]|apr1|argon2i?d?|scrypt|pbkdf2[\w-]*)\\?\$|pbkdf2|scrypt:|SCRAM-SHA",
+        r"[*][0-9A-F]{40}\Z",
+        r"(?i:sha-?(?:1|256|384|512)|md5|h1)[-:$=/]|md5[0-9a-f]{32}\Z|(?:[0-9A-Fa-f]{2}:){5}",
+    ),
+    "encrypted": (
+        # Jasypt, SOPS and eyaml; dotenvx; Vault's transit; Ansible; OpenSSL's `Salted__`; ejson; Jenkins and Maven
+        r"ENC[(\[]|(?i:encrypted|enc):|vault:v\d|\$ANSIBLE_VAULT|!vault|U2FsdGVkX1|EJ\[\d:|\{[A-Za-z0-9+/=]{20,}\}",
+        # AWS KMS; Google's; sealed secrets; Windows' DPAPI; age; Pulumi
+        r"AQ[IE]CAH|AQIDAH|CiQA.{70}|Ag[A-D][A-Za-z0-9+/]{600}|AQAAANCMnd8B|01000000d08c9ddf|YWdlLWVuY3J5cHRpb2",
+        r"v1:[A-Za-z0-9+/]{16}:|AAABA.{40}",
+    ),
+    "public": (
+        # Keys and certificates in DER, of SSH and of age
+        r"MFkwEwYHKoZI|MFwwDQYJKoZI|MIGfMA0GCSqGSIb3|MII[BC]IjANBgkqhkiG9w0BAQEF|MII[BC]CgKC|MCowBQYDK2V|MII...CC",
+        # The strong name of an assembly of .NET
+        r"0024000004800000",
+        r"ssh-(?:rsa|dss|ed25519)|ecdsa-|AAAA[BC]3NzaC1|AAAAE2VjZHNh|age1[a-z0-9]{58}|-----BEGIN",
+        # What Stripe and Clerk, Supabase, PostHog, Mapbox and Datadog give out for web pages
+        r"pk_(?:live|test)_|sb_publishable_|phc_|pk\.eyJ|pub[0-9a-f]{32}\Z",
+    ),
+    # What it holds is judged by itself.
+    "document": (r"ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[]\s*\\*[\"'{]",),
+}
+_FORM = re.compile("|".join(f"(?P<{kind}>{'|'.join(forms)})" for kind, forms in _FORMS.items()).encode())
+_FOREIGN_BYTES_MAX = 4
+"""Bytes that are no UTF-8. A password in Latin-1 has a few; what was decoded from a picture has many."""
+_GOES_ON = re.compile(rb"<[A-Za-z][\w :.-]{0,40}[>{](?<!<br>)|\$?\{|\$\(|\.\.\.|[\"'] ?% ?[\w(]")
+"""Right behind a value, what somebody will fill in: `sk-${NAME}`, `"sk-%s" % name`."""
+_NAMES = re.compile(rb"\s*(?:(?:const|let|local|var)\s+)?(?:[\w.]+\s*,\s*)+\Z")
+"""The other names of a line such as `user, password = "jane", "..."`."""
+_MORE_VALUES = re.compile(rb"""["'`]\s*,\s*\S""")
+_KEY = re.compile(rb"""\\*["']\s*(?::|=>)""")
+"""After what is a name itself."""
+_NAME_BYTES_MIN = 3
+_KIND = re.compile(rb"""["'](?:[A-Z]\w*::)+\Z|\barn:\S*\Z""")
+"""Before the last part of what names a resource, as `"AWS::IAM::AccessKey"`."""
+_PASSWORD_BYTES_MAX, _MARKS_MAX = 160, 4
+"""A longer value with more kinds of marks than tokens have is text, code or a table."""
+_TOKEN_BYTES = (string.ascii_letters + string.digits + "+/=-_.").encode()
+_NO_TOKEN = re.compile(rb"[0-9]{1,10}|[A-Za-z]{1,6}[0-9]?|[^\d ]+ [^\d]+")
+"""These may be passwords, but as a token they are a one-time code, the name of a coin, or a description."""
+_KEY_ID = re.compile(rb"(?:0x)?(?:[0-9A-F]{8}|[0-9A-F]{16}|[0-9A-F]{40})")
+_SIGNING = re.compile(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]?keys?\Z")
+"""Names under which OpenPGP's key ids stand: RFC 9580, 5.5.4."""
+
+
+def by_form(value: bytes) -> str:
+    """The kind of look-alike that a value is; empty if it is none."""
+    if not value.isascii() and value.decode("utf-8", "replace").count("\ufffd") > _FOREIGN_BYTES_MAX:
+        return "binary"
+    found = _FORM.match(value)
+    return found.lastgroup or "" if found else ""
+
+
+def by_place(entry: Entry) -> str:
+    """The same for what only its name or line tells."""
+    if _GOES_ON.match(entry.after) or (entry.name.startswith(b"$") and entry.glue.isspace()):
+        return "reference"
+    if (_MORE_VALUES.match(entry.after) and _NAMES.match(entry.before) and b"=" in entry.glue) or (
+        _KEY.match(entry.after) and b"==" not in entry.glue
+    ):
+        return "name"
+    if len(entry.value) > _PASSWORD_BYTES_MAX and len(set(entry.value.translate(None, _TOKEN_BYTES))) > _MARKS_MAX:
+        return "document"
+    if _NO_TOKEN.fullmatch(entry.value) and read_name(entry.name).kind in {"token", "any token", "any key", "auth"}:
+        return "symbol"
+    if entry.value.startswith(b"pk_") and entry.before.endswith((b"?", b"&")):
+        return "public"
+    if len(entry.value) > _NAME_BYTES_MIN and entry.name.endswith(entry.value):
+        return "name"
+    if _KIND.search(entry.before):
+        return "address"
+    return "fingerprint" if _KEY_ID.fullmatch(entry.value) and _SIGNING.search(entry.name) else ""
