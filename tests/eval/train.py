@@ -1,165 +1,155 @@
-"""Fits the scorer's weights: `python -m tests.eval.train CANDIDATES LABELS WEIGHTS [HITS]`; needs scikit-learn.
+"""Fits the scorer's weights: `python -m tests.eval.train WORK WEIGHTS`; needs the extra `eval`.
 
-CANDIDATES is what `tests.eval.candidates` wrote. First the model is fitted five times, each time without a fifth of the
-repositories, on which it is then judged: the figures that are printed, and the findings in HITS. Then it is fitted to all, and written.
+WORK holds what `tests.eval.candidates` wrote. Figures are those of models that were fitted without the repository or
+form that they judge: from all sources, and without each of them. Then the model is fitted to all, and written.
 """
 
 from __future__ import annotations
 
 import json
+import re
 import sys
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
+from zlib import crc32
 
 import numpy as np
 from sklearn.feature_extraction.text import CountVectorizer
 from sklearn.linear_model import LogisticRegression
-from sklearn.model_selection import GroupKFold
 
-from gossip.engine.evaluation.corpora import read_creddata
-from gossip.engine.evaluation.matching import compare
-from gossip.engine.evaluation.metrics import score
-from gossip.engine.evaluation.model import Hit, Label, repository_of
-from gossip.engine.scorer.features import GRAM, RULED_OUT
+from gossip.engine.scorer.features import facts_of
+from gossip.engine.scorer.model import ruled_out
+from gossip.engine.scorer.words import Lexicon
+from gossip.engine.structure.entry import Entry
+from gossip.engine.structure.names import read_name
+from tests.eval.figures import Found, figures, write_hits
+from tests.eval.lexicon import lexicon
+from tests.eval.sources import SOURCES, Known
 
+_TOKEN = re.compile(rb"(?=(?:.*?[0-9][A-Za-z]){2})[\w+/=-]{16,}")
 FOLDS = 5
-REPOSITORIES_MIN = 3
-"""Facts of fewer repositories are left out: they would not hold elsewhere, and would copy text of the corpus into the
-weights.
-"""
-FACTS_MAX = 12_000
-REGULARISATION = 0.15
-STAGES = 3
-GATE_LOSS = 0.002
-"""So much of what would be reported may fall at each gate."""
-RULED_OUT_WEIGHT = -10_000
-"""Of the facts that settle the matter."""
-UNTAUGHT = frozenset(("open", "public"))
-"""Facts of matches that would teach the model that random values are none."""
-STEPS = ((3.5, 7), (1.5, 6), (0.6, 5), (0.0, 4))
-"""Log odds from which a match has a confidence, the highest first."""
+GROUPS_MIN = 3
+"""Facts of fewer repositories or forms are left out: they would not hold elsewhere, and would copy text into the weights."""
+REGULARISATION = 0.4
+WEIGHT_MIN = 0.04
+SHARES = {"corpus": 1.0, "wild": 1.0, "forms": 0.5}
+"""What an entry of each source counts."""
+SECRET_SHARES = {"corpus": 1.5, "wild": 4.0, "forms": 1.5}
+"""A secret counts so many times more. The wild ones are few, and the only real ones that nobody has rewritten."""
+FLOOR_LOSS = 0.001
+"""So much of what would be reported may fall after the first stage."""
+STEPS = ((4.0, 7), (1.5, 6), (0.6, 5), (0.0, 4))
+"""Log odds from which an entry has a confidence, the highest first."""
 
 
-def flat(row: dict[str, Any]) -> list[str]:
-    """The facts of all stages."""
-    return [fact for stage in row["facts"] for fact in stage]
+class Row(NamedTuple):
+    """An entry that the model has to weigh."""
+
+    source: str
+    group: str
+    path: str
+    line: int
+    entry: Entry
+    truth: int
+    """1, 0, or -1 where the labels do not say."""
 
 
-def common_facts(scored: list[dict[str, Any]]) -> list[str]:
-    """The facts of enough repositories, sorted."""
-    of: dict[str, set[str]] = {}
-    for row in scored:
-        repository = repository_of(row["path"])
-        for fact in flat(row):
-            of.setdefault(fact, set()).add(repository)
-    return sorted(fact for fact, repositories in of.items() if len(repositories) >= REPOSITORIES_MIN)
+def rows_of(source: str, file: dict[str, Any]) -> Iterator[Row]:
+    """The entries of a file that nothing rules out. Of several on the line of a secret, only the labelled one is one."""
+    entries = [(line, key, Entry(*(part.encode("latin-1") for part in parts))) for line, key, parts in file["entries"]]
+    on_line = Counter(line for line, _ in {(line, key) for line, key, _ in entries})
+    on_line.update(first for first, _, _ in file["found"])
+    labelled = {label[0] for label in file["labels"]}
+    secrets = [Known(*label) for label in file["labels"] if label[2] != "F"]
+    for line, key, entry in entries:
+        if not ruled_out(entry):
+            here = [label for label in secrets if label.first <= line <= label.last]
+            alone = on_line[line] == 1 and source == "wild"
+            secret = any(label.truth and (alone or key in label.digests) for label in here)
+            # Nobody looked at the line, and it may well hold a secret: that must not teach that it holds none.
+            unsure = line not in labelled and read_name(entry.name).telling and _TOKEN.fullmatch(entry.value)
+            yield Row(source, file["group"], file["path"], line, entry, 1 if secret else -1 if here or unsure else 0)
 
 
-class Fit(NamedTuple):
-    """A fitted model."""
+class Lesson:
+    """All rows as a matrix of facts."""
 
-    bias: float
-    weights: Any
+    def __init__(self, rows: list[Row], words: Lexicon) -> None:
+        self.rows = rows
+        staged = list(map(cache(lambda entry: facts_of(entry, words)), (row.entry for row in rows)))
+        groups = defaultdict(set)
+        for row, (first, second) in zip(rows, staged, strict=True):
+            for fact in (*first, *second):
+                # The words of made values are drawn by chance: they say nothing.
+                if row.source != "forms" or not fact.startswith(("v:", "~", "l:", "f:", "p:")):
+                    groups[fact].add(row.group)
+        self.names = sorted(fact for fact, having in groups.items() if len(having) >= GROUPS_MIN)
+        vectors = CountVectorizer(analyzer=list, binary=True, vocabulary=self.names, dtype=np.float64)
+        self.first = vectors.transform(first for first, _ in staged)
+        self.facts = self.first + vectors.transform(second for _, second in staged)
+        self.truth = np.array([row.truth for row in rows])
+        self.folds = np.array([crc32(row.group.encode()) % FOLDS for row in rows])
+        # What a repository repeats a hundred times is not a hundred lessons.
+        times = Counter((row.group, row.entry.value) for row in rows)
+        self.shares = np.array([SHARES[row.source] * times[row.group, row.entry.value] ** -0.5 for row in rows])
+        self.shares *= [SECRET_SHARES[row.source] if row.truth == 1 else 1 for row in rows]
 
+    def fit(self, chosen: Any) -> tuple[float, Any]:
+        """Bias and weights from some of the rows; weights that hardly matter are zero."""
+        known = chosen & (self.truth >= 0)
+        model = LogisticRegression(C=REGULARISATION, solver="liblinear", dual=True, tol=0.01, random_state=0)
+        weights = model.fit(self.facts[known], self.truth[known], self.shares[known]).coef_.ravel()
+        return float(model.intercept_[0]), np.where(np.abs(weights) < WEIGHT_MIN, 0, np.round(weights, 2))
 
-def fit(facts: Any, truth: Any, counts: Any) -> Fit:
-    """Weights of the facts that matter most; the others are zero."""
-    model = LogisticRegression(C=REGULARISATION, max_iter=300, solver="liblinear")
-    model.fit(facts, truth)
-    weights = model.coef_.ravel().copy()
-    weights[np.argsort(-np.abs(weights) * np.sqrt(counts))[FACTS_MAX:]] = 0.0
-    return Fit(float(model.intercept_[0]), np.round(weights * 100) / 100)
+    def crossed(self, sources: Collection[str]) -> tuple[Any, float]:
+        """For each row the log odds of a model of these sources that has not seen its group; and the floor."""
+        taught = np.array([row.source in sources for row in self.rows])
+        early, odds = np.zeros((2, len(self.rows)))
+        for fold in range(FOLDS):
+            left_out = self.folds == fold
+            bias, weights = self.fit(taught & ~left_out)
+            early[left_out], odds[left_out] = (facts[left_out] @ weights + bias for facts in (self.first, self.facts))
+        floor = float(np.quantile(early[odds >= STEPS[-1][0]], FLOOR_LOSS))
+        return np.where(early < floor, -np.inf, odds), floor
 
+    def found(self, odds: Any) -> Found:
+        """What would be reported at these odds."""
+        found = defaultdict(list)
+        for row, odd in zip(self.rows, odds, strict=True):
+            if confidence := next((confidence for least, confidence in STEPS if odd >= least), 0):
+                found[row.path].append((row.line, row.line, confidence))
+        return found
 
-def crossed(facts: Any, stages: Any, truth: Any, groups: Any, counts: Any) -> Any:
-    """For each match, the log odds of a model that has not seen its repository, after each stage; `stages` has for each
-    fact the number of its stage.
-    """
-    odds = np.zeros((STAGES, len(truth)))
-    for train, test in GroupKFold(FOLDS).split(facts, truth, groups):
-        known = train[truth[train] >= 0]
-        fitted = fit(facts[known], truth[known], counts)
-        for stage in range(STAGES):
-            odds[stage, test] = facts[test] @ (fitted.weights * (stages <= stage)) + fitted.bias
-    return odds
-
-
-def gates_of(odds: Any) -> list[float]:
-    """After each stage but the last, the log odds below which hardly anything reaches the lowest step in the end."""
-    kept = odds[:, odds[-1] >= STEPS[-1][0]]
-    return [float(np.quantile(stage, GATE_LOSS)) for stage in kept[:-1]]
-
-
-def gated(odds: Any, gates: list[float]) -> Any:
-    """The final log odds; of what falls at a gate, minus infinity."""
-    falls = np.any([odds[stage] < gate for stage, gate in enumerate(gates)], axis=0)
-    return np.where(falls, -np.inf, odds[-1])
-
-
-def crossed_hits(fixed: list[Hit], scored: list[dict[str, Any]], odds: Any) -> list[Hit]:
-    """What a scan would report of repositories that the model has not seen."""
-    hits = list(fixed)
-    for row, odd in zip(scored, odds, strict=True):
-        confidence = next((confidence for least, confidence in STEPS if odd >= least), 0)
-        if confidence:
-            hits.append(Hit(row["path"], row["line"], row["end"], row["rule"], confidence))
-    return hits
-
-
-def figures(labels: list[Label], hits: list[Hit]) -> None:
-    """Print precision, recall and F1 for each confidence."""
-    for _, least in STEPS:
-        found = score(compare(labels, [hit for hit in hits if hit.confidence >= least]))
-        print(f"from {least}: precision {found.precision:.3f}, recall {found.recall:.3f}, F1 {found.f1:.3f}")
-
-
-def write_hits(hits: list[Hit], out: Path) -> None:
-    """In the form of our own findings, for `gossip eval --findings`."""
-    with out.open("w") as lines:
-        for hit in hits:
-            record = {"path": hit.path, "line": hit.first, "end_line": hit.last, "rule_id": hit.rule}
-            lines.write(json.dumps({"type": "finding", **record, "confidence": hit.confidence}) + "\n")
+    def stored(self, words: dict[str, Any], floor: float) -> str:
+        """The file of the model that is fitted to all."""
+        bias, weights = self.fit(self.truth >= 0)
+        fields = {
+            "bias": round(bias * 100),
+            "floor": round(floor * 100),
+            "steps": [[round(least * 100), confidence] for least, confidence in STEPS],
+            "lexicon": words,
+            "weights": {name: round(weight * 100) for name, weight in zip(self.names, weights, strict=True) if weight},
+        }
+        return json.dumps(fields, separators=(",", ":")) + "\n"
 
 
-def main(candidates: Path, labels: Path, weights: Path, unseen: Path | None = None) -> None:
+def main(work: Path, weights: Path) -> None:
     """Judge, fit and write."""
-    with candidates.open() as lines:
-        triples = json.loads(next(lines))["triples"]
-        rows = [json.loads(line) for line in lines]
-    scored = [row for row in rows if "facts" in row]
-    fixed = [Hit(r["path"], r["line"], r["end"], r["rule"], r["confidence"]) for r in rows if "facts" not in r]
-    vectors = CountVectorizer(analyzer=list, binary=True, lowercase=False, vocabulary=common_facts(scored))
-    facts = vectors.fit_transform(map(flat, scored)).astype(np.float64)
-    truth = np.array([-1 if row["truth"] is None else row["truth"] for row in scored])
-    groups = np.array([repository_of(row["path"]) for row in scored])
-    counts = np.asarray(facts.sum(axis=0)).ravel()
-    print(f"{len(scored)} matches, {facts.shape[1]} facts, {len(set(groups))} repositories")
-    stage_of = {fact: number for row in scored for number, stage in enumerate(row["facts"]) for fact in stage}
-    stages = np.array([stage_of[name] for name in vectors.get_feature_names_out()])
-    ruled_out = np.array([not set(RULED_OUT).isdisjoint(flat(row)) for row in scored])
-    truth[[not UNTAUGHT.isdisjoint(flat(row)) for row in scored]] = -1
-    odds = np.where(ruled_out, -np.inf, crossed(facts, stages, truth, groups, counts))
-    gates = gates_of(odds)
-    print(f"gates {gates}: {[float(np.mean(odds[n] >= gate)) for n, gate in enumerate(gates)]} of the matches pass")
-    hits = crossed_hits(fixed, scored, gated(odds, gates))
-    figures(read_creddata(labels.read_text("utf-8"), str(labels)), hits)
-    if unseen is not None:
-        write_hits(hits, unseen)
-    known = truth >= 0
-    fitted = fit(facts[known], truth[known], counts)
-    names = vectors.get_feature_names_out()
-    table = {str(n): round(w * 100) for n, w in zip(names, fitted.weights, strict=True) if round(w * 100)}
-    table |= dict.fromkeys(RULED_OUT, RULED_OUT_WEIGHT)
-    stored = {
-        "bias": round(fitted.bias * 100),
-        "gates": [round(gate * 100) for gate in gates],
-        "steps": [[round(least * 100), confidence] for least, confidence in STEPS],
-        "triples": triples,
-        "weights": {name: weight for name, weight in sorted(table.items()) if not name.startswith(GRAM)},
-        "grams": {name[1:]: weight for name, weight in sorted(table.items()) if name.startswith(GRAM)},
-    }
-    weights.write_text(json.dumps(stored, ensure_ascii=True, separators=(",", ":")) + "\n", "ascii")
+    files = {name: list(map(json.loads, (work / f"{name}.jsonl").read_text().splitlines())) for name in SOURCES}
+    words = lexicon([*work.glob("labelled/data/*/"), *work.glob("wild/*/")])
+    lesson = Lesson([row for name in SOURCES for file in files[name] for row in rows_of(name, file)], Lexicon(**words))
+    print(f"entries {dict(Counter(row.source for row in lesson.rows))}, {len(lesson.names)} facts")
+    for name in SOURCES:
+        print(f"without {name}: {figures(files, lesson.found(lesson.crossed(SOURCES.keys() - {name})[0]))}")
+    odds, floor = lesson.crossed(SOURCES)
+    found = lesson.found(odds)
+    print(f"all: {figures(files, found)}\nall, high only: {figures(files, found, STEPS[0][1])}")
+    write_hits(files["corpus"], found, work / "labelled", work / "unseen.jsonl")
+    weights.write_text(lesson.stored(words, floor), "ascii")
 
 
 if __name__ == "__main__":
-    main(*(Path(argument) for argument in sys.argv[1:5]))
+    main(Path(sys.argv[1]).absolute(), Path(sys.argv[2]))
