@@ -95,7 +95,7 @@ def _gitleaks(record: dict[str, Any]) -> Iterator[Hit]:
 def _betterleaks(record: dict[str, Any]) -> Iterator[Hit]:
     found = record["finding"]
     place = found["location"]
-    first = int(place["start_line"])
+    first = int(place.get("start_line") or 1)  # what is found by its path has none
     last = int(place.get("end_line") or first)
     yield Hit(place["path"], first, last, found["rule_id"], _confidence(found.get("confidence")))
 

@@ -120,7 +120,7 @@ def read_value(raw: bytes, lexicon: Lexicon) -> Value:
         joining = len(_SENTENCE.intersection(words))
         if " " in text and (joining or _CAPITALISED.fullmatch(text)):
             wording = "prose"
-        elif joining > 1 and len(words) > 3:
+        elif joining > 1 and len(words) > 3 and _SAMPLE.isdisjoint(words):
             wording = "sentence"
         stock = "s" if not _SAMPLE.isdisjoint(words) else "t" if _TERM.search(lowered) else stock
         facts += [f"v:{word}" for word in set(words)]

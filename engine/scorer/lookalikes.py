@@ -23,7 +23,7 @@ _FORMS = {
         # Rules of validation, as `required|max:64`, and options, as `id=a,env=b`
         r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\Z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
     ),
-    "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)",),
+    "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)|\(\?[:<=!iPms]|.*(?:\\[sSdw]|\[\^[^\]]+\])[*+{]",),
     "escaped": (r".*\\(?:u(?!00[0-7])|U000)[0-9A-Fa-f]{4}|.*\\x1b\[",),
     "binary": (r".*[\x00-\x08\x0e-\x1f\x7f]",),
     "cut": (r".*(?:\.\.\.|\xe2\x80\xa6|\*{4})|eyJ[\w-]+\.eyJ[\w-]{1,400}\.[a-z_-]{0,19}\Z",),

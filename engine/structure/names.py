@@ -33,8 +33,8 @@ _OPENING = re.compile(
 )
 """Before `key` or `token`: it opens something."""
 _PUBLIC = re.compile(
-    r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum|(?:pub|public|publishable|anon) ?(?:\w+ )?key"
-    r"|public key token|site ?key|recv keys?)\b"
+    r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum"
+    r"|(?:pub|public|publishable|anon) ?(?:\w+ )?key|public key token|site ?key|recv keys?)\b"
 )
 _ABOUT = frozenset(
     """addr address addresses alg algorithm alias arn at attribute audience checksum cipher class column count

@@ -41,8 +41,11 @@ class Reader(NamedTuple):
         elif high < len(data):
             # Half a value would be reported as a secret of its own.
             high = data.rfind(b"\n", full[1], high) + 1 or high
-        read = _remembered if high - low <= _REMEMBERED_BYTES_MAX else _read
-        found = read(self.read, data[low:high], (full[0] - low, full[1] - low), (group[0] - low, group[1] - low))
+        text = data[low:high]
+        if not self.lined and b"\n" not in text:
+            text = text.replace(b"\r", b"\n")  # as old Macs and their spreadsheets end lines
+        read = _remembered if len(text) <= _REMEMBERED_BYTES_MAX else _read
+        found = read(self.read, text, (full[0] - low, full[1] - low), (group[0] - low, group[1] - low))
         return [
             (entry, (full[0] if self.lined else low + start, low + end), (low + start, low + end))
             for entry, (start, end) in found

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from gossip.engine.structure.entry import Placed, Span, placed
-from gossip.engine.structure.literals import arguments
+from gossip.engine.structure.literals import arguments, past
 from gossip.engine.structure.names import read_name
 
 _VALUES = re.compile(rb"(?i)\)\s*values\s*\(\Z")
@@ -15,8 +15,14 @@ _HEADING = re.compile(rb"[A-Za-z_\x80-\xff (). -]{0,40}[0-9]?")
 _PIPED = re.compile(rb"(?m)^\W*\|| \| ")
 """A row, not the alternatives of a regex."""
 _RULER = re.compile(rb"[-+|:= \t\r]{5,}")
+_SEPARATED = re.compile(rb"(?![ \t]{2}.*, )")
+"""Not the indented arguments of a call."""
+_EMPTY = re.compile(rb"[\s,;]*")
+_LINE, _QUOTING_LINE = re.compile(rb"[^\n]*"), re.compile(rb'[^"\n]*(?:(?:"[^"]*"|")[^"\n]*)*')
 _CELLS = {
-    mark: re.compile(rb"""[ ]*(?:"([^"]*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^%b\r]*))[ \r]*(?:[%b]|\Z)""" % (mark, mark))
+    mark: re.compile(
+        rb"""[ ]*(?:"([^"]*(?:""[^"]*)*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^%b\r]*))[ \r]*(?:[%b]|\Z)""" % (mark, mark)
+    )
     for mark in (b"|", b"\t", b";", b",")
 }
 
@@ -26,10 +32,9 @@ def table(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
     if values := _VALUES.search(text, *full):
         yield from _inserted(text, text[text.rfind(b"(", 0, values.start()) + 1 : values.start()].split(b","), full[1])
         return
-    lines = _lines(text, text.rfind(b"\n", 0, full[0] + 1) + 1)
-    first = next(lines)
+    first = next(_lines(text, text.rfind(b"\n", 0, full[0] + 1) + 1))
     mark = max(_CELLS, key=lambda mark: text.count(mark, *first))
-    if mark == b"|" and not _PIPED.search(text, *first):
+    if not (_PIPED.search(text, *first) if mark == b"|" else _SEPARATED.match(text, *first)):
         return
     cells = _cells(text, first, mark)
     names = [text[start:end] for start, end in cells]
@@ -38,15 +43,21 @@ def table(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
     if not all(map(_HEADING.fullmatch, names)) or (mark == b"|" and not ruled):
         yield from (placed(names[at], text, cells[at + 1]) for at in columns if at + 1 < len(cells))
         return
-    for line in lines if columns else ():
-        if _RULER.fullmatch(text, *line):
+    for row in _rows(text, first[1] + 1, mark, len(cells)) if columns else ():
+        yield from (placed(names[at], text, row[at]) for at in columns)
+
+
+def _rows(text: bytes, at: int, mark: bytes, width: int) -> Iterator[list[Span]]:
+    """The cells of each row from `at` on, up to a line that is none of this table."""
+    for line in _lines(text, at, quoting=mark != b"|"):
+        if (_RULER if mark == b"|" else _EMPTY).fullmatch(text, *line):
             continue
         row = _cells(text, line, mark)
         texts = [text[start:end] for start, end in row]
         # Another heading is read by a match of its own.
-        if len(row) != len(cells) or any(_HEADING.fullmatch(cell) and read_name(cell).telling for cell in texts):
+        if len(row) != width or (all(map(_HEADING.fullmatch, texts)) and any(read_name(t).telling for t in texts)):
             return
-        yield from (placed(names[at], text, row[at]) for at in columns)
+        yield row
 
 
 def _inserted(text: bytes, names: list[bytes], at: int) -> Iterator[Placed]:
@@ -62,10 +73,10 @@ def _inserted(text: bytes, names: list[bytes], at: int) -> Iterator[Placed]:
         at = following.end()
 
 
-def _lines(text: bytes, at: int) -> Iterator[Span]:
+def _lines(text: bytes, at: int, *, quoting: bool = False) -> Iterator[Span]:
+    """`quoting`: a line end within quotes is none."""
     while at <= len(text):
-        end = text.find(b"\n", at)
-        end = len(text) if end < 0 else end
+        end = past(_QUOTING_LINE if quoting else _LINE, text, at)
         yield at, end
         at = end + 1
 

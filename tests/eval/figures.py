@@ -30,6 +30,14 @@ def tally(files: list[File], found: Found, least: int) -> Counter[str]:
     return counts
 
 
+def wild_figures(wild: Counter[str]) -> str:
+    """False alarms and recall, of a tally of the recent repositories."""
+    return (
+        f"{wild['on F'] / wild['bytes'] * 1e7:.1f} false in 10 MB, {wild['on nothing']} without a label, "
+        f"T {wild['found T'] / wild['T']:.1%}, T and U {(wild['found T'] + wild['found U']) / (wild['T'] + wild['U']):.1%}"
+    )
+
+
 def figures(files: dict[str, list[File]], found: Found, least: int = 0) -> str:
     """One line for each source."""
     corpus, wild, forms = (tally(files[name], found, least) for name in ("corpus", "wild", "forms"))
@@ -39,8 +47,7 @@ def figures(files: dict[str, list[File]], found: Found, least: int = 0) -> str:
     return (
         f"\n  corpus: precision {precision:.3f} ({labelled:.3f} on lines with a label), recall {recall:.3f}, "
         f"F1 {2 / (1 / precision + 1 / recall):.3f}"
-        f"\n  wild: {wild['on F'] / wild['bytes'] * 1e7:.1f} false in 10 MB, {wild['on nothing']} without a label, "
-        f"T {wild['found T'] / wild['T']:.1%}, T and U {(wild['found T'] + wild['found U']) / (wild['T'] + wild['U']):.1%}"
+        f"\n  wild: {wild_figures(wild)}"
         f"\n  forms: {forms['found T'] / forms['T']:.1%} found, {forms['found F'] / forms['F']:.1%} of look-alikes"
     )
 

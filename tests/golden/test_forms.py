@@ -92,6 +92,13 @@ def test_the_rows_of_a_table_are_read_as_far_as_readers_reach() -> None:
     assert reported(data) == [place for value in values[:rows] for place in wanted(data, value)]
 
 
+def test_a_table_whose_lines_end_with_carriage_returns() -> None:
+    """As spreadsheets save it for old Macs."""
+    value = expand("<an:24>", "mac")
+    data = f"user,password\rjane,{value}\r".encode()
+    assert reported(data) == wanted(data, value)
+
+
 def test_made_up_passwords_of_tests_pass_only_there() -> None:
     """What people make of the word itself."""
     detector = builtin_detector()

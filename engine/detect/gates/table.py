@@ -113,7 +113,7 @@ GATES = (
     # First, because it drops nearly all, and remembers what it has seen.
     Gate(
         "scorer",
-        "the [model](accuracy.md#the-scorer) takes the value for no secret",
+        "the [model](generic.md#the-scorer) takes the value for no secret",
         applies=lambda rule: rule.scorer,
         passes=_scored,
         measured=_score_text,
