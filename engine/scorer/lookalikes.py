@@ -8,10 +8,16 @@ import string
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
 
+_TRANSLATED = (
+    "passwort|kennwort|senha|wachtwoord|heslo|adgangskode|salasana|passord|paroo?l[aei]?|lozinka|geslo|pasahitza"
+    "|contraseña|contrasenya|contrasinal|cyfrinair|wagwoord|nenosiri|pasvorto|zaporka|palavra.passe|hasło|lösenord"
+    "|jelszó|kata sandi|mot de passe"
+)
+"""The word `password` on the forms of other countries."""
 _FORMS = {
     "reference": (
         r"\$\{|\$\(|\$[A-Za-z_]\w{0,14}\Z|\$[A-Za-z_.:]+\d{0,2}\Z|[#%]?\{[\w .:|$'\"\[\]()-]*\}",
-        r"\{[{%]|<[%?]|%\(|%\w+%\Z|__[A-Z_]+__\Z",
+        r"\{[{%]|<[%?]|%\(|%\w+%\Z|__[A-Z_]+__\Z|\$\$?[A-Z]+(?:_[A-Z0-9]+)+\Z",
         r".*(?:<[A-Za-z\[][\w :.\[\]-]{2,40}[>{]|[$#]\{[\w.]+[}(]|\{\{ ?[\w.]+ ?\}\}|\{[a-z_]{3,}\})|<.*>\Z",
     ),
     "code": (
@@ -19,11 +25,11 @@ _FORMS = {
         r"[!&*@$]?(?:(?:[A-Z]?[a-z_]{2,}|[a-z])(?:[A-Z][a-z]+)*(?:\.|::|->))+[A-Za-z_]+(?:[(\[,;?=]|\Z)",
         r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\Z|\[\]\w+[({]",
         r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\Z)",
-        r"[A-Za-z_][\w.]*\[\w+\]\Z|[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
+        r"[A-Za-z_][\w.]*\[\w+\]\Z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
         # Rules of validation, as `required|max:64`, and options, as `id=a,env=b`
         r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\Z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
     ),
-    "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)|\(\?[:<=!iPms]|.*(?:\\[sSdw]|\[\^[^\]]+\])[*+{]",),
+    "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)|\(\?[:<=!iPms]|\(?\[\^|.*(?:\\[sSdw]|\[\^[^\]]+\])[*+{]",),
     "escaped": (r".*\\(?:u(?!00[0-7])|U000)[0-9A-Fa-f]{4}|.*\\x1b\[",),
     "binary": (r".*[\x00-\x08\x0e-\x1f\x7f]",),
     "cut": (r".*(?:\.\.\.|\xe2\x80\xa6|\*{4})|eyJ[\w-]+\.eyJ[\w-]{1,400}\.[a-z_-]{0,19}\Z",),
@@ -33,16 +39,12 @@ _FORMS = {
     ),
     # The UUIDs of encyclopedias and of Swagger, the client of RFC 6749, the pass phrase of xkcd 936
     "sample": (r"123e4567-e89b|550e8400-e29b|3fa85f64-5717|12345678-|czZCaGRSa3F0Mz|(?i:correct.?horse.?battery)",),
-    # The word `password` on the forms of other countries
-    "label": (
-        r"(?i:(?:.*[ -])?(?:passwort|kennwort|senha|wachtwoord|heslo|adgangskode|salasana|passord|paroo?l[aei]?",
-        r"lozinka|geslo|pasahitza|contrase..a|contrasenya|contrasinal|cyfrinair|wagwoord|nenosiri|pasvorto|zaporka",
-        r"palavra.passe|has\xc5\x82o|l\xc3\xb6senord|jelsz\xc3\xb3|kata sandi",
-        r"mot de passe))(?:[:?!.]?\Z|[a-z]{0,2} |-\D+\Z)",
-    ),
+    "label": (rf"(?i:(?:.*[ -])?(?:{_TRANSLATED}))(?:[:?!.]?\Z|[a-z]{{0,2}} |-\D+\Z)",),
     "message": (r"[^ ]+ .*[.?:]\Z",),
     "address": (
-        r"\[?0x[0-9a-fA-F]{40}\Z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\Z|addr1\w{50}|eip155:|did:[a-z]+:",
+        r"\[?0x[0-9a-fA-F]{40}\Z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\Z",
+        r"addr1\w{50}|[GC][A-D][A-Z2-7]{54}\Z|eip155:|did:[a-z]+:",
+        r"[\w./:-]+@sha256:|[\w.+-]+@[a-z0-9.-]+\.(?:com|org|net|io|dev|edu)\Z",
         r"[a-z][a-z0-9+.-]*://|[au]rn:|projects/[\w-]+/|/subscriptions/|alias/|@Microsoft\.KeyVault",
         r"(?:~|\.{1,2})?/[a-z._-]{2,}/[a-z]{2}|(?:~|\.{1,2})/[a-z.]{3}|[A-Z]:\\\\?[A-Za-z ]+\\",
         r"[\w./-]+\.(?:pem|crt|key|p12|pfx|jks|json|ya?ml|txt|png|jpe?g|svg|pdf|csv|html|js|gz|zip|com|org|net|io)\Z",
@@ -71,11 +73,13 @@ _FORMS = {
         r"pk_(?:live|test)_|sb_publishable_|phc_|pk\.eyJ|pub[0-9a-f]{32}\Z",
     ),
     # What it holds is judged by itself.
-    "document": (r"ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[]\s*\\*[\"'{]",),
+    "document": (r"data:\w+/|iVBORw0KGgo|ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[]\s*\\*[\"'{]",),
 }
-_FORM = re.compile("|".join(f"(?P<{kind}>{'|'.join(forms)})" for kind, forms in _FORMS.items()).encode())
+_ANY_FORM = "|".join(f"(?P<{kind}>{'|'.join(forms)})" for kind, forms in _FORMS.items())
+_FORM = re.compile(_ANY_FORM.encode())
 _FOREIGN_BYTES_MAX = 4
 """Bytes that are no UTF-8. A password in Latin-1 has a few; what was decoded from a picture has many."""
+_CONTROL = re.compile(rb"[\x00-\x08\x0e-\x1a]")
 _GOES_ON = re.compile(rb"<[A-Za-z][\w :.-]{0,40}[>{](?<!<br>)|\$?\{|\$\(|\.\.\.|[\"'] ?% ?[\w(]")
 """Right behind a value, what somebody will fill in: `sk-${NAME}`, `"sk-%s" % name`."""
 _NAMES = re.compile(rb"\s*(?:(?:const|let|local|var)\s+)?(?:[\w.]+\s*,\s*)+\Z")
@@ -120,6 +124,8 @@ def by_place(entry: Entry) -> str:
         return "public"
     if len(entry.value) > _NAME_BYTES_MIN and entry.name.endswith(entry.value):
         return "name"
+    if not entry.value.isascii() and _CONTROL.search(entry.before + entry.after):
+        return "binary"
     if _KIND.search(entry.before):
         return "address"
     return "fingerprint" if _KEY_ID.fullmatch(entry.value) and _SIGNING.search(entry.name) else ""

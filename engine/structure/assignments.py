@@ -11,7 +11,7 @@ from gossip.engine.structure.names import NAME_BYTES, read_name
 BEFORE_BYTES, AFTER_BYTES = 120, 60
 """What the scorer is shown of the line on each side."""
 _NAME = re.compile(rb"(?i:[a-z_-]{2,20} (?=key))?[\w.$/\x80-\xff-]*")
-_SETTING = re.compile(rb"(?:\xef\xbb\xbf)?[\s#/*;+-]*(?:<!-- )?(?:(?i:export|env|arg|set) )?(?:[A-Za-z]+ ){0,4}")
+_SETTING = re.compile(rb"(?:\xef\xbb\xbf)?[\s#/*;:+-]*(?:<!-- )?(?:(?i:export|env|arg|set) )?(?:[A-Za-z]+ ){0,4}")
 """Before a name whose value has the rest of the line to itself."""
 _PHRASE = re.compile(
     rb"[A-Z]?[a-z\x80-\xff]+\d{0,4}(?P<more>(?: [\w\x80-\xff-]+){1,15})[!?]?(?=\.?[ \t]*(?:\r?\Z| #|\*/|-->|[\"';}]))"
@@ -32,6 +32,8 @@ _THEN_VALUE = re.compile(rb"""["'][\])]? ?(?:[:,]|=>|or|\|\||\?[?:]) ?["']""")
 """After a literal that is a name itself, as in `password = getenv("DB_PASSWORD", "...")`."""
 _MEMBER = re.compile(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
 _HELD_BYTES_MIN = 20
+_BLOCK, _ALONE = re.compile(rb"""["']?:\r?\n\s*"""), re.compile(rb"\S*[^\s:,;)]\s*")
+"""Below a name there is its value, all alone, or the first line of a block."""
 _RECORD = re.compile(rb"(?i)\s\W*(?:value|default)\W*[:=]")
 
 
@@ -62,6 +64,8 @@ def assignment(text: bytes, full: Span, value: Span) -> list[Placed]:
             name, glue, start, end = text[start:end], then[0], then.end(), closing(text, then.end())
     else:
         end = _bare_end(text, start, glue, before)
+        if _BLOCK.fullmatch(glue) and not (meaning.telling and _ALONE.fullmatch(text, start)):
+            return []
     span = unwrapped(text, (start, end))
     if _RECORD.search(glue):
         return [placed(name, text, span)]
@@ -98,6 +102,8 @@ def _bare_end(text: bytes, start: int, glue: bytes, before: bytes) -> int:
     """The end of a value without quotes."""
     if glue.startswith(b">") or glue.endswith((b'">', b"<td>", b"CDATA[")):
         return start + len(text[start : past(_ELEMENT, text, start)].rstrip())
+    if glue.endswith(b"&quot;") and (quote := text.find(b"&quot;", start)) >= 0:
+        return quote
     opener = b"${" if before.endswith(b"${") else before[-1:]
     alone = _SETTING.fullmatch(before)
     words = _PHRASE.match(text, start) if alone or opener in _ENCLOSING else None

@@ -21,19 +21,20 @@ _OPTIONS = {
         b"-k": "openssl nuget",
         b"-N": "ssh-keygen",
         b"-pw": "plink pscp",
+        b"/p": "signtool",
         b"-String": "convertto-securestring",
     }.items()
     for program in programs.split()
 }
 """The option whose value is the password. `login` stands for `docker login`, `az login` and their like."""
 _JOINED = {
-    program.encode(): re.compile(pattern)
+    program.encode(): pattern
     for pattern, programs in {
-        rb"-p(.+)": "mysql mysqldump mysqladmin mariadb mariadb-dump 7z 7za rar unrar",
-        rb"\w+/([^@/]+)(?:@.*)?": "sqlplus expdp impdp",
-        rb"[^%]+%(.+)": "smbclient rpcclient",
-        rb"([^\\/].{5,})": "use",
-        rb"[\w.@-]+,(.+)": "lftp",
+        re.compile(rb"-p(.+)"): "mysql mysqldump mysqladmin mariadb mariadb-dump 7z 7za rar unrar",
+        re.compile(rb"\w+/([^@/]+)(?:@.*)?"): "sqlplus expdp impdp",
+        re.compile(rb"[^%]+%(.+)"): "smbclient rpcclient",
+        re.compile(rb"([^\\/].{5,})"): "use",
+        re.compile(rb"[\w.@-]+,(.+)"): "lftp",
     }.items()
     for program in programs.split()
 }
@@ -64,6 +65,8 @@ def command(text: bytes, _full: Span, value: Span) -> Iterator[Placed]:
         if b"chpasswd" in text[end : end + 32]:
             start = text.find(b":", start, end) + 1 or start
         yield placed(b"password", text, (start, end))
+    elif program == b"user":
+        yield from (placed(b"password", text, word) for word in words[1:2] if text[word[0]] != ord("/"))
     elif program == b"secret":
         given = (word for option, word in pairwise(words) if text[option[0] : option[1]] in {b"-b", b"--body"})
         yield from (placed(b"secret", text, word) for word in given)

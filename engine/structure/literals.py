@@ -10,7 +10,11 @@ from gossip.engine.structure.entry import Span
 QUOTES = b"\"'`"
 _OPENING = re.compile(rb"""(?:[bruLfNE@$]|[\w.:\[\]]{1,24}\()?(\\{0,7})("{3}|["'`])""")
 """With what marks or wraps a literal, as `N'`, `SecretStr("`; and the backslashes of JSON inside of JSON."""
-_INSIDE = {quote: re.compile(rb"[^%c\\\r\n]*(?:\\[^\r\n][^%c\\\r\n]*)*" % (quote, quote)) for quote in QUOTES}
+_INSIDE = {
+    ord('"'): re.compile(rb'[^"\\\r\n]*(?:\\[^\r\n][^"\\\r\n]*)*'),
+    ord("'"): re.compile(rb"[^'\\\r\n]*(?:\\[^\r\n][^'\\\r\n]*)*"),
+    ord("`"): re.compile(rb"[^`\\\r\n]*(?:\\[^\r\n][^`\\\r\n]*)*"),
+}
 _WRAPPED = re.compile(
     rb"(?i:bearer|basic|token|bot|apikey) +(\S+)|\$\{[\w.-]+:[-=]?([^?+${}][^{}]*)\}|pass:(.+)"
     rb"""|\{\{[^{}]+\| ?default[( ]["']([^"']+)["'][^{}]*\}\}"""

@@ -37,11 +37,12 @@ _PUBLIC = re.compile(
     r"|(?:pub|public|publishable|anon) ?(?:\w+ )?key|public key token|site ?key|recv keys?)\b"
 )
 _ABOUT = frozenset(
-    """addr address addresses alg algorithm alias arn at attribute audience checksum cipher class column count
-    description digest dir endpoint err error exchange expiry field file filename format guid hash help hint host id
-    ident identifier ids info label length location mechanism message method mint mode model msg name names
-    namespace nonce path pattern placeholder policy prefix prompt property provider recipient ref regex scheme sha size
-    source strategy suffix symbol table timeout title ttl type uid uri url user username uuid version""".split()
+    """addr address addresses alg algorithm alias arn at attribute audience author checksum cipher class column contract
+    count description digest dir endpoint err error exchange expiry field file filename format guid hash help hint host
+    icon id ident identifier ids image info label length location logo mechanism message method mint mode model msg name
+    names namespace nonce owner path pattern placeholder policy prefix prompt property provider recipient ref regex
+    scheme selector sha size source strategy suffix symbol table timeout title ttl type uid uri url user username uuid
+    version""".split()
 )
 """Last words of names whose values only tell of a secret, as `secretName`."""
 _FILE = re.compile(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
@@ -49,7 +50,7 @@ _NO_SECRET = re.compile(
     r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
     r"|from|to|buy|sell|quote|reward|collateral) ?token"
     r"|(?:idempoten\w+|dedup\w*|cache|partition|sort|row|foreign|object|socket|websocket"
-    r"|alert|incident|group|order|translation|restore|resource) ?keys?"
+    r"|item|list|cit\w+|alert|incident|group|order|translation|restore|resource) ?keys?"
     r"|(?:existing|pull) secrets?)\Z|\A(?:application|image|audio|video) (?:x|vnd) "
 )
 """Tokens and keys that say where to go on, which request or coin is meant, or under what something is filed; media

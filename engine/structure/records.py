@@ -36,7 +36,7 @@ _PART = re.compile(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
 """After the name of a field of a form, its value and the next boundary: RFC 7578."""
 _NAME_KEY = re.compile(rb"(?i)name\Z|key\Z")
 _DECLARED = re.compile(
-    rb"""(?i)(?:pass|pwd|secret|token|key)[\w.-]{0,24}(?=(\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]"""
+    rb"""(?i)(?:pass|pw|secret|token|key)[\w.-]{0,24}(?=(\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]"""
     rb"""|(?:: ?[\w\[\] |]{1,24})? ?= ?[\w.]+\()))"""
 )
 """The end of a name, and what opens its declaration."""

@@ -19,11 +19,13 @@ _SEPARATED = re.compile(rb"(?![ \t]{2}.*, )")
 """Not the indented arguments of a call."""
 _EMPTY = re.compile(rb"[\s,;]*")
 _LINE, _QUOTING_LINE = re.compile(rb"[^\n]*"), re.compile(rb'[^"\n]*(?:(?:"[^"]*"|")[^"\n]*)*')
+_CELL = rb"""[ ]*(?:"([^"]*(?:""[^"]*)*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^@\r]*))[ \r]*(?:[@]|\Z)"""
+"""`@` stands for the mark between cells."""
 _CELLS = {
-    mark: re.compile(
-        rb"""[ ]*(?:"([^"]*(?:""[^"]*)*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^%b\r]*))[ \r]*(?:[%b]|\Z)""" % (mark, mark)
-    )
-    for mark in (b"|", b"\t", b";", b",")
+    b"|": re.compile(_CELL.replace(b"@", b"|")),
+    b"\t": re.compile(_CELL.replace(b"@", b"\t")),
+    b";": re.compile(_CELL.replace(b"@", b";")),
+    b",": re.compile(_CELL.replace(b"@", b",")),
 }
 
 

@@ -218,6 +218,10 @@ def test_another_execution_on_the_same_lake_ends_it(world: World) -> None:
                     break
             assert next(each.process.returncode for each in ended()) == 4
             assert ended()[0].heard("giving up: the same would happen again")
+            # Killed between the two tables of a commit, the other one would leave what only a next scan mends.
+            for other in {one, two} - set(ended()):
+                other.until(lambda _: not verify(location(str(lake))).violations)
+                other.stop()
     assert verify(location(str(lake))).violations == ()
     rows = [row for row in tables(lake)[0] if row[-1] == "found"]
     assert len({row[1] for row in rows}) == len(rows)

@@ -42,10 +42,19 @@ def chosen(rng: Random, words: list[str], name: str) -> str:
     parts = [word if word.isupper() and len(drawn) > 1 else word.title() for word in drawn]
     if rng.random() < 0.2:
         parts[-1] = parts[-1].lower() if rng.random() < 0.5 else parts[-1].replace("o", "0").replace("e", "3")
+    elif rng.random() < 0.15:
+        parts = [parts[0].upper(), *map(str.lower, parts[1:])]
     marks = rng.choices(_MARKS, k=rng.choice((1, 2) if len(parts) == 1 else (0, 1, 1, 2)))
     for extra in (str(rng.choice((rng.randint(2, 9), rng.randint(10, 99), rng.randint(1960, 2030)))), *marks):
         parts.insert(rng.choice((len(parts), rng.randint(1, len(parts)))), extra)
-    return "".join(parts).rstrip(".") + (rng.choice("-_") + rng.choice(name.split()) if rng.random() < 0.1 else "")
+    ends = (rng.choice("-_") + rng.choice(name.split()), "".join(rng.choices(string.ascii_lowercase, k=2)), *[""] * 8)
+    return "".join(parts).rstrip(".") + rng.choice(ends)
+
+
+def blocks(rng: Random, _name: str) -> str:
+    """A password as managers suggest them, to be typed."""
+    alphabet, size = rng.choice((_BASE58, string.ascii_lowercase + string.digits)), rng.randint(4, 6)
+    return "-".join("".join(rng.choices(alphabet, k=size)) for _ in range(rng.randint(3, 5)))
 
 
 def sentence(rng: Random, words: list[str]) -> str:
@@ -118,6 +127,7 @@ def make(forms: Any, root: Path) -> None:
         kind("chosen", "p", forms.PASSWORDS[:4] + _NAMES, lambda rng, name: chosen(rng, words, name)),
         kind("short", "p", forms.PASSWORDS, lambda rng, _: forms.chars(rng, rng.randint(9, 15), forms.ALNUM + "!%+_@")),
         kind("alphabets", "ptr", every, lambda rng, _: forms.chars(rng, rng.randint(16, 48), rng.choice(alphabets))),
+        kind("blocks", "p", forms.PASSWORDS + _NAMES, blocks),
         kind("sentence", "p", _NAMES, lambda rng, _: sentence(rng, words)),
         kind("phrase", "p", (*forms.PASSWORDS, "passphrase", "key passphrase"), lambda rng, _: phrase(rng, words)),
         kind("grouped", "t", (*forms.TOKENS, "token", "secret"), grouped),

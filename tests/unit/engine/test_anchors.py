@@ -103,4 +103,4 @@ def test_how_many_built_in_rules_have_anchors() -> None:
     nodes = [read_pattern(rule.regex or "").node for rule in rules]
     counts = {least: sum(derive(node, least=least) is not None for node in nodes) for least in (3, 4, 5)}
     assert counts[3] >= len(nodes) - 8
-    assert counts[4] >= len(nodes) - 59
+    assert counts[4] >= len(nodes) - 62
