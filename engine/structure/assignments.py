@@ -32,9 +32,9 @@ _THEN_VALUE = re.compile(rb"""["'][\])]? ?(?:[:,]|=>|or|\|\||\?[?:]) ?["']""")
 """After a literal that is a name itself, as in `password = getenv("DB_PASSWORD", "...")`."""
 _MEMBER = re.compile(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
 _HELD_BYTES_MIN = 20
-_BLOCK, _ALONE = re.compile(rb"""["']?:\r?\n\s*"""), re.compile(rb"\S*[^\s:,;)]\s*")
+_BLOCK, _ALONE = re.compile(rb"""["']?:\r?\n\s*(?:- )?"""), re.compile(rb"\S*[^\s:,;)]\s*")
 """Below a name there is its value, all alone, or the first line of a block."""
-_RECORD = re.compile(rb"(?i)\s\W*(?:value|default)\W*[:=]")
+_RECORD = re.compile(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
 
 
 def as_matched(text: bytes, full: Span, value: Span) -> list[Placed]:

@@ -8,8 +8,8 @@ from itertools import islice
 from gossip.engine.structure.entry import Placed, Span, placed
 from gossip.engine.structure.literals import arguments, unwrapped
 
-_AFTER_ADDRESS = (b"mysqli", b"connect", b"pdo", b"getconnection", b"plainauth", b"ldap_bind", b"ftp_login", b"ftp")
-"""These take an address or a handle before user and password."""
+_AFTER_ADDRESS = b"connect ftp ftp_login getconnection ldap_bind mysqli pdo plainauth sequelize".split()
+"""These take an address, a database or a handle before user and password."""
 _SIGNING = (b"jwt.", b"createhmac")
 
 

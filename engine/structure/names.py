@@ -37,12 +37,12 @@ _PUBLIC = re.compile(
     r"|(?:pub|public|publishable|anon) ?(?:\w+ )?key|public key token|site ?key|recv keys?)\b"
 )
 _ABOUT = frozenset(
-    """addr address addresses alg algorithm alias arn at attribute audience author checksum cipher class column contract
-    count description digest dir endpoint err error exchange expiry field file filename format guid hash help hint host
-    icon id ident identifier ids image info label length location logo mechanism message method mint mode model msg name
-    names namespace nonce owner path pattern placeholder policy prefix prompt property provider recipient ref regex
-    scheme selector sha size source strategy suffix symbol table timeout title ttl type uid uri url user username uuid
-    version""".split()
+    """addr address addresses alg algorithm alias arn at attribute audience author checksum cipher class column commit
+    contract count description digest dir endpoint err error exchange expiry field file filename format guid hash help
+    hint host icon id ident identifier ids image info label length location logo mechanism message method mint mode
+    model msg name names namespace nonce owner path pattern placeholder policy prefix prompt property provider recipient
+    ref regex rev revision scheme selector sha size source strategy suffix symbol table timeout title topic ttl tx type
+    uid uri url user username uuid version""".split()
 )
 """Last words of names whose values only tell of a secret, as `secretName`."""
 _FILE = re.compile(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
