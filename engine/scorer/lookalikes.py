@@ -21,11 +21,11 @@ _FORMS = {
         r".*(?:<[A-Za-z\[][\w :.\[\]-]{2,40}[>{]|[$#]\{[\w.]+[}(]|\{\{ ?[\w.]+ ?\}\}|\{[a-z_]{3,}\})|<.*>\Z",
     ),
     "code": (
-        r"[\"'`]? ?[+.,] |[\"'`]?\+[\w.]+\+[\"'`]?\Z|0x[0-9a-fA-F]{1,8}\Z",
+        r"[\"'`]? ?[+.,] |[\"'`]?\+[\w.]+\+[\"'`]?\Z|0x[0-9a-fA-F]{1,8}\Z|0x[0-9a-fA-F]{1,16}[uUlL]{1,3}\Z",
         r"[!&*@$]?(?:(?:[A-Z]?[a-z_]{2,}|[a-z])(?:[A-Z][a-z]+)*(?:\.|::|->))+[A-Za-z_]+(?:[(\[,;?=]|\Z)",
         r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\Z|\[\]\w+[({]",
         r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\Z)",
-        r"[A-Za-z_][\w.]*\[\w+\]\Z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
+        r"[A-Za-z_][\w.]*\[\w+(?:[+-]\d)?\]\Z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
         # Rules of validation, as `required|max:64`, and options, as `id=a,env=b`
         r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\Z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
     ),
@@ -85,6 +85,8 @@ _GOES_ON = re.compile(rb"<[A-Za-z][\w :.-]{0,40}[>{](?<!<br>)|\$?\{|\$\(|\.\.\.|
 _NAMES = re.compile(rb"\s*(?:(?:const|let|local|var)\s+)?(?:[\w.]+\s*,\s*)+\Z")
 """The other names of a line such as `user, password = "jane", "..."`."""
 _MORE_VALUES = re.compile(rb"""["'`]\s*,\s*\S""")
+_CALLED = re.compile(rb" \(\w+(?:, |\);)")
+"""After the name of a function, in styles that put a blank there."""
 _KEY = re.compile(rb"""\\*["']\s*(?::|=>)""")
 """After what is a name itself."""
 _NAME_BYTES_MIN = 3
@@ -126,6 +128,8 @@ def by_place(entry: Entry) -> str:
         return "name"
     if not entry.value.isascii() and _CONTROL.search(entry.before + entry.after):
         return "binary"
+    if entry.glue.endswith(b"= ") and _CALLED.match(entry.after):
+        return "code"
     if _KIND.search(entry.before):
         return "address"
     return "fingerprint" if _KEY_ID.fullmatch(entry.value) and _SIGNING.search(entry.name) else ""

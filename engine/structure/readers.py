@@ -12,14 +12,15 @@ from gossip.engine.structure.calls import call
 from gossip.engine.structure.commands import command
 from gossip.engine.structure.entry import Entry, Placed, Span
 from gossip.engine.structure.kubernetes import secret_data
-from gossip.engine.structure.records import declaration, record
+from gossip.engine.structure.records import FIELDS_BEHIND_BYTES, declaration, record
 from gossip.engine.structure.tables import table
 
 Read = Callable[[bytes, Span, Span], Iterable[Placed]]
 """Takes a text, and in it the whole match and its group."""
 _VALUE_BYTES_MIN = 3
-_LINES_MAX, _REMEMBERED_BYTES_MAX = 8192, 512
-"""Lines repeat, in a file and in its versions: the entries of so many short ones are remembered."""
+_STRETCHES_MAX, _LINE_BYTES_MAX = 4096, 512
+"""Text repeats, in a file and in its versions: the entries of so many glances and short lines are remembered."""
+_GLANCE_BYTES = 400
 
 
 class Reader(NamedTuple):
@@ -29,11 +30,17 @@ class Reader(NamedTuple):
     lined: bool = False
     """It sees the lines of the match, and no others."""
     ahead: int = READ_AHEAD_BYTES
+    glances: bool = False
+    """Its matches are many and mostly lead to nothing: it reads on only where a value begins near one."""
 
     def entries(self, data: bytes, full: Span, group: Span) -> list[tuple[Entry, Span, Span]]:
         """The entries of a match in `data`, each with what counts as its whole match, and with its value's place. What
         lies beyond the reader's reach is cut off, so it cannot count.
         """
+        if self.glances:
+            near = max(0, full[0] - FIELDS_BEHIND_BYTES), full[1] + _GLANCE_BYTES
+            if not self._within(data, near, full, group, remember=True):
+                return []
         low, high = max(0, full[0] - (BEFORE_BYTES if self.lined else READ_BEHIND_BYTES)), group[1] + self.ahead
         if self.lined:
             line_end = data.find(b"\n", group[1], high)
@@ -41,15 +48,20 @@ class Reader(NamedTuple):
         elif high < len(data):
             # Half a value would be reported as a secret of its own.
             high = data.rfind(b"\n", full[1], high) + 1 or high
+        return [
+            (entry, (full[0] if self.lined else low + start, low + end), (low + start, low + end))
+            for entry, (start, end) in self._within(
+                data, (low, high), full, group, remember=high - low <= _LINE_BYTES_MAX
+            )
+        ]
+
+    def _within(self, data: bytes, stretch: Span, full: Span, group: Span, *, remember: bool) -> list[Placed]:
+        low, high = stretch
         text = data[low:high]
         if not self.lined and b"\n" not in text:
             text = text.replace(b"\r", b"\n")  # as old Macs and their spreadsheets end lines
-        read = _remembered if len(text) <= _REMEMBERED_BYTES_MAX else _read
-        found = read(self.read, text, (full[0] - low, full[1] - low), (group[0] - low, group[1] - low))
-        return [
-            (entry, (full[0] if self.lined else low + start, low + end), (low + start, low + end))
-            for entry, (start, end) in found
-        ]
+        read = _remembered if remember else _read
+        return read(self.read, text, (full[0] - low, full[1] - low), (group[0] - low, group[1] - low))
 
 
 def _read(read: Read, text: bytes, full: Span, group: Span) -> list[Placed]:
@@ -60,15 +72,15 @@ def _read(read: Read, text: bytes, full: Span, group: Span) -> list[Placed]:
     ]
 
 
-_remembered = lru_cache(_LINES_MAX)(_read)
+_remembered = lru_cache(_STRETCHES_MAX)(_read)
 
 
 READERS = {
     "match": Reader(as_matched, lined=True, ahead=AFTER_BYTES),
     "login": Reader(login, lined=True, ahead=AFTER_BYTES),
     "assignment": Reader(assignment, lined=True),
-    "record": Reader(record),
-    "declaration": Reader(declaration),
+    "record": Reader(record, glances=True),
+    "declaration": Reader(declaration, glances=True),
     "command": Reader(command),
     "call": Reader(call),
     "table": Reader(table),

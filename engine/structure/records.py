@@ -16,7 +16,7 @@ from gossip.engine.structure.literals import past, quoted, unwrapped
 from gossip.engine.structure.names import NAME_BYTES, read_name
 
 _FIELDS_MAX = 8
-_BEHIND_BYTES = 600
+FIELDS_BEHIND_BYTES = 600
 """How far before its name a value is looked for."""
 _GAP = re.compile(rb"(?:\n\+|[\s,;]|\\[rnt\r\n]|(?<=\s)(?:#|//) [^\n]*)*")
 """Between fields: also comments, the marks of a diff, and line ends inside of a string."""
@@ -131,13 +131,13 @@ def _indent(text: bytes, at: int) -> int:
 
 def _key_start(text: bytes, at: int) -> int:
     """Where the key begins that `at` is in, with its quote or bracket."""
-    floor = max(0, at - _BEHIND_BYTES)
+    floor = max(0, at - FIELDS_BEHIND_BYTES)
     return floor + len(text[floor:at].rstrip(NAME_BYTES).rstrip(b"<\\\"'"))
 
 
 def _value_before(text: bytes, at: int, name: Span) -> Span | None:
     """The value from which fields lead to the name."""
-    words = list(_VALUE_WORD.finditer(text, max(0, at - _BEHIND_BYTES), at))
+    words = list(_VALUE_WORD.finditer(text, max(0, at - FIELDS_BEHIND_BYTES), at))
     for word in islice(reversed(words), 2):
         start = _key_start(text, word.start())
         fields = _fields(text, start, _indent(text, start))
