@@ -18,9 +18,8 @@ from gossip.engine.structure.tables import table
 Read = Callable[[bytes, Span, Span], Iterable[Placed]]
 """Takes a text, and in it the whole match and its group."""
 _VALUE_BYTES_MIN = 3
-_STRETCHES_MAX, _LINE_BYTES_MAX = 4096, 512
-"""Text repeats, in a file and in its versions: the entries of so many glances and short lines are remembered."""
-_GLANCE_BYTES = 400
+_GLANCE_BYTES, _GLANCES_MAX = 400, 8192
+"""Text repeats, in a file and in its versions: the entries of so many glances are remembered."""
 
 
 class Reader(NamedTuple):
@@ -29,58 +28,52 @@ class Reader(NamedTuple):
     read: Read
     lined: bool = False
     """It sees the lines of the match, and no others."""
+    behind: int = READ_BEHIND_BYTES
     ahead: int = READ_AHEAD_BYTES
     glances: bool = False
-    """Its matches are many and mostly lead to nothing: it reads on only where a value begins near one."""
+    """Its matches are many, and their values near: it reads on only where one goes on beyond a glance."""
 
     def entries(self, data: bytes, full: Span, group: Span) -> list[tuple[Entry, Span, Span]]:
         """The entries of a match in `data`, each with what counts as its whole match, and with its value's place. What
         lies beyond the reader's reach is cut off, so it cannot count.
         """
-        if self.glances:
-            near = max(0, full[0] - FIELDS_BEHIND_BYTES), full[1] + _GLANCE_BYTES
-            if not self._within(data, near, full, group, remember=True):
-                return []
-        low, high = max(0, full[0] - (BEFORE_BYTES if self.lined else READ_BEHIND_BYTES)), group[1] + self.ahead
+        low, high = max(0, full[0] - self.behind), group[1] + self.ahead
         if self.lined:
             line_end = data.find(b"\n", group[1], high)
             low, high = data.rfind(b"\n", low, full[0]) + 1 or low, high if line_end < 0 else line_end
         elif high < len(data):
             # Half a value would be reported as a secret of its own.
             high = data.rfind(b"\n", full[1], high) + 1 or high
+        match = (full[0] - low, full[1] - low), (group[0] - low, group[1] - low)
+        near = min(high, full[1] + _GLANCE_BYTES)
+        found = _remembered(self, data[low:near], *match) if self.glances else None
+        if found is None or (near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found)):
+            found = _read(self, data[low:high], *match)
         return [
             (entry, (full[0] if self.lined else low + start, low + end), (low + start, low + end))
-            for entry, (start, end) in self._within(
-                data, (low, high), full, group, remember=high - low <= _LINE_BYTES_MAX
-            )
+            for entry, (start, end) in found
         ]
 
-    def _within(self, data: bytes, stretch: Span, full: Span, group: Span, *, remember: bool) -> list[Placed]:
-        low, high = stretch
-        text = data[low:high]
-        if not self.lined and b"\n" not in text:
-            text = text.replace(b"\r", b"\n")  # as old Macs and their spreadsheets end lines
-        read = _remembered if remember else _read
-        return read(self.read, text, (full[0] - low, full[1] - low), (group[0] - low, group[1] - low))
 
-
-def _read(read: Read, text: bytes, full: Span, group: Span) -> list[Placed]:
+def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:
+    if not reader.lined and b"\n" not in text:
+        text = text.replace(b"\r", b"\n")  # as old Macs and their spreadsheets end lines
     return [
         (entry._replace(value=entry.value[:JUDGED_BYTES_MAX]) if len(entry.value) > JUDGED_BYTES_MAX else entry, span)
-        for entry, span in read(text, full, group)
+        for entry, span in reader.read(text, full, group)
         if span[1] - span[0] >= _VALUE_BYTES_MIN
     ]
 
 
-_remembered = lru_cache(_STRETCHES_MAX)(_read)
+_remembered = lru_cache(_GLANCES_MAX)(_read)
 
 
 READERS = {
-    "match": Reader(as_matched, lined=True, ahead=AFTER_BYTES),
-    "login": Reader(login, lined=True, ahead=AFTER_BYTES),
-    "assignment": Reader(assignment, lined=True),
-    "record": Reader(record, glances=True),
-    "declaration": Reader(declaration, glances=True),
+    "match": Reader(as_matched, lined=True, behind=BEFORE_BYTES, ahead=AFTER_BYTES, glances=True),
+    "login": Reader(login, lined=True, behind=BEFORE_BYTES, ahead=AFTER_BYTES, glances=True),
+    "assignment": Reader(assignment, lined=True, behind=BEFORE_BYTES, glances=True),
+    "record": Reader(record, behind=FIELDS_BEHIND_BYTES, glances=True),
+    "declaration": Reader(declaration, behind=FIELDS_BEHIND_BYTES, glances=True),
     "command": Reader(command),
     "call": Reader(call),
     "table": Reader(table),
