@@ -38,7 +38,11 @@ _FORMS = {
         r".*(?:00000000-|0102030405|11223344|2233445566|(?i:a1b2c3d4|1a2b3c4d|abcd.?efgh))",
     ),
     # The UUIDs of encyclopedias and of Swagger, the client of RFC 6749, the pass phrase of xkcd 936
-    "sample": (r"123e4567-e89b|550e8400-e29b|3fa85f64-5717|12345678-|czZCaGRSa3F0Mz|(?i:correct.?horse.?battery)",),
+    "sample": (
+        r"123e4567-e89b|550e8400-e29b|3fa85f64-5717|12345678-|czZCaGRSa3F0Mz|(?i:correct.?horse.?battery)",
+        # Plain words, of which one says what the value stands for
+        r"(?:[a-z]+[ -])*(?:secret|password)(?:[ -][a-z]+)*!?\Z",
+    ),
     "label": (rf"(?i:(?:.*[ -])?(?:{_TRANSLATED}))(?:[:?!.]?\Z|[a-z]{{0,2}} |-\D+\Z)",),
     "message": (r"[^ ]+ .*[.?:]\Z",),
     "address": (
