@@ -80,7 +80,10 @@ FORMS: list[tuple[str, list[Hit]]] = [
     (json.dumps({"findings": [KING]}), [Hit("a", 6, 6, "r", 8.0)]),
     ("\n".join(map(json.dumps, (KING, {"findings": 1}, {"audit": {}}))), [Hit("a", 6, 6, "r", 8.0)]),
     ("\n".join(map(json.dumps, (BETTER, {"scan": {}, "schema_version": "1"}))), [Hit("a", 1, 2, "r", 2.0)]),
-    (json.dumps({"finding": {"rule_id": "r", "location": {"path": "a.p12"}}}), [Hit("a.p12", 1, 1, "r", 5.0)]),
+    (
+        json.dumps({"finding": {"rule_id": "r", "confidence": "medium", "location": {"path": "a.p12"}}}),
+        [Hit("a.p12", 1, 1, "r", 5.0)],
+    ),
     (json.dumps([{"RuleID": "r", "File": "a", "StartLine": 3, "EndLine": 5}]), [Hit("a", 3, 5, "r", 5.0)]),
     (
         json.dumps({"results": {"a": [{"type": "Secret Keyword", "line_number": 9}]}}),

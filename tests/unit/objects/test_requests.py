@@ -196,14 +196,18 @@ def test_policies_that_make_no_sense(wrong: dict[str, Any]) -> None:
 def test_permits() -> None:
     """No more requests at once than permits, whoever asks; all are given back, after errors too."""
     lock, now, most = threading.Lock(), 0, 0
-    barrier = threading.Event()
+    full, never = threading.Event(), threading.Event()
 
     def request() -> None:
         nonlocal now, most
         with lock:
             now += 1
             most = max(most, now)
-        barrier.wait(0.05)
+            if now == REQUESTS_AT_ONCE:
+                full.set()
+        # On a busy machine threads start slowly: none leaves before all permits were taken.
+        full.wait(10)
+        never.wait(0.05)
         with lock:
             now -= 1
         raise ValueError
