@@ -29,9 +29,15 @@ def start_child(name: str, work: Callable[[], object], failed: Callable[[BaseExc
     # A signal between the fork and the child's own handlers would be taken for the parent's: it waits.
     before = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
     try:
-        process.start()
-    finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        try:
+            process.start()
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, before)
+    except BaseException:
+        # The handler of a signal that has waited raises here, and the caller cannot end what it never got.
+        if process.pid is not None:
+            end_child(process)
+        raise
     return process
 
 

@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+import multiprocessing
 import signal
 import subprocess
 import sys
+import time
+from collections.abc import Iterable
 
+import pytest
+
+from gossip.flows.process.child import start_child
 from tests.support.cli import TIMEOUT_SECONDS, environment
 
 PARENT = """
@@ -62,3 +68,19 @@ for work in (int, lambda: fail(RetryableError("later")), lambda: fail(PermanentE
         print(err, err.lasting)
 """
     assert run(code) == (0, "None\nlater False\nnever True\na process beside ended with status 7 False\n")
+
+
+def test_a_signal_that_waited_for_the_fork_leaves_no_child(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its handler raises before the caller has the child, which would then be waited for at exit, for ever."""
+    mask, before = signal.pthread_sigmask, set(multiprocessing.active_children())
+
+    def interrupted(how: int, numbers: Iterable[int]) -> object:
+        earlier = mask(how, numbers)
+        if how == signal.SIG_SETMASK:
+            raise InterruptedError
+        return earlier
+
+    monkeypatch.setattr(signal, "pthread_sigmask", interrupted)
+    with pytest.raises(InterruptedError):
+        start_child("late", lambda: time.sleep(3), lambda _err: None)
+    assert set(multiprocessing.active_children()) <= before
