@@ -20,8 +20,9 @@ class Lineage:
     data: bytes | None
     """None: no longer held."""
     base: Lineage | None = None
-    copies: Callable[[], Iterable[tuple[int, int, int]]] | None = None
-    """(start, start in the base, size) of what was copied from the base; set where `base` is."""
+    copies: Callable[[], Iterable[tuple[int, int, int]] | bytes] | None = None
+    """(start, start in the base, size) of what was copied from the base, or the bytes of an `array("q")` of these; set
+    where `base` is."""
     cause: str = "no-delta"
     """Why there is no base."""
     awaited: bool = False

@@ -66,7 +66,7 @@ class Base(NamedTuple):
     """Of the document that ranges were copied from, as `Detector.search` gave them."""
     size: int
     """Its bytes."""
-    copies: Iterable[Copy]
+    copies: Iterable[Copy] | bytes
     """In the order of the result, without overlaps in it."""
 
 
@@ -167,7 +167,9 @@ class Detector:
         if base is None:
             hits = self._prefilter.hits(data)
         else:
-            hits = self._moved(data, base.hits, *neighbourhoods(base.copies, len(data), base.size))
+            flat = iter(array("q", base.copies)) if isinstance(base.copies, bytes) else None
+            copies = zip(flat, flat, flat, strict=True) if flat else base.copies
+            hits = self._moved(data, base.hits, *neighbourhoods(copies, len(data), base.size))  # type: ignore[arg-type]
         return None if hits is None else array("Q", hits)
 
     def confirm(self, data: bytes, places: array[int] | None) -> Scanned:

@@ -21,6 +21,7 @@ EXIT_CODES = (
 ENVIRONMENT = (
     ("GOSSIP_CACHE_DIR", "Where compiled rules are kept; default: gossip in the user's cache folder."),
     ("GOSSIP_GIT_TOKEN, GOSSIP_GIT_USER, GOSSIP_GIT_SSH_KEY", "Logins for repositories on a server."),
+    ("GOSSIP_NATIVE", "0: run in Python what is also written in C; slower, with equal results."),
     ("GOSSIP_STATE", "The state folder of commands that are given none."),
     ("GOSSIP_STORE_PATIENCE", "Seconds for which a store that gives no answer is waited for; default: 180."),
     ("NO_COLOR", "If set, nothing is coloured."),

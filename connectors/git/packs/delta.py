@@ -2,7 +2,18 @@
 
 from __future__ import annotations
 
+from array import array
+from itertools import chain
+
+from gossip.connectors.git.native import in_c
+
 _COPY_BYTES_DEFAULT = 0x10000
+
+
+@in_c
+def copied(delta: bytes, size: int) -> bytes:
+    """`copies_of`, as numbers of 64 bits in a row."""
+    return array("q", chain.from_iterable(copies_of(delta, size))).tobytes()
 
 
 def copies_of(delta: bytes, size: int) -> list[tuple[int, int, int]]:

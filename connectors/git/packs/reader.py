@@ -5,8 +5,9 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.packs.delta import copies_of
+from gossip.connectors.git.packs.delta import copied
 from gossip.connectors.git.packs.pack import BLOB, Pack
+from gossip.engine.native import ENGINE, extension
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.observer import INFLATE, UNOBSERVED, Observer
 from gossip.schemas.protocols import Lineage
@@ -23,7 +24,7 @@ HELD_BYTES_MAX = 48 * 1024 * 1024
 STREAM_BYTES_MIN = 16 * 1024 * 1024
 """Larger whole objects without deltas are inflated piece by piece."""
 RESULT_BYTES_MIN = 8 * 1024
-"""A smaller result of a delta is looked at whole in less time than the delta's instructions are read."""
+"""A smaller result of a delta is looked at whole in less time than Python reads the delta's instructions."""
 DELTA_SHARE = 20
 """And so is one that is not so many times its delta."""
 
@@ -127,9 +128,9 @@ class UnitReader:
         base = self._unit.bases[node]
         if base < 0 or base not in self._lineages:
             return Lineage(data)
-        if len(data) < RESULT_BYTES_MIN or len(raw) * DELTA_SHARE > len(data):
+        if not extension(ENGINE) and (len(data) < RESULT_BYTES_MIN or len(raw) * DELTA_SHARE > len(data)):
             return Lineage(data, cause="large-delta")
-        return Lineage(data, self._lineages[base], partial(copies_of, raw, len(data)))
+        return Lineage(data, self._lineages[base], partial(copied, raw, len(data)))
 
     def _keep(self, node: int, data: bytes, lineage: Lineage) -> None:
         """Hold a base for its deltas; let go of the node's own base after its last delta."""
