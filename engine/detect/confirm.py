@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from array import array
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from gossip.engine.detect.gates.table import Gate
 from gossip.engine.detect.judge import Judge
-from gossip.engine.detect.lines import blocks_of, reach_of
+from gossip.engine.detect.lines import Block, reach_of, sifted
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX
 from gossip.engine.rules.patterns import LoosePattern, Pattern
-from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -41,11 +42,10 @@ class Confirmer:
         # Nobody asks for the matches of a rule that is not reported, unless they are a part of another's.
         self._unasked = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
         self._judge = judge
-        self._far = frozenset(i for i, rule in enumerate(rule_set.rules) if not READERS[rule.reader].lined)
-        """Rules whose readers see more than the key of an outcome holds."""
         self._outcomes = Outcomes(rule_set)
         self._probes = program.probes
-        self._reach = reach_of(program.plans)[1]
+        lined, self._reach = reach_of(program.plans)
+        self._lined = bytes(probe.rule in lined for probe in takewhile(lambda one: one.rule >= 0, program.probes))
         self._quiet: dict[bytes, int] = {}
         """By the text of lines: how many candidates the scorer rejects there, where nothing else is to be said of them;
         _LOUD where there is."""
@@ -61,28 +61,29 @@ class Confirmer:
             for low, high in windows[rule]:
                 yield from self._judged(rule, (low, high), buffer, top)
 
-    def known_matches(self, root: Buffer, windows: Windows, lined: Sequence[tuple[int, int]]) -> Iterator[Kept]:
-        """The same in a document, with what equal bytes of earlier ones led to. `lined`: the hits (probe, end) of rules
-        that are asked line by line.
-        """
+    def sift(self, data: bytes, hits: array[int]) -> tuple[array[int], list[Block]]:
+        """The hits of rules that are not asked line by line, and the blocks of the others but for the quiet ones."""
+        others, blocks, rejected = sifted(data, hits, self._lined, self._reach, self._quiet)
+        if rejected:
+            self._suppressed["scorer"] += rejected
+        return array("Q", others), blocks
+
+    def known_matches(self, root: Buffer, windows: Windows, blocks: Iterable[Block]) -> Iterator[Kept]:
+        """As `matches` in a document, with what equal bytes of earlier ones led to."""
         for rule in self._asked(root, windows):
             for low, high in windows[rule]:
                 yield from self._known(rule, low, high, root)
-        data, get, scorer = root.data, self._quiet.get, 0
-        for low, high, first, last, whole in blocks_of(data, lined, self._reach):
-            text = data[low:high] if whole else b""
-            rejected = get(text, _UNKNOWN)
-            if rejected >= 0:
-                scorer += rejected
-                continue
-            rules = sorted({self._probes[number].rule for number, _ in lined[first:last]} - self._unasked)
-            if text and rejected == _UNKNOWN:
+        for low, high, whole, probes in blocks:
+            text = root.data[low:high] if whole else b""
+            rejected = self._quiet.get(text, _UNKNOWN)
+            rules = sorted({self._probes[number].rule for number in probes} - self._unasked)
+            if rejected > 0:  # as earlier in this document
+                self._suppressed["scorer"] += rejected
+            elif text and rejected == _UNKNOWN:
                 yield from self._first_seen(text, rules, low, root)
-            else:
+            elif rejected:
                 for rule in rules:
                     yield from self._known(rule, low, high, root)
-        if scorer:
-            self._suppressed["scorer"] += scorer
 
     def _first_seen(self, text: bytes, rules: Sequence[int], low: int, root: Buffer) -> Iterator[Kept]:
         """Matches in lines that were not seen before; `low` is where their text begins."""
@@ -90,7 +91,7 @@ class Confirmer:
         seen = [self._look(rule, low, high, root) for rule in rules]
         if len(self._quiet) >= QUIET_LINES_MAX:
             self._quiet.clear()
-        if any(outcome.kept or outcome.suppressed.keys() - {"scorer"} for outcome in seen):
+        if not all(outcome.quiet for outcome in seen):
             self._quiet[text] = _LOUD
             for rule, outcome in zip(rules, seen, strict=True):
                 self._outcomes.keep(self._outcomes.window_key(rule, root.data, low, high), outcome)
@@ -100,13 +101,16 @@ class Confirmer:
 
     def _known(self, rule: int, low: int, high: int, root: Buffer) -> Iterable[Kept]:
         """Matches in one window of a document."""
-        if rule in self._far:
-            return self._judged(rule, (low, high), root, root)
-        key = self._outcomes.window_key(rule, root.data, low, high)
-        outcome = self._outcomes.find(key)
+        outcomes = self._outcomes
+        near = outcomes.glance_key(rule, root.data, low, high)
+        outcome, key = outcomes.find(near), None
         if outcome is None:
+            key = outcomes.window_key(rule, root.data, low, high)
+            outcome = outcomes.find(key)
+        if outcome is None:
+            read_on = self._judge.read_on
             outcome = self._look(rule, low, high, root)
-            self._outcomes.keep(key, outcome)
+            outcomes.keep(near if near and outcome.quiet and read_on == self._judge.read_on else key, outcome)
         elif outcome.suppressed:
             add_counts(self._suppressed, outcome.suppressed)
         return outcome.found(low)

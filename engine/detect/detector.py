@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from array import array
 from collections import Counter
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.engine.decode.segment import Segment, segments
@@ -26,7 +27,7 @@ from gossip.engine.detect.match import Match, by_place, without_shadowed
 from gossip.engine.detect.nested import REFUSALS, Budget, children
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more, text_key
 from gossip.engine.detect.parts import Joiner
-from gossip.engine.detect.prefilter import Prefilter, neighbourhoods
+from gossip.engine.detect.prefilter import Prefilter
 from gossip.engine.detect.windows import windows_of
 from gossip.engine.limits import (
     DECODE_DEPTH_MAX,
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
 
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.confirm import Windows
-    from gossip.engine.detect.prefilter import Copy
+    from gossip.engine.detect.pieces import Copy
     from gossip.engine.rules.compiler import Program
     from gossip.engine.rules.model import RuleSet
 
@@ -72,6 +73,7 @@ class Base(NamedTuple):
 
 _NOTHING = Scanned([], Counter())
 """Most documents; shared, so nobody may add to it."""
+_NO_HITS = array("Q")
 
 
 class Detector:
@@ -124,7 +126,7 @@ class Detector:
 
         Costs a quarter of `scan` where documents are small.
         """
-        return not self.everywhere and self._prefilter.hits(data) == []
+        return not self.everywhere and self._prefilter.hits(data) == _NO_HITS
 
     @property
     def everywhere(self) -> bool:
@@ -165,12 +167,9 @@ class Detector:
         there are too many places.
         """
         if base is None:
-            hits = self._prefilter.hits(data)
-        else:
-            flat = iter(array("q", base.copies)) if isinstance(base.copies, bytes) else None
-            copies = zip(flat, flat, flat, strict=True) if flat else base.copies
-            hits = self._moved(data, base.hits, *neighbourhoods(copies, len(data), base.size))  # type: ignore[arg-type]
-        return None if hits is None else array("Q", hits)
+            return self._prefilter.hits(data)
+        copies = base.copies if isinstance(base.copies, bytes) else array("q", chain(*base.copies)).tobytes()
+        return self._moved(data, base.hits, copies, base.size)
 
     def confirm(self, data: bytes, places: array[int] | None) -> Scanned:
         """The result of `scan` for a document of which `search` gave these places. What equal bytes of earlier
@@ -178,9 +177,12 @@ class Detector:
         """
         if places is None:
             return self.scan((data,))
-        root, hits = Buffer(data), self._prefilter.read(places)
+        others, blocks = self._confirmer.sift(data, places)
+        if not others and not blocks and not self.everywhere:
+            return _NOTHING
+        root, hits = Buffer(data), self._prefilter.read(others)
         windows = windows_of(hits.windows, self.program.probes, len(data))
-        plain = list(self._confirmer.known_matches(root, windows, hits.lined))
+        plain = list(self._confirmer.known_matches(root, windows, blocks))
         encoded = hits.encoded
         if not plain and not encoded:
             return _NOTHING
@@ -217,7 +219,7 @@ class Detector:
     def _read(self, data: bytes) -> tuple[Windows, dict[int, list[Hit]]]:
         """Windows by rule and hits by transform."""
         hits = self._prefilter.streamed(data)
-        return windows_of(hits.windows + hits.lined, self.program.probes, len(data)), hits.encoded
+        return windows_of(hits.windows, self.program.probes, len(data)), hits.encoded
 
     def _specific(self, text: bytes) -> Iterator[tuple[int, Found]]:
         """The matches of rules that are neither generic nor parts of others, before any gate."""

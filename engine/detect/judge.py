@@ -46,6 +46,8 @@ class Judge:
         self._rules = rule_set.rules
         self._gates = cache(lambda number: gates_of(rule_set.rules[number]))
         self._witness = witness
+        self.read_on = 0
+        """How often a reader has seen more than a glance."""
 
     def candidates(self, number: int, found: Found, buffer: Buffer) -> list[Candidate]:
         """What a match of the rule with this index puts before the gates: itself, or the entries read there."""
@@ -53,7 +55,8 @@ class Judge:
         full, group = found.spans[0], secret_span(found, rule.secret_group)
         if not rule.scorer:
             return [Candidate(number, rule, buffer, full, group, self.instruments)]
-        read = READERS[rule.reader].entries(buffer.data, full, group)
+        read, enough = READERS[rule.reader].entries(buffer.data, full, group)
+        self.read_on += not enough
         return [Candidate(number, rule, buffer, whole, span, self.instruments, entry) for entry, whole, span in read]
 
     def judge(self, one: Candidate) -> Judged | Gate:

@@ -7,6 +7,7 @@ the whole document and are counted anew.
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -62,6 +63,11 @@ class Outcome:
     size: int = 0
     dropped: dict[str, int] = field(default_factory=dict)
 
+    @property
+    def quiet(self) -> bool:
+        """Whether no candidate got past the scorer, so that no gate has looked at what is around it."""
+        return not self.kept and len(self.suppressed) == ("scorer" in self.suppressed)
+
     def found(self, at: int) -> list[Kept]:
         """The matches, where these bytes begin at `at`."""
         return [one.moved(at) for one in self.kept] if self.kept else self.kept
@@ -84,41 +90,51 @@ class Outcomes:
     """Outcomes by key, the oldest leave first."""
 
     def __init__(self, rule_set: RuleSet) -> None:
-        self._known: dict[bytes, Outcome] = {}
+        self._known: OrderedDict[bytes | None, Outcome] = OrderedDict()
         self._held = 0
-        self._reach = [
-            max(LINE_CONTEXT_BYTES, rule.context.lookbehind if rule.context else 0) + 4 for rule in rule_set.rules
-        ]
-        self._ahead = [READERS[rule.reader].ahead for rule in rule_set.rules]
+        self._rules = rule_set.rules
 
-    def find(self, key: bytes) -> Outcome | None:
+    def find(self, key: bytes | None) -> Outcome | None:
         """What is known under a key."""
         return self._known.get(key)
 
-    def keep(self, key: bytes, outcome: Outcome) -> None:
+    def keep(self, key: bytes | None, outcome: Outcome) -> None:
         """Remember an outcome, if there is none under this key."""
-        if key in self._known:
+        if key is None or key in self._known:
             return
         self._known[key] = outcome
         self._held += 1 + len(outcome.kept)
         while self._held > OUTCOMES_HELD_MAX:
-            oldest = self._known.pop(next(iter(self._known)))
+            oldest = self._known.popitem(last=False)[1]
             self._held -= 1 + len(oldest.kept)
 
-    def window_key(self, rule: int, data: bytes, low: int, high: int) -> bytes:
+    def glance_key(self, rule: int, data: bytes, low: int, high: int) -> bytes | None:
+        """The key of a scored rule's window for an outcome that is quiet, and for which glances were enough."""
+        span = READERS[self._rules[rule].reader].glanced(data, low, high) if self._rules[rule].scorer else None
+        return span and _key(b"glance", rule, data, (low, high), span)
+
+    def window_key(self, rule: int, data: bytes, low: int, high: int) -> bytes | None:
         """The key of a rule's window of a document: the window, and around it the rest of its lines and the line before
-        them, as far as gates look.
+        them, as far as gates look. None where its reader sees more.
         """
-        reach = self._reach[rule]
-        floor, ceiling = max(0, low - reach), min(len(data), high + self._ahead[rule] + reach)
+        reader, context = READERS[self._rules[rule].reader], self._rules[rule].context
+        if not reader.lined:
+            return None
+        reach = max(LINE_CONTEXT_BYTES, context.lookbehind if context else 0) + 4
+        floor, ceiling = max(0, low - reach), min(len(data), high + reader.ahead + reach)
         line = data.rfind(b"\n", floor, low)
         before = data.rfind(b"\n", floor, line) if line > floor else line
         first = floor if before < 0 else min(before, max(floor, low - _BESIDE_BYTES))
         after = data.find(b"\n", high, ceiling)
         last = ceiling if after < 0 else max(after + 1, min(ceiling, high + _BESIDE_BYTES))
-        # Whether the document begins and ends there is a part of what was looked at.
-        head = b"%d %d %d %d %d " % (rule, low - first, high - first, not first, last == len(data))
-        return blake3(head + data[first:last]).digest()
+        return _key(b"window", rule, data, (low, high), (first, last))
+
+
+def _key(kind: bytes, rule: int, data: bytes, window: tuple[int, int], seen: tuple[int, int]) -> bytes:
+    (low, high), (first, last) = window, seen
+    # Whether the document begins and ends there is a part of what was looked at.
+    head = b"%s %d %d %d %d %d " % (kind, rule, low - first, high - first, not first, last == len(data))
+    return blake3(head + data[first:last]).digest()
 
 
 def text_key(child: Buffer, depth: int) -> bytes | None:

@@ -8,7 +8,7 @@ from gossip.engine.decode.transforms import TRANSFORMS, Hit
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Iterable
 
     from gossip.engine.rules.probes import Probe
 
@@ -36,16 +36,11 @@ def windows_of(
     return {rule: _merged(windows) for rule, windows in spans.items()}
 
 
-LINED = -2
-"""In the place of a transform: the expression is that of a rule which is asked line by line."""
-
-
 class ProbeTable:
     """The probes of a program, column by column: what is asked of every hit is asked a million times."""
 
-    def __init__(self, probes: tuple[Probe, ...], lined: Collection[int]) -> None:
-        """`lined`: the rules whose hits are kept apart, see `lines`."""
-        self.transforms = [LINED if probe.rule in lined else probe.transform for probe in probes]
+    def __init__(self, probes: tuple[Probe, ...]) -> None:
+        self.transforms = [probe.transform for probe in probes]
         self.widths = [probe.back for probe in probes]
         self.phases = [probe.phase for probe in probes]
         self.joins = [probe.transform >= 0 and TRANSFORMS[probe.transform].joins for probe in probes]
@@ -62,8 +57,6 @@ class Hits:
     def __init__(self, table: ProbeTable) -> None:
         self.windows: list[tuple[int, int]] = []
         """(probe, end) of rules."""
-        self.lined: list[tuple[int, int]] = []
-        """The same of those that are asked line by line."""
         self._table = table
         self._runs: dict[int, list[Hit]] = {}
         self._stretches: dict[int, list[list[int]]] = {}
@@ -95,8 +88,6 @@ class Hits:
                             last[0] = max(0, start)
                         continue
                 stretches.append([max(0, start), end])
-            elif transform == LINED:
-                self.lined.append((number, end))
             elif transform < 0:
                 self.windows.append((number, end))
             else:

@@ -43,3 +43,6 @@ def twin(name: str) -> Callable[[_Function], _Function]:
         return getattr(extension(name), function.__name__, function)
 
     return chosen
+
+
+in_c = twin(ENGINE)

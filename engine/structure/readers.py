@@ -33,9 +33,9 @@ class Reader(NamedTuple):
     glances: bool = False
     """Its matches are many, and their values near: it reads on only where one goes on beyond a glance."""
 
-    def entries(self, data: bytes, full: Span, group: Span) -> list[tuple[Entry, Span, Span]]:
-        """The entries of a match in `data`, each with what counts as its whole match, and with its value's place. What
-        lies beyond the reader's reach is cut off, so it cannot count.
+    def entries(self, data: bytes, full: Span, group: Span) -> tuple[list[tuple[Entry, Span, Span]], bool]:
+        """The entries of a match in `data`, each with what counts as its whole match, and with its value's place; and
+        whether a glance was enough. What lies beyond the reader's reach is cut off, so it cannot count.
         """
         low, high = max(0, full[0] - self.behind), group[1] + self.ahead
         if self.lined:
@@ -46,13 +46,25 @@ class Reader(NamedTuple):
             high = data.rfind(b"\n", full[1], high) + 1 or high
         match = (full[0] - low, full[1] - low), (group[0] - low, group[1] - low)
         near = min(high, full[1] + _GLANCE_BYTES)
-        found = _remembered(self, data[low:near], *match) if self.glances else None
-        if found is None or (near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found)):
+        found = _remembered(self, data[low:near], *match) if self.glances else []
+        enough = self.glances and not (near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found))
+        if not enough:
             found = _read(self, data[low:high], *match)
         return [
             (entry, (full[0] if self.lined else low + start, low + end), (low + start, low + end))
             for entry, (start, end) in found
-        ]
+        ], enough
+
+    def glanced(self, data: bytes, low: int, high: int) -> Span | None:
+        """All that glances at matches within data[low:high] depend on, and a byte more; None where that is not near."""
+        if not self.glances:
+            return None
+        last = high + _GLANCE_BYTES
+        if not self.lined:  # a line that does not end within the reader's reach would be cut off
+            last = data.find(b"\n", last, low + self.ahead)
+            if last < 0 and len(data) > low + self.ahead:
+                return None
+        return max(0, low - self.behind - 1), len(data) if last < 0 else min(len(data), last + 1)
 
 
 def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:

@@ -60,5 +60,5 @@ def test_readers_take_any_match(text: bytes, data: st.DataObject) -> None:
     """Rules of users may hand them anything; what they give lies in the text."""
     first, start, end, last = sorted(data.draw(st.integers(0, len(text))) for _ in range(4))
     for reader in READERS.values():
-        for _, _, (low, high) in reader.entries(text, (first, last), (start, end)):
+        for _, _, (low, high) in reader.entries(text, (first, last), (start, end))[0]:
             assert 0 <= low < high <= len(text)

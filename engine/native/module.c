@@ -1,0 +1,36 @@
+/* The module `_engine`: the list of its functions. Each has a twin of the same name in Python, which says what it does. */
+
+#include "engine.h"
+
+void grow(Growing *all, const void *more, size_t size) {
+    if (all->failed || !size) return;
+    if (size > all->room - all->size) {
+        size_t room = 2 * (all->size + size) + 256;
+        char *bytes = PyMem_Realloc(all->bytes, room);
+        if (!bytes) {
+            all->failed = 1;
+            return;
+        }
+        all->bytes = bytes;
+        all->room = room;
+    }
+    memcpy(all->bytes + all->size, more, size);
+    all->size += size;
+}
+
+PyObject *bytes_of(Growing *all) {
+    PyObject *bytes = all->failed ? PyErr_NoMemory() : PyBytes_FromStringAndSize(all->bytes, all->size);
+    PyMem_Free(all->bytes);
+    return bytes;
+}
+
+static PyMethodDef functions[] = {
+    {"assembled", assembled, METH_VARARGS, NULL},
+    {"neighbourhoods", neighbourhoods, METH_VARARGS, NULL},
+    {"sifted", sifted, METH_VARARGS, NULL},
+    {NULL, NULL, 0, NULL},
+};
+
+static struct PyModuleDef module = {PyModuleDef_HEAD_INIT, .m_name = "_engine", .m_methods = functions};
+
+PyMODINIT_FUNC PyInit__engine(void) { return PyModuleDef_Init(&module); }
