@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 
 UNIT_BYTES = 2 * 1024 * 1024
 UNIT_NODES_MAX = 4096
+_VERSIONS_MIN, _GROWTH_MAX = 64, 12
+"""Where a family is cut, its bases are rebuilt and searched once more. So the unit of large blobs grows until it has so
+many of them, up to so many times UNIT_BYTES."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +124,7 @@ def plan_pack(
         if kind != BLOB or tree.parents[root] != NONE:
             continue
         size = headers.sizes[root]
+        most = min(max(UNIT_BYTES, size * _VERSIONS_MIN), UNIT_BYTES * _GROWTH_MAX)
         stack = [root]
         while stack:
             node = stack.pop()
@@ -132,7 +136,7 @@ def plan_pack(
                 builder.bytes += size  # members of a family resemble its root in size
             if tree.last[node] >= 0:
                 stack.extend(tree.children(node))
-            if builder.bytes >= UNIT_BYTES or len(builder.wanted) >= UNIT_NODES_MAX:
+            if builder.bytes >= (most if stack else UNIT_BYTES) or len(builder.wanted) >= UNIT_NODES_MAX:
                 yield builder.unit()
         builder.placed.clear()
     if builder.wanted:

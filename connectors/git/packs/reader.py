@@ -138,7 +138,8 @@ class UnitReader:
         if base >= 0:
             self._waiting[base] -= 1
             if not self._waiting[base]:
-                self._drop(base)
+                # The lineage keeps its data for whoever looks at this last delta.
+                self._held_bytes -= len(self._held.pop(base, b""))
                 self._lineages.pop(base, None)
         if self._waiting[node]:
             self._lineages[node] = lineage
