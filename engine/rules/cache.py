@@ -1,8 +1,10 @@
-"""Compiled programs on disk, so that a warm start takes milliseconds. Whatever is wrong with a file is a miss.
+"""The built-in rules and compiled programs on disk, so that a warm start takes milliseconds. Whatever is wrong with a
+file is a miss.
 
-A file holds a magic, the digest of the rest, the header's length, the header and the database. Its name is the digest
-of everything the program depends on. It is written to a temporary name and renamed, so readers never see half of one.
-A database is code for Vectorscan, which believes it: one that another user wrote, or could have changed, is a miss.
+A file holds a magic, the digest of the rest, the header's length, the header and, of a program, the database. Its name
+is the digest of everything that it depends on. It is written to a temporary name and renamed, so readers never see half
+of one. A database is code for Vectorscan, which believes it: a file that another user wrote, or could have changed, is
+a miss.
 """
 
 from __future__ import annotations
@@ -11,25 +13,46 @@ import contextlib
 import os
 import platform
 import stat
-import tempfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 import hyperscan
+from blake3 import blake3
 
 from gossip.engine.identity import HASH_BYTES, TAG_CACHE, derive, u64, var
-from gossip.engine.rules.compiler import PROGRAM_FORMAT, Program, compile_rules, load_database
+from gossip.engine.rules.compiler import PROGRAM_FORMAT, Program, compile_rules, preload_database
+from gossip.engine.rules.stored import restored_rules, stored_rules
+from gossip.engine.scorer.model import scorer_version
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
     from gossip.schemas.detection import DecodeMode
 
+T = TypeVar("T")
 Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]
 """Called before rules are compiled, which takes seconds. What it returns is entered for that time."""
 
 _MAGIC = b"GOSSIPDB"
 _OTHERS_WRITE = stat.S_IWGRP | stat.S_IWOTH
+_PACKAGE = Path(__file__).parent
+_RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py")
+"""The built-in rules, and the code that says what they mean."""
+
+
+def cached_builtin(folder: Path | None) -> RuleSet:
+    """The built-in rules with their fingerprints, from `folder` where it has them, else read and stored there."""
+    key = _builtin_key()
+    path = None if folder is None else folder / f"{key.hex()}.rules"
+    rules = None if path is None else _read(path, key, lambda header, _: restored_rules(header))
+    if rules is None:
+        from gossip.engine.rules.loader import load_builtin
+
+        rules = load_builtin()
+        if path is not None:
+            with contextlib.suppress(OSError):
+                _write(path, key, stored_rules(rules))
+    return rules
 
 
 def cached_program(
@@ -48,13 +71,27 @@ def cached_program(
             return compile_rules(rule_set, decode, beside)
     key = _key(rule_set, decode, beside)
     path = folder / f"{key.hex()}.program"
-    program = _read(path, key)
+    program = _read(path, key, _program)
     if program is None:
         with compiling() or contextlib.nullcontext():
             program = compile_rules(rule_set, decode, beside)
         with contextlib.suppress(OSError):
-            _write(path, key, program)
+            _write(path, key, program.header(), program.database)
     return program
+
+
+def _program(header: bytes, database: bytes) -> Program:
+    preload_database(database)
+    return Program.from_parts(header, database)
+
+
+def _builtin_key() -> bytes:
+    # A rule knows its file by the whole path.
+    digest = blake3(var(os.fsencode(_PACKAGE)) + scorer_version().encode(), derive_key_context=TAG_CACHE)
+    for pattern in _RULE_SOURCES:
+        for path in sorted(_PACKAGE.glob(pattern), key=str):
+            digest.update(var(os.fsencode(path.name)) + var(path.read_bytes()))
+    return digest.digest()
 
 
 def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -> bytes:
@@ -66,30 +103,29 @@ def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -
     return derive(TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others))
 
 
-def _digest(key: bytes, rest: bytes) -> bytes:
+def _digest(key: bytes, header: bytes, database: bytes) -> bytes:
     # With the key, so that a file under another one's name is a miss.
-    return derive(TAG_CACHE, key, rest)
+    return blake3(key + u64(len(header)), derive_key_context=TAG_CACHE).update(header).update(database).digest()
 
 
-def _read(path: Path, key: bytes) -> Program | None:
+def _read(path: Path, key: bytes, make: Callable[[bytes, bytes], T]) -> T | None:
+    """What is made of the header and the database of a file; None for a miss."""
     try:
         with path.open("rb") as file:
-            if not _own(os.fstat(file.fileno())):
+            status = os.fstat(file.fileno())
+            if not _own(status) or file.read(len(_MAGIC)) != _MAGIC:
                 return None
-            raw = file.read()
+            digest, length = file.read(HASH_BYTES), int.from_bytes(file.read(8), "little")
+            # With its size, the database is read to where it stays; else it would be copied once more.
+            header, database = file.read(min(length, status.st_size)), file.read(status.st_size)
     except OSError:
         return None
-    start = len(_MAGIC) + HASH_BYTES
-    rest = raw[start:]
-    if raw[: len(_MAGIC)] != _MAGIC or raw[len(_MAGIC) : start] != _digest(key, rest):
+    if digest != _digest(key, header, database) or length != len(header):
         return None
-    length = int.from_bytes(rest[:8], "little")
     try:
-        program = Program.from_parts(rest[8 : 8 + length], rest[8 + length :])
-        load_database(program.database)
+        return make(header, database)
     except (ValueError, LookupError, TypeError, hyperscan.error):
         return None  # another version's layout, or another processor's code
-    return program
 
 
 def _own(file: os.stat_result) -> bool:
@@ -97,14 +133,14 @@ def _own(file: os.stat_result) -> bool:
     return not hasattr(os, "geteuid") or (file.st_uid in {0, os.geteuid()} and not file.st_mode & _OTHERS_WRITE)
 
 
-def _write(path: Path, key: bytes, program: Program) -> None:
-    header = program.header()
-    rest = u64(len(header)) + header + program.database
+def _write(path: Path, key: bytes, header: bytes, database: bytes = b"") -> None:
+    import tempfile
+
     path.parent.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(dir=path.parent, prefix=".program-")
     try:
         with os.fdopen(handle, "wb") as file:
-            file.write(_MAGIC + _digest(key, rest) + rest)
+            file.writelines((_MAGIC, _digest(key, header, database), u64(len(header)), header, database))
         Path(name).replace(path)
     except OSError:
         Path(name).unlink(missing_ok=True)

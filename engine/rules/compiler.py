@@ -8,13 +8,14 @@ rule is confirmed over whole documents.
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass, replace
+from array import array
+from contextlib import suppress
+from dataclasses import astuple, dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 import hyperscan
 
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, MATCH_BYTES_MAX, NEAR_BYTES_MAX, SCORED_BYTES_MAX
-from gossip.engine.rules.anchors import derive
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, Probe, encoded_expressions
 from gossip.engine.rules.syntax.forms import (
@@ -35,10 +36,12 @@ if TYPE_CHECKING:
     from gossip.engine.rules.model import Allowlist, Rule, RuleSet
     from gossip.schemas.detection import DecodeMode
 
-PROGRAM_FORMAT = 10
+PROGRAM_FORMAT = 11
 """Part of the cache key: raise it when a program's fields change their meaning, or the same rules compile to others."""
 _TELLING_BYTES_MIN = 4
 """A shorter beginning of a pattern would be found everywhere."""
+_PRELOADED: list[tuple[bytes, Any]] = []
+"""At most one database that nobody uses yet, and what it was made of."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,23 +84,17 @@ class Program:
         """All but the database, as JSON."""
         # Nearly all forms of encoded literals mean one of a few things.
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
-        fields = {"plans": [asdict(p) for p in self.plans], "near": self.near}
-        fields |= {"kinds": list(kinds), "probes": [kinds[probe] for probe in self.probes]}
-        return json.dumps(fields, separators=(",", ":")).encode()
+        numbers = array("I", map(kinds.__getitem__, self.probes)).tobytes().hex()
+        plans = [astuple(plan) for plan in self.plans]
+        return json.dumps([plans, list(kinds), numbers, self.near], separators=(",", ":")).encode()
 
     @classmethod
     def from_parts(cls, header: bytes, database: bytes) -> Program:
         """The inverse of `header`. Raises ValueError, LookupError or TypeError for what is no header and database."""
-        fields = json.loads(header)
-        plans = tuple(_plan_from(entry) for entry in fields["plans"])
-        kinds = [Probe(*kind) for kind in fields["kinds"]]
-        return cls(plans, tuple([kinds[number] for number in fields["probes"]]), database, fields["near"])
-
-
-def _plan_from(fields: dict[str, Any]) -> RulePlan:
-    breaks = fields["breaks"]
-    plain: dict[str, Any] = {"most": tuple(fields["most"]), "breaks": None if breaks is None else tuple(breaks)}
-    return RulePlan(**fields | plain)
+        rows, kinds, numbers, near = json.loads(header)
+        plans = tuple(RulePlan(*[tuple(x) if type(x) is list else x for x in row]) for row in rows)  # type: ignore[arg-type]
+        probes = [Probe(*kind) for kind in kinds]
+        return cls(plans, tuple(map(probes.__getitem__, array("I", bytes.fromhex(numbers)))), database, near)
 
 
 def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None) -> Program:
@@ -105,6 +102,8 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
 
     `beside`: rules whose literals give encoded text away too, although they are not compiled.
     """
+    from gossip.engine.rules.anchors import derive  # a start that finds its program on disk needs none of it
+
     for allowlist in rule_set.allowlists:
         _check_allowlist(allowlist, rule_set.source)
     nodes: list[Node | None] = []
@@ -283,6 +282,12 @@ def _caseless(byte: int) -> Node:
     return Atom(mask)
 
 
+def preload_database(serialized: bytes) -> None:
+    """Load a database now, for the first who asks for it. Raises hyperscan.error where this machine cannot run it."""
+    if serialized:
+        _PRELOADED[:] = [(serialized, load_database(serialized))]
+
+
 def load_database(serialized: bytes) -> Any:
     """A Vectorscan database of a program with a scratch space of its own; None where it has no expression.
 
@@ -290,6 +295,10 @@ def load_database(serialized: bytes) -> Any:
     """
     if not serialized:
         return None
+    with suppress(IndexError):  # one step, so that no two threads get it
+        origin, ready = _PRELOADED.pop()
+        if origin is serialized:
+            return ready
     database = hyperscan.loadb(serialized, mode=hyperscan.HS_MODE_BLOCK)
     database.scratch = hyperscan.Scratch(database)
     return database

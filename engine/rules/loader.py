@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -60,6 +61,11 @@ def load_builtin() -> RuleSet:
 
 def _builtin(loading: Loading) -> RuleSet:
     loading.defaults = True
+    if loading.builtin is not None:
+        kept = loading.builtin()
+        loading.known.update(rule.id for rule in kept.rules)
+        loading.renamed |= {name: rule.id for rule in kept.rules for name in rule.formerly}
+        return kept
     families = [_load(path, 0, loading) for path in sorted(BUILTIN_DIR.glob("*.toml"))]
     rules = [rule for family in families for rule in family.rules]
     shared = tuple(allowlist for family in families for allowlist in family.allowlists)
@@ -96,14 +102,19 @@ def references(path: Path | None = None) -> dict[str, tuple[str, ...]]:
     return {rule.id: rule.references for rule in rules.rules}
 
 
-def load_selected(path: Path | None, enabled: tuple[str, ...] = (), disabled: tuple[str, ...] = ()) -> RuleSet:
+def load_selected(
+    path: Path | None,
+    enabled: tuple[str, ...] = (),
+    disabled: tuple[str, ...] = (),
+    builtin: Callable[[], RuleSet] = load_builtin,
+) -> RuleSet:
     """The rules of a file (None: the built-in ones) that are enabled (all, if none is named) and not disabled.
 
     Each selector is `ID`, `tag:NAME` or `file:NAME`. Raises MisuseError as `load_file` does, and for a selector that
     names no rule. Rules whose id is disabled need not be understood.
     """
-    loading = Loading(left_out=frozenset(disabled))
-    whole = load_file(path, loading) if path is not None else load_builtin()
+    loading = Loading(left_out=frozenset(disabled), builtin=builtin)
+    whole = load_file(path, loading) if path is not None else builtin()
     check_selectors(whole.rules, enabled, "--enable-rule", loading.known)
     check_selectors(whole.rules, disabled, "--disable-rule", loading.known)
     return selected(whole, enabled, disabled)

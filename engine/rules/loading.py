@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from gossip.schemas.errors import MisuseError
+
+if TYPE_CHECKING:
+    from gossip.engine.rules.model import RuleSet
 
 T = TypeVar("T")
 
@@ -29,6 +32,8 @@ class Loading:
     """What of a rule of another tool has no counterpart here and changes nothing."""
     warnings: list[str] = field(default_factory=list)
     """What of a file has no effect although somebody wrote it for one: a scan says that too."""
+    builtin: Callable[[], RuleSet] | None = None
+    """Gives the built-in rules without reading their files."""
 
     def refuse(self, err: MisuseError) -> None:
         """Raise, or remember."""

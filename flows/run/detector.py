@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING
 from gossip.engine.detect.delta import first_look
 from gossip.engine.detect.detector import Detector
 from gossip.engine.limits import DECODE_DEPTH_MAX, SEGMENT_BYTES
-from gossip.engine.rules.cache import Compiling, cached_program
-from gossip.engine.rules.loader import load_selected
+from gossip.engine.rules.cache import Compiling, cached_builtin, cached_program
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
@@ -22,8 +21,14 @@ if TYPE_CHECKING:
 
 def load_rules(config: ScanConfig) -> RuleSet:
     """The run's rules. Raises MisuseError."""
-    path = Path(config.rules) if config.rules else None
-    rules = load_selected(path, config.enabled_rules, config.disabled_rules)
+    builtin = partial(cached_builtin, _folder(config))
+    if config.rules or config.enabled_rules or config.disabled_rules:
+        from gossip.engine.rules.loader import load_selected
+
+        path = Path(config.rules) if config.rules else None
+        rules = load_selected(path, config.enabled_rules, config.disabled_rules, builtin)
+    else:
+        rules = builtin()
     return rules if config.allow_comments else replace(rules, allow_comments=False)
 
 
@@ -45,8 +50,11 @@ def build_first_look(config: ScanConfig, detector: Detector, again: frozenset[in
     return _maker(config, first_look(detector.rule_set, again), beside, nullcontext)()
 
 
+def _folder(config: ScanConfig) -> Path | None:
+    return Path(config.cache_folder) if config.cache_folder else None
+
+
 def _maker(config: ScanConfig, rules: RuleSet, beside: RuleSet | None, compiling: Compiling) -> Callable[..., Detector]:
-    folder = Path(config.cache_folder) if config.cache_folder else None
-    program = cached_program(rules, folder, config.decode, beside, compiling)
+    program = cached_program(rules, _folder(config), config.decode, beside, compiling)
     depth = DECODE_DEPTH_MAX if config.decode_depth is None else config.decode_depth
     return partial(Detector, rules, program, segment_bytes=config.segment_bytes or SEGMENT_BYTES, decode_depth=depth)

@@ -2,14 +2,16 @@ from __future__ import annotations
 
 import multiprocessing
 import os
+import shutil
 from pathlib import Path
 
 import pytest
 
 from gossip.engine.detect.detector import Detector
-from gossip.engine.rules import cache
-from gossip.engine.rules.cache import cached_program
-from gossip.engine.rules.compiler import Program, compile_rules
+from gossip.engine.rules import cache, loader
+from gossip.engine.rules.cache import cached_builtin, cached_program
+from gossip.engine.rules.compiler import Program, compile_rules, load_database
+from gossip.engine.rules.loader import load_builtin, load_selected
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
 from gossip.schemas.detection import DecodeMode
 from gossip.schemas.errors import MisuseError
@@ -108,7 +110,7 @@ def test_damaged_file_is_a_miss_and_is_replaced(tmp_path: Path, compiled: list[R
 def rest_of(header: bytes, database: bytes) -> bytes:
     """A file's content with a right digest, whatever it holds."""
     rest = len(header).to_bytes(8, "little") + header + database
-    return b"GOSSIPDB" + cache._digest(cache._key(RULES, "anchors"), rest) + rest
+    return b"GOSSIPDB" + cache._digest(cache._key(RULES, "anchors"), header, database) + rest
 
 
 @pytest.mark.parametrize(
@@ -117,11 +119,11 @@ def rest_of(header: bytes, database: bytes) -> bytes:
         (b"", b""),
         (b"[]", b""),
         (b"null", b""),
-        (b"{}", b""),
-        (b'{"plans": [{}], "probes": []}', b""),
-        (b'{"plans": [], "probes": [[1]]}', b""),
-        (b'{"plans": [], "probes": 3}', b""),
-        (b'{"plans": [], "probes": []}', b"not a database"),
+        (b'{"plans": [], "probes": []}', b""),
+        (b'[[[]], [], "", true]', b""),
+        (b'[[], [[1]], "", true]', b""),
+        (b'[[], [], "01000000", true]', b""),
+        (b'[[], [], "", true]', b"not a database"),
         (b"\xff", b""),
     ],
 )
@@ -181,7 +183,7 @@ def write_often(folder: Path) -> None:
     program = compile_rules(RULES)
     path = folder / f"{cache._key(RULES, 'anchors').hex()}.program"
     for _ in range(150):
-        cache._write(path, cache._key(RULES, "anchors"), program)
+        cache._write(path, cache._key(RULES, "anchors"), program.header(), program.database)
 
 
 def test_two_writers_and_a_reader(tmp_path: Path) -> None:
@@ -194,9 +196,62 @@ def test_two_writers_and_a_reader(tmp_path: Path) -> None:
         writer.start()
     reads = set()
     while any(writer.is_alive() for writer in writers):
-        reads.add(cache._read(path, cache._key(RULES, "anchors")))
+        reads.add(cache._read(path, cache._key(RULES, "anchors"), Program.from_parts))
     for writer in writers:
         writer.join()
     assert [writer.exitcode for writer in writers] == [0, 0]
     assert reads == {program}
     assert list(tmp_path.iterdir()) == [path]
+
+
+def test_each_detector_has_a_database_of_its_own(tmp_path: Path) -> None:
+    """The one that was loaded to check the file goes to the first alone: a scratch space is for one thread."""
+    cached_program(RULES, tmp_path)
+    program = cached_program(RULES, tmp_path)
+    assert load_database(program.database) is not load_database(program.database)
+
+
+@pytest.fixture
+def parsed(monkeypatch: pytest.MonkeyPatch) -> list[RuleSet]:
+    """One entry for each time that the files of the built-in rules were read; they hold RULES here."""
+    calls: list[RuleSet] = []
+    monkeypatch.setattr(loader, "load_builtin", lambda: calls.append(RULES) or RULES)  # type: ignore[func-returns-value]
+    return calls
+
+
+def test_kept_rules_are_the_built_in_ones(tmp_path: Path) -> None:
+    """With their files and fingerprints, and so is what a file makes of them."""
+    cached_builtin(tmp_path / "cache")
+    kept, read = cached_builtin(tmp_path / "cache"), load_builtin()
+    assert (kept, kept.policy_hash, kept.warnings) == (read, read.policy_hash, read.warnings)
+    assert [(r.source, r.fingerprint) for r in kept.rules] == [(r.source, r.fingerprint) for r in read.rules]
+    own = tmp_path / "own.toml"
+    own.write_text(f'[extend]\nuseDefault = true\n[[rules]]\nid = "{read.rules[0].id}"\nentropy = 1\n')
+    assert load_selected(own, builtin=lambda: kept) == loader.load_file(own) != read
+
+
+@pytest.mark.parametrize("harm", ["none", "writable", *sorted(harmed(bytes(99)))])
+def test_harmed_rules_are_read_anew(tmp_path: Path, parsed: list[RuleSet], harm: str) -> None:
+    """Once: the file is replaced."""
+    cached_builtin(tmp_path)
+    path = entry(tmp_path)
+    path.write_bytes(harmed(path.read_bytes()).get(harm, path.read_bytes()))
+    path.chmod(0o602 if harm == "writable" else 0o600)
+    assert [cached_builtin(tmp_path), cached_builtin(tmp_path)] == [RULES, RULES]
+    assert len(parsed) == (1 if harm == "none" else 2)
+
+
+@pytest.mark.parametrize("changed", ["builtin/*.toml", "loader.py", "filters/split.py"])
+def test_changed_rule_file_is_noticed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, parsed: list[RuleSet], changed: str
+) -> None:
+    """By its bytes, whatever its size and time say; and so is a change of the code that reads it."""
+    package = shutil.copytree(cache._PACKAGE, tmp_path / "rules")
+    monkeypatch.setattr(cache, "_PACKAGE", package)
+    cached_builtin(tmp_path / "cache")
+    path = next(package.glob(changed))
+    before = path.stat()
+    path.write_bytes(path.read_bytes()[:-1] + b" ")
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+    cached_builtin(tmp_path / "cache")
+    assert len(parsed) == 2

@@ -1,0 +1,45 @@
+"""A rule set as JSON, with its fingerprints: quick to read, for nothing in it is checked again."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import fields
+from typing import Any
+
+from gossip.engine.rules.model import Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet
+
+_KINDS: dict[str, type] = {
+    kind.__name__: kind for kind in (Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet)
+}
+_KIND = ""
+"""The key under which an object names its class."""
+
+
+def stored_rules(rule_set: RuleSet) -> bytes:
+    """What `restored_rules` reads."""
+    fingerprints = [rule.fingerprint.hex() for rule in rule_set.rules]
+    return json.dumps([rule_set, fingerprints], default=_plain, separators=(",", ":")).encode()
+
+
+def restored_rules(stored: bytes) -> RuleSet:
+    """The inverse of `stored_rules`. Raises ValueError, LookupError or TypeError for what that has not written."""
+    rule_set, fingerprints = json.loads(stored, object_hook=_made)
+    if not isinstance(rule_set, RuleSet):
+        raise TypeError("no rule set")
+    for rule, fingerprint in zip(rule_set.rules, fingerprints, strict=True):
+        vars(rule)["fingerprint"] = bytes.fromhex(fingerprint)  # where the cached property looks
+    return rule_set
+
+
+def _plain(value: Any) -> dict[str, Any]:
+    said = {one.name: getattr(value, one.name) for one in fields(value) if getattr(value, one.name) != one.default}
+    return {_KIND: type(value).__name__, **said}
+
+
+def _made(said: dict[str, Any]) -> object:
+    kind = _KINDS[said.pop(_KIND)]
+    return kind(**{name: _tuples(value) if type(value) is list else value for name, value in said.items()})
+
+
+def _tuples(values: list[Any]) -> tuple[Any, ...]:
+    return tuple([_tuples(value) if type(value) is list else value for value in values])
