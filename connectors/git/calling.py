@@ -15,8 +15,6 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-import pygit2
-
 from gossip.connectors.git.detect import common_folder, enclosing, git_folder, is_git_folder, small_text
 from gossip.connectors.git.quoting import QUOTED, unquoted
 from gossip.connectors.git.repository import Surroundings
@@ -106,6 +104,8 @@ def _worktree(folder: str, environment: Mapping[str, str]) -> str:
 
 def _setting(folder: str, name: str) -> str:
     """A setting of a repository itself; nothing where it has none."""
+    import pygit2
+
     try:
         return str(pygit2.Config(os.path.join(folder, "config"))[name])
     except (KeyError, ValueError, pygit2.GitError):

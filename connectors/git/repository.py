@@ -7,7 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.checkout.libgit2 import File, LibGit2, UnknownFormatError
+from gossip.connectors.git.checkout.plain import Plain, plain_repository
 from gossip.connectors.git.checkout.worktree import Worktree
 from gossip.connectors.git.detect import common_folder, is_repository, small_text
 from gossip.connectors.git.history.graph import parse_commit
@@ -21,6 +21,8 @@ from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
+    from gossip.connectors.git.checkout.index import File
+    from gossip.connectors.git.checkout.libgit2 import LibGit2
     from gossip.connectors.git.checkout.unassisted import Unassisted
     from gossip.schemas.units import Target
 
@@ -176,7 +178,12 @@ class Repository:
         return Checkout(sorted(paths), [file for file in staged if file[0] in apart])
 
 
-def _opened(location: str, name: str, root: str) -> LibGit2 | Unassisted:
+def _opened(location: str, name: str, root: str) -> Plain | LibGit2 | Unassisted:
+    plain = None if root else plain_repository(location, name)
+    if plain is not None:
+        return plain
+    from gossip.connectors.git.checkout.libgit2 import LibGit2, UnknownFormatError
+
     try:
         return LibGit2(location, name, root)
     except UnknownFormatError:

@@ -18,7 +18,6 @@ from gossip.schemas.errors import PermanentError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from gossip.connectors.git.checkout.libgit2 import File
     from gossip.connectors.git.packs.formats import ObjectFormat
 
 _HEADER, _TIMES = struct.Struct(">4s2L"), struct.Struct(">4L")
@@ -29,6 +28,16 @@ _FOLDER, _LINK = 0o040000, 0o160000
 _LINKED, _SPARSE = b"link", b"sdir"
 """Names of extensions that change what the entries mean."""
 _WORD_BITS, _WORD_BYTES = 64, 8
+
+File = tuple[bytes, bytes]
+"""Path and blob id."""
+
+
+class Changed(NamedTuple):
+    """A file that is not on disk as the index has it."""
+
+    path: bytes
+    gone: bool
 
 
 class Entry(NamedTuple):

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import os
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import pygit2
 from pygit2.enums import ConfigLevel, DeltaStatus, DiffOption, Option
 
+from gossip.connectors.git.checkout.index import Changed
 from gossip.connectors.git.packs.formats import SHA1
 from gossip.schemas.errors import MisuseError, PermanentError
 
@@ -19,9 +20,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from gossip.connectors.git.objects.store import ObjectStore
-
-File = tuple[bytes, bytes]
-"""Path and blob id."""
 
 EXTENSIONS = frozenset(
     {"compatobjectformat", "noop", "noop-v1", "objectformat", "partialclone", "preciousobjects", "refstorage"}
@@ -31,13 +29,6 @@ EXTENSIONS = frozenset(
 
 _UNKNOWN = ("unknown object format", "unsupported extension name extensions.refstorage")
 """What libgit2 says of ids and refs that it cannot read."""
-
-
-class Changed(NamedTuple):
-    """A file that is not on disk as the index has it."""
-
-    path: bytes
-    gone: bool
 
 
 class UnknownFormatError(Exception):

@@ -6,6 +6,7 @@ Dulwich reads the settings. Its own status is not asked: it runs the filters tha
 
 from __future__ import annotations
 
+import logging
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
 
 _VERSION_MAX = 1
 """Of the layout of repositories; extensions count from 1 on."""
+
+# It would write what it cannot read to standard error.
+logging.getLogger("dulwich").addHandler(logging.NullHandler())
 
 
 class Unassisted:

@@ -6,7 +6,6 @@ content is for `cleaning.py` to say, whoever found it.
 
 from __future__ import annotations
 
-import logging
 import os
 import stat
 from contextlib import suppress
@@ -16,8 +15,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.checkout.attributes import Attributes
 from gossip.connectors.git.checkout.cleaning import Cleaning
-from gossip.connectors.git.checkout.index import Index, read_index, times_of
-from gossip.connectors.git.checkout.libgit2 import Changed, File, LibGit2
+from gossip.connectors.git.checkout.index import Changed, Index, read_index, times_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.schemas.errors import PermanentError
@@ -27,22 +25,21 @@ if TYPE_CHECKING:
 
     from dulwich.ignore import IgnoreFilterManager
 
-    from gossip.connectors.git.checkout.index import Entry
+    from gossip.connectors.git.checkout.index import Entry, File
+    from gossip.connectors.git.checkout.libgit2 import LibGit2
+    from gossip.connectors.git.checkout.plain import Plain
     from gossip.connectors.git.checkout.unassisted import Unassisted
     from gossip.connectors.git.objects.store import ObjectStore
 
 _KEPT = {stat.S_IFREG, stat.S_IFLNK, stat.S_IFDIR}
 _SYSTEM_ATTRIBUTES = "/etc/gitattributes"
 
-# It would write patterns that it cannot read to standard error.
-logging.getLogger("dulwich").addHandler(logging.NullHandler())
-
 
 class Worktree:
     """That of one repository; of a linked worktree, its own."""
 
     def __init__(
-        self, git: LibGit2 | Unassisted, common: Path, store: Callable[[], ObjectStore], index_file: str
+        self, git: Plain | LibGit2 | Unassisted, common: Path, store: Callable[[], ObjectStore], index_file: str
     ) -> None:
         """`common`: where refs and objects are. `index_file`: one that is used in the place of the repository's own."""
         self._git = git
@@ -80,7 +77,7 @@ class Worktree:
 
     def _fast(self, *, ignored: bool) -> list[Changed] | None:
         """What libgit2 says of it; None where it cannot, or would not look at all files."""
-        if isinstance(self._git, LibGit2) and self.index.plain and not (self._apart or self._sparse):
+        if hasattr(self._git, "changed") and self.index.plain and not (self._apart or self._sparse):
             with suppress(PermanentError):
                 return self._git.changed(ignored=ignored)
         return None
@@ -186,8 +183,13 @@ class Worktree:
 
     @cached_property
     def _patterns(self) -> IgnoreFilterManager:
+        import logging
+
         from dulwich.ignore import IgnoreFilter, IgnoreFilterManager
 
+        # It would write patterns that it cannot read to standard error.
+        if not (logger := logging.getLogger("dulwich")).handlers:
+            logger.addHandler(logging.NullHandler())
         apart = self._git.flag("core.ignorecase")
         filters = []
         for path in (self._common / "info" / "exclude", self._users_own("core.excludesfile", "ignore")):

@@ -16,7 +16,7 @@ from gossip.schemas.protocols import Before
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
 
-    from gossip.connectors.git.checkout.libgit2 import File
+    from gossip.connectors.git.checkout.index import File
     from gossip.connectors.git.history.trees import TreeReader
     from gossip.connectors.git.objects.store import ObjectStore
 

@@ -20,7 +20,7 @@ from gossip.schemas.summary import Loss
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.connectors.git.checkout.libgit2 import File
+    from gossip.connectors.git.checkout.index import File
     from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.repository import Repository
     from gossip.schemas.protocols import Before
