@@ -23,7 +23,7 @@ from gossip.engine.evaluation.matching import compare
 from gossip.engine.evaluation.metrics import score
 from gossip.engine.evaluation.model import Hit, Label
 from gossip.engine.evaluation.readers import read_hits
-from tests.bench.peers import SCANNERS
+from tests.bench.scanners import SCANNERS
 
 MEDIUM = 4
 TIMEOUT_SECONDS = 3600

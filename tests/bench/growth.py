@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from tests.bench.measure import machine
-from tests.bench.peers import SCANNERS, BenchError, Result, compare, program_path
+from tests.bench.scanners import SCANNERS, BenchError, Result, compare, program_path
 from tests.support import tokens
 
 if TYPE_CHECKING:

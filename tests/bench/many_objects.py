@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from tests.bench.growth import EPOCH, imported, line, packed
 from tests.bench.measure import machine, measure
-from tests.bench.peers import MIB, SCANNERS, BenchError, count_findings
+from tests.bench.scanners import MIB, SCANNERS, BenchError, count_findings
 from tests.support import tokens
 
 if TYPE_CHECKING:

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SAMPLE_SECONDS = 0.02
+_POLL_SECONDS = 0.002
+"""How late the end of an undisturbed run is seen at most."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +60,7 @@ class _Peaks:
         self.pss, self.rss, self.samples = max(self.pss, pss), max(self.rss, rss), self.samples + 1
 
 
-def measure(
+def measure(  # noqa: PLR0913 - what a process is started with
     command: Sequence[str],
     *,
     stdout: Path,
@@ -66,14 +68,16 @@ def measure(
     cwd: Path | None = None,
     timeout: float = 3600.0,
     memory: bool = True,
+    variables: Sequence[tuple[str, str]] = (),
 ) -> Measurement:
     """Run `command` to its end, its output in files. Past `timeout` it and its descendants are ended: TimeoutError.
 
     Without `memory` its peaks are 0, and it runs undisturbed: looking at three processes takes half a processor.
     """
+    environment = os.environ | dict(variables)
     with stdout.open("wb") as out, stderr.open("wb") as err:
         start = time.perf_counter()
-        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=err, cwd=cwd)
+        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=err, cwd=cwd, env=environment)
         return _watch(child, start, timeout, memory=memory)
 
 
@@ -89,7 +93,7 @@ def _watch(child: subprocess.Popen[bytes], start: float, timeout: float, *, memo
             raise TimeoutError(f"{child.args!r} ran for more than {timeout:.0f} s")
         if memory:
             peaks.sample(process)
-        time.sleep(SAMPLE_SECONDS)
+        time.sleep(SAMPLE_SECONDS if memory else _POLL_SECONDS)
     wall = time.perf_counter() - start
     child.returncode = os.waitstatus_to_exitcode(status)  # It was waited for here; Popen must not try again.
     cpu = usage.ru_utime + usage.ru_stime

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 
 from gossip.engine.evaluation.readers import read_hits
 from tests.bench.accuracy import MEDIUM, found_by
-from tests.bench.peers import SCANNERS
+from tests.bench.scanners import SCANNERS
 from tests.eval.figures import tally, wild_figures
 
 
