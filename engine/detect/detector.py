@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.confirm import Windows
-    from gossip.engine.detect.pieces import Copy
+    from gossip.engine.detect.search import Copy
     from gossip.engine.rules.compiler import Program
     from gossip.engine.rules.model import RuleSet
 
@@ -73,7 +73,6 @@ class Base(NamedTuple):
 
 _NOTHING = Scanned([], Counter())
 """Most documents; shared, so nobody may add to it."""
-_NO_HITS = array("Q")
 
 
 class Detector:
@@ -96,7 +95,7 @@ class Detector:
         self.suppressed: Counter[str] = Counter()
         self.program = program
         self._prefilter = Prefilter(program, observer)
-        self._moved = observer.timed(MATCH, self._prefilter.moved)
+        self._search = observer.timed(MATCH, self._prefilter.search)
         self._paths: dict[int, Any] = {}
         self.joiner = Joiner(rule_set)
         """Puts the parts of multi-part rules together."""
@@ -126,7 +125,7 @@ class Detector:
 
         Costs a quarter of `scan` where documents are small.
         """
-        return not self.everywhere and self._prefilter.hits(data) == _NO_HITS
+        return not self.everywhere and self._prefilter.quiet(data)
 
     @property
     def everywhere(self) -> bool:
@@ -167,9 +166,9 @@ class Detector:
         there are too many places.
         """
         if base is None:
-            return self._prefilter.hits(data)
+            return self._search(data)
         copies = base.copies if isinstance(base.copies, bytes) else array("q", chain(*base.copies)).tobytes()
-        return self._moved(data, base.hits, copies, base.size)
+        return self._search(data, base.hits, copies, base.size)
 
     def confirm(self, data: bytes, places: array[int] | None) -> Scanned:
         """The result of `scan` for a document of which `search` gave these places. What equal bytes of earlier

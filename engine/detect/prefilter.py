@@ -7,11 +7,12 @@ them cost little. Where the rules have an expression whose hits have no bound, e
 from __future__ import annotations
 
 from array import array
+from functools import partial
 from typing import TYPE_CHECKING
 
 import hyperscan
 
-from gossip.engine.detect.pieces import EDGE_BYTES, MARGIN_BYTES, assembled, neighbourhoods
+from gossip.engine.detect.search import Bounds, Searcher, line_memory, searched
 from gossip.engine.detect.windows import HIT_BITS, Hits, ProbeTable
 from gossip.engine.limits import HITS_HELD_MAX
 from gossip.engine.rules.compiler import load_database
@@ -23,35 +24,39 @@ if TYPE_CHECKING:
     from gossip.engine.rules.compiler import Program
 
 
+_NO_HITS = array("Q")
+
+
 class Prefilter:
-    """The database of one program. One instance per thread: it owns its scratch space."""
+    """The databases of one program. One instance per thread: it owns their scratch spaces."""
 
     def __init__(self, program: Program, observer: Observer = UNOBSERVED) -> None:
         self._scanned = observer.timed(MATCH, _scanned)
         self._table = ProbeTable(program.probes)
-        self._database = load_database(program.database)
+        both = [load_database(database) for database in (program.database, program.other)]
+        lined, other = (database and partial(_scanned, database) for database in both)
+        self._databases = list(filter(None, both))
+        self._searcher = Searcher(lined, other, line_memory(), Bounds())
         self._near = program.near
 
-    def hits(self, data: bytes) -> array[int] | None:
-        """All hits, in order; None where there are more than HITS_HELD_MAX."""
-        return array("Q") if self._database is None else self._scanned(self._database, data)
+    def quiet(self, data: bytes) -> bool:
+        """Whether there is no hit."""
+        return all(self._scanned(database, data) is _NO_HITS for database in self._databases)
+
+    def search(self, data: bytes, known: array[int] = _NO_HITS, copies: bytes = b"", size: int = 0) -> array[int] | None:
+        """All hits, in order; None where there are more than HITS_HELD_MAX. See `search.searched`."""
+        hits = searched(self._searcher, data, known, copies if self._near else b"", size)
+        return None if hits is None else array("Q", hits)
 
     def streamed(self, data: bytes) -> Hits:
-        """What the hits say, however many there are."""
-        held = self.hits(data)
-        if held is not None:
-            return self.read(held)
+        """What the hits say, however many there are. Every byte is searched."""
         said = Hits(self._table)
-        some: list[int] = []
-
-        def add(number: int, _start: int, end: int, _flags: int, _context: object) -> None:
-            some.append(end << HIT_BITS | number)
-            if len(some) == HITS_HELD_MAX:
-                said.add_all(some)
-                some.clear()
-
-        self._database.scan(data, match_event_handler=add)
-        said.add_all(some)
+        for database in self._databases:
+            held = self._scanned(database, data)
+            if held is None:
+                _stream(database, data, said)
+            elif held:
+                said.add_all(held)
         return said
 
     def read(self, hits: Iterable[int]) -> Hits:
@@ -60,17 +65,6 @@ class Prefilter:
         said.add_all(hits)
         return said
 
-    def moved(self, data: bytes, known: array[int], copies: bytes, base_size: int) -> array[int] | None:
-        """As `hits`, of a document that has ranges of another one, whose hits are `known`: see `pieces`."""
-        if not self._near:
-            return self.hits(data)
-        text, pieces = neighbourhoods(data, copies, base_size, MARGIN_BYTES, EDGE_BYTES)
-        found = self.hits(text)
-        if found is None or not (found or known):
-            return found
-        hits = array("Q", assembled(pieces, known, found))
-        return hits if len(hits) <= HITS_HELD_MAX else None
-
 
 def _scanned(database: hyperscan.Database, data: bytes) -> array[int] | None:
     hits: list[int] = []
@@ -78,10 +72,22 @@ def _scanned(database: hyperscan.Database, data: bytes) -> array[int] | None:
         database.scan(data, _add, 0, hits)
     except hyperscan.ScanTerminated:
         return None
-    hits.sort()
-    return array("Q", hits)
+    return array("Q", sorted(hits)) if hits else _NO_HITS
 
 
 def _add(number: int, _start: int, end: int, _flags: int, hits: list[int]) -> bool | None:
     hits.append(end << HIT_BITS | number)
     return len(hits) > HITS_HELD_MAX or None
+
+
+def _stream(database: hyperscan.Database, data: bytes, said: Hits) -> None:
+    some: list[int] = []
+
+    def add(number: int, _start: int, end: int, _flags: int, _context: object) -> None:
+        some.append(end << HIT_BITS | number)
+        if len(some) == HITS_HELD_MAX:
+            said.add_all(some)
+            some.clear()
+
+    database.scan(data, match_event_handler=add)
+    said.add_all(some)

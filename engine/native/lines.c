@@ -15,27 +15,15 @@ typedef struct {
     int whole;
 } Block;
 
-static Py_ssize_t break_before(const char *data, Py_ssize_t floor, Py_ssize_t end) {
-    while (end > floor) {
-        if (data[--end] == '\n') return end;
-    }
-    return -1;
-}
-
-static Py_ssize_t break_from(const char *data, Py_ssize_t start, Py_ssize_t ceiling) {
-    const char *found = start < ceiling ? memchr(data + start, '\n', ceiling - start) : NULL;
-    return found ? found - data : -1;
-}
-
 static Py_ssize_t probe_of(const Sifting *all, Py_ssize_t index) {
-    return number_at(&all->hits, index) & ((1 << HIT_BITS) - 1);
+    return number_at(all->hits.buf, index) & ((1 << HIT_BITS) - 1);
 }
 
 static int is_lined(const Sifting *all, Py_ssize_t index) {
     return probe_of(all, index) < all->lined.len && ((const char *)all->lined.buf)[probe_of(all, index)];
 }
 
-/* Count a block that is known to be quiet, or list it. Its hits are among those before `last`. -1: Python raises. */
+/* Count a block that is known to be quiet, or list it. Its hits are among those before `last`. */
 static int settle(Sifting *all, const Block *block, Py_ssize_t last) {
     if (block->whole) {
         PyObject *text = PyBytes_FromStringAndSize(all->data + block->low, block->high - block->low);
@@ -77,16 +65,16 @@ static int sift(Sifting *all, Growing *others) {
     Py_ssize_t count = all->hits.len / 8, line_end = -1;
     uint64_t previous = 0;
     for (Py_ssize_t index = 0; index < count; index++) {
-        uint64_t hit = number_at(&all->hits, index);
-        if (hit < previous || hit >> HIT_BITS > (uint64_t)all->size) {
+        uint64_t hit = number_at(all->hits.buf, index);
+        if (hit < previous || end_of(hit) > all->size) {
             PyErr_SetString(PyExc_ValueError, "hits are out of order, or outside of their document");
             return -1;
         }
         previous = hit;
         if (!is_lined(all, index)) {
             grow(others, &hit, sizeof hit);
-        } else if ((Py_ssize_t)(hit >> HIT_BITS) > line_end) {
-            Block next = around(all, index, hit >> HIT_BITS, &line_end);
+        } else if (end_of(hit) > line_end) {
+            Block next = around(all, index, end_of(hit), &line_end);
             if (next.low < block.high) {
                 block.high = next.high;
                 block.whole &= next.whole;
@@ -111,10 +99,8 @@ PyObject *sifted(PyObject *self, PyObject *args) {
     int outcome = all.blocks ? sift(&all, &others) : -1;
     PyBuffer_Release(&all.hits);
     PyBuffer_Release(&all.lined);
-    if (outcome < 0) {
-        PyMem_Free(others.bytes);
-        Py_XDECREF(all.blocks);
-        return NULL;
-    }
-    return Py_BuildValue("NNL", bytes_of(&others), all.blocks, all.rejected);
+    PyObject *result = outcome < 0 ? NULL : Py_BuildValue("NOL", bytes_of(&others), all.blocks, all.rejected);
+    PyMem_Free(others.bytes);
+    Py_XDECREF(all.blocks);
+    return result;
 }

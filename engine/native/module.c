@@ -18,15 +18,12 @@ void grow(Growing *all, const void *more, size_t size) {
     all->size += size;
 }
 
-PyObject *bytes_of(Growing *all) {
-    PyObject *bytes = all->failed ? PyErr_NoMemory() : PyBytes_FromStringAndSize(all->bytes, all->size);
-    PyMem_Free(all->bytes);
-    return bytes;
+PyObject *bytes_of(const Growing *all) {
+    return all->failed ? PyErr_NoMemory() : PyBytes_FromStringAndSize(all->bytes, all->size);
 }
 
 static PyMethodDef functions[] = {
-    {"assembled", assembled, METH_VARARGS, NULL},
-    {"neighbourhoods", neighbourhoods, METH_VARARGS, NULL},
+    {"searched", searched, METH_VARARGS, NULL},
     {"sifted", sifted, METH_VARARGS, NULL},
     {NULL, NULL, 0, NULL},
 };

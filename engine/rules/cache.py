@@ -81,8 +81,9 @@ def cached_program(
 
 
 def _program(header: bytes, database: bytes) -> Program:
-    preload_database(database)
-    return Program.from_parts(header, database)
+    program = Program.from_parts(header, database)
+    preload_database(program.database or program.other)
+    return program
 
 
 def _builtin_key() -> bytes:

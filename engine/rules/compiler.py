@@ -15,12 +15,13 @@ from typing import TYPE_CHECKING, Any
 
 import hyperscan
 
-from gossip.engine.limits import KEYWORD_RADIUS_BYTES, MATCH_BYTES_MAX, NEAR_BYTES_MAX, SCORED_BYTES_MAX
+from gossip.engine.limits import KEYWORD_RADIUS_BYTES, LINED_BREAKS_MAX, MATCH_BYTES_MAX, NEAR_BYTES_MAX, SCORED_BYTES_MAX
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, Probe, encoded_expressions
 from gossip.engine.rules.syntax.forms import (
     Trigger,
     beginning,
+    breaks,
     breaks_around,
     render,
     trigger,
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from gossip.engine.rules.model import Allowlist, Rule, RuleSet
     from gossip.schemas.detection import DecodeMode
 
-PROGRAM_FORMAT = 11
+PROGRAM_FORMAT = 12
 """Part of the cache key: raise it when a program's fields change their meaning, or the same rules compile to others."""
 _TELLING_BYTES_MIN = 4
 """A shorter beginning of a pattern would be found everywhere."""
@@ -76,9 +77,11 @@ class Program:
     probes: tuple[Probe, ...]
     """Indexed by expression id."""
     database: bytes
-    """Serialized Vectorscan database; empty where no rule has an expression."""
+    """Serialized Vectorscan database of the expressions whose hits lie in few lines; empty where there is none."""
     near: bool = True
     """No hit that counts is over NEAR_BYTES_MAX long: what a change brings is found in its neighbourhood."""
+    other: bytes = b""
+    """The database of the other expressions, which are few."""
 
     def header(self) -> bytes:
         """All but the database, as JSON."""
@@ -86,15 +89,16 @@ class Program:
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
         numbers = array("I", map(kinds.__getitem__, self.probes)).tobytes().hex()
         plans = [astuple(plan) for plan in self.plans]
-        return json.dumps([plans, list(kinds), numbers, self.near], separators=(",", ":")).encode()
+        return json.dumps([plans, list(kinds), numbers, self.near, self.other.hex()], separators=(",", ":")).encode()
 
     @classmethod
     def from_parts(cls, header: bytes, database: bytes) -> Program:
         """The inverse of `header`. Raises ValueError, LookupError or TypeError for what is no header and database."""
-        rows, kinds, numbers, near = json.loads(header)
+        rows, kinds, numbers, near, other = json.loads(header)
         plans = tuple(RulePlan(*[tuple(x) if type(x) is list else x for x in row]) for row in rows)  # type: ignore[arg-type]
         probes = [Probe(*kind) for kind in kinds]
-        return cls(plans, tuple(map(probes.__getitem__, array("I", bytes.fromhex(numbers)))), database, near)
+        every = tuple(map(probes.__getitem__, array("I", bytes.fromhex(numbers))))
+        return cls(plans, every, database, near, bytes.fromhex(other))
 
 
 def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None) -> Program:
@@ -129,11 +133,11 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
     named = rule_set.rules + (() if beside is None else beside.rules)
     telling = [None if rule.scorer else one for rule, one in zip(named, [*anchors, *more], strict=True)]
     encoded = encoded_expressions(telling, decode)
-    database = _compile(found + encoded)
-    if database is None:
+    databases = _databases(found + encoded)
+    if databases is None:
         found = [part for one in found for part in _workable(one, rule_set.rules[one.probe.rule])]
-        database = _compile(found + encoded)
-        if database is None:
+        databases = _databases(found + encoded)
+        if databases is None:
             msg = "Vectorscan refuses the rules together although it accepts each of them"
             raise MisuseError(f"{rule_set.source}: {msg}; give fewer rules")
     seen = {one.probe.rule for one in found}
@@ -142,7 +146,7 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
         for i, (p, node, told) in enumerate(zip(plans, nodes, telling, strict=False))
     ]
     probes = tuple(one.probe for one in found + encoded)
-    return Program(tuple(plans), probes, database, all(map(_is_near, found)))
+    return Program(tuple(plans), probes, databases[0], all(map(_is_near, found)), databases[1])
 
 
 def _is_near(one: Expression) -> bool:
@@ -162,7 +166,8 @@ def _expression(rule: int, node: Node, width: int, *, scored: bool) -> Expressio
     ahead = limit if cut.ahead is None else min(cut.ahead, limit)
     # No longer match of a scored rule counts, so no longer hit does.
     longest = back if scored else cut.back
-    return Expression(render(cut.node, "vectorscan").encode("ascii"), Probe(rule, back, ahead), longest)
+    text = render(cut.node, "vectorscan").encode("ascii")
+    return Expression(text, Probe(rule, back, ahead), longest, breaks=breaks(cut.node))
 
 
 def _plan(rule: Rule, source: str) -> tuple[Node | None, RulePlan]:
@@ -219,20 +224,28 @@ def check_pattern(pattern: str, where: str) -> None:
         raise MisuseError(f"{where}: {err} in {pattern!r}; it must be a regular expression") from err
 
 
-def _compile(expressions: list[Expression]) -> bytes | None:
-    """The serialized database, or None where Vectorscan refuses one of the expressions.
+def _databases(expressions: list[Expression]) -> tuple[bytes, bytes] | None:
+    """Those of a program; None where Vectorscan refuses an expression. The id of one is its place in the list."""
+    lined: dict[int, Expression] = {}
+    other: dict[int, Expression] = {}
+    for number, one in enumerate(expressions):
+        few = one.breaks is not None and one.breaks <= LINED_BREAKS_MAX
+        (lined if few and _is_near(one) else other)[number] = one
+    first, second = _compile(lined), _compile(other)
+    return None if first is None or second is None else (first, second)
 
-    The id of an expression is its place in the list.
-    """
+
+def _compile(expressions: dict[int, Expression]) -> bytes | None:
+    """The serialized database of expressions by their ids, or None where Vectorscan refuses one."""
     if not expressions:
         return b""
     database = hyperscan.Database(mode=hyperscan.HS_MODE_BLOCK)
     try:
         database.compile(
-            expressions=[one.text for one in expressions],
-            ids=list(range(len(expressions))),
+            expressions=[one.text for one in expressions.values()],
+            ids=list(expressions),
             elements=len(expressions),
-            flags=[one.flags for one in expressions],
+            flags=[one.flags for one in expressions.values()],
         )
     except hyperscan.error:
         return None
@@ -242,10 +255,10 @@ def _compile(expressions: list[Expression]) -> bytes | None:
 
 def _workable(one: Expression, rule: Rule) -> list[Expression]:
     """What stands in for an expression: itself, its prefilter form, its rule's keywords, or nothing."""
-    if _compile([one]) is not None:
+    if _compile({0: one}) is not None:
         return [one]
     relaxed = Expression(one.text, one.probe, one.width, hyperscan.HS_FLAG_PREFILTER)
-    if _compile([relaxed]) is not None:
+    if _compile({0: relaxed}) is not None:
         return [relaxed]
     return _by_keywords(one.probe.rule, rule, MATCH_BYTES_MAX)
 
@@ -261,7 +274,7 @@ def _by_keywords(number: int, rule: Rule, width: int) -> list[Expression]:
         raw = keyword.lower().encode()
         node = Concat(tuple(_caseless(byte) for byte in raw))
         probe = Probe(number, reach + len(raw), reach)
-        literals.append(Expression(render(node, "vectorscan").encode("ascii"), probe, len(raw)))
+        literals.append(Expression(render(node, "vectorscan").encode("ascii"), probe, len(raw), 0, raw.count(b"\n")))
     return literals
 
 

@@ -76,6 +76,8 @@ class Expression:
     width: int | None
     """No hit is longer; None: no bound."""
     flags: int = 0
+    breaks: int | None = 0
+    """No hit has more line breaks; None: no bound."""
 
 
 _BASE64 = next(number for number, transform in enumerate(TRANSFORMS) if isinstance(transform, Base64))
@@ -88,9 +90,10 @@ class _Forms:
     def __init__(self) -> None:
         self.found: dict[tuple[bytes, int, int], Expression] = {}
 
-    def add(self, transform: int, text: bytes, width: int, phase: int) -> None:
+    def add(self, transform: int, text: bytes, width: int, phase: int, breaks: int = 0) -> None:
         """One expression of at most `width` bytes."""
-        self.found.setdefault((text, transform, phase), Expression(text, Probe(-1, width, 0, transform, phase), width))
+        probe = Probe(-1, width, 0, transform, phase)
+        self.found.setdefault((text, transform, phase), Expression(text, probe, width, breaks=breaks))
 
     def add_base64(self, sets: ByteSets, layers: int = 1, longest: int = _FORM_BYTES_MAX[0]) -> None:
         """The forms of a sequence in exactly `layers` layers of base64."""
@@ -111,7 +114,7 @@ def encoded_expressions(anchors: Iterable[Anchors | None], mode: DecodeMode) -> 
     forms = _Forms()
     for number, transform in enumerate(TRANSFORMS):
         for form in transform.forms + (transform.thorough if mode == "thorough" else ()):
-            forms.add(number, form.expression, form.width, form.phase)
+            forms.add(number, form.expression, form.width, form.phase, form.breaks)
     for literal, caseless in [*sorted(_literals(anchors)), *((literal, False) for literal in _ALWAYS)]:
         for variant in _variants(literal) if caseless else (literal,):
             _add_literal(forms, variant, 1 if variant != literal else _CASELESS_LAYERS if caseless else _CASED_LAYERS)

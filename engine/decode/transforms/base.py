@@ -17,6 +17,8 @@ class Form(NamedTuple):
     width: int
     phase: int = 0
     """Position of its first byte within the encoding's group (four characters in base64)."""
+    breaks: int = 0
+    """The most line breaks in it."""
 
 
 class Hit(NamedTuple):

@@ -38,7 +38,7 @@ class Base64:
         Form(rb"e(?:J[w-z]|A[EFG]|N[op])[A-Za-z0-9+/_-]{29}", 32),
     )
     thorough: tuple[Form, ...] = (
-        Form(rb"[^A-Za-z0-9+/_-][A-Za-z0-9+/_-]{20}", 20),
+        Form(rb"[^A-Za-z0-9+/_-][A-Za-z0-9+/_-]{20}", 20, breaks=1),
         Form(rb"\A[A-Za-z0-9+/_-]{20}", 20),
     )
 

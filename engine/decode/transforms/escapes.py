@@ -199,7 +199,7 @@ class QuotedPrintable(_Escape):
     forms: tuple[Form, ...] = (
         Form(rb"=3D", 3),
         # No line of a mail is longer than 76 bytes; those of lists of hashes that end with `=` too nearly all are.
-        Form(rb"(?:\A|\n)[^\r\n]{0,74}[^\s=]=\r?\n[^\s=]", 80),
+        Form(rb"(?:\A|\n)[^\r\n]{0,74}[^\s=]=\r?\n[^\s=]", 80, breaks=2),
         Form(rb"(?:=[2-7][0-9A-F]){3}", 9),
     )
     _pattern = re.compile(rb"=(?:([0-9A-F]{2})|[ \t]{0,8}\r?\n)")

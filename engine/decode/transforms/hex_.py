@@ -17,7 +17,7 @@ class Hex:
 
     forms: tuple[Form, ...] = ()
     thorough: tuple[Form, ...] = (
-        Form(rb"[^0-9a-fA-F](?:[2-7][0-9a-fA-F]){12}", 24),
+        Form(rb"[^0-9a-fA-F](?:[2-7][0-9a-fA-F]){12}", 24, breaks=1),
         Form(rb"\A(?:[2-7][0-9a-fA-F]){12}", 24),
     )
 

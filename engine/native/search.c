@@ -1,0 +1,217 @@
+/* The hits of a document. Twin: detect/search.py. */
+
+#include "engine.h"
+
+#define TOO_MANY 1 /* beside 0 and -1, what the functions here return */
+#define BREAKS_MAX 7
+/* So much is searched at once: what a document repeats further on is known by then. */
+#define STRETCHES_MAX 512
+#define TEXT_BYTES_MAX 16384
+
+typedef struct {
+    int64_t first, last; /* offsets at which a hit may end */
+} Zone;
+
+/* Where hits are looked for: mostly a line. */
+typedef struct {
+    Zone ends, wanted;
+    int64_t shift; /* from the text that is searched to the document */
+    Key key;       /* without a slot where nothing is remembered */
+} Stretch;
+
+typedef struct {
+    const char *data;
+    int64_t size;
+    int margin, edge, breaks, most;
+    Memory memory;
+    Growing hits, zones;
+    /* What waits for a search: the text, where in the document that ends, and the stretches in it. */
+    PyObject *scan;
+    Growing text;
+    int64_t text_end;
+    int count;
+    Stretch *stretches;
+} Search;
+
+static void add_hit(Search *search, uint64_t hit, Zone wanted) {
+    if (wanted.first <= end_of(hit) && end_of(hit) <= wanted.last) grow(&search->hits, &hit, sizeof hit);
+}
+
+static int too_many(const Search *search) { return (int64_t)(search->hits.size / 8) > search->most; }
+
+/* The first of some hits that ends at `end` or later. */
+static Py_ssize_t first_from(const Py_buffer *hits, int64_t end) {
+    Py_ssize_t low = 0, high = hits->len / 8;
+    while (low < high) {
+        Py_ssize_t middle = low + (high - low) / 2;
+        if (end_of(number_at(hits->buf, middle)) < end) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
+/* Search what waits, and give each stretch its hits. */
+static int flush(Search *search) {
+    if (!search->count) return 0;
+    PyObject *text = bytes_of(&search->text);
+    PyObject *scanned = text ? PyObject_CallOneArg(search->scan, text) : NULL;
+    Py_XDECREF(text);
+    Py_buffer found;
+    int outcome = !scanned ? -1 : scanned == Py_None ? TOO_MANY : PyObject_GetBuffer(scanned, &found, PyBUF_SIMPLE);
+    Py_XDECREF(scanned);
+    if (outcome) return outcome;
+    for (const Stretch *one = search->stretches; one < search->stretches + search->count; one++) {
+        Py_ssize_t low = first_from(&found, one->ends.first - one->shift), high = low;
+        for (; high < found.len / 8 && end_of(number_at(found.buf, high)) + one->shift <= one->ends.last; high++) {
+            add_hit(search, number_at(found.buf, high) + ((uint64_t)one->shift << HIT_BITS), one->wanted);
+        }
+        uint64_t less = (uint64_t)(one->ends.first - one->shift) << HIT_BITS;
+        if (one->key.slot) remember(&search->memory, one->key, (char *)found.buf + 8 * low, high - low, less);
+    }
+    PyBuffer_Release(&found);
+    search->count = search->text.size = search->text_end = 0;
+    return too_many(search);
+}
+
+/* Let a stretch wait for a search; its hits depend on data[low:high], which begins no earlier than that of the last. */
+static int wait_for(Search *search, Stretch stretch, int64_t low, int64_t high) {
+    low = Py_MAX(low, search->text_end);
+    if (high > low) grow(&search->text, search->data + low, high - low);
+    search->text_end = Py_MAX(high, search->text_end);
+    stretch.shift = search->text_end - search->text.size;
+    search->stretches[search->count++] = stretch;
+    return search->count == STRETCHES_MAX || search->text.size > TEXT_BYTES_MAX ? flush(search) : 0;
+}
+
+static int search_zone(Search *search, Zone zone) {
+    int64_t low = Py_MAX(0, zone.first - search->margin), high = Py_MIN(search->size, zone.last + search->edge);
+    return wait_for(search, (Stretch){.ends = zone, .wanted = zone}, low, high);
+}
+
+/* The hits whose last byte is one of data[begin:stop], which depend on nothing before `low`. */
+static int search_line(Search *search, int64_t low, int64_t begin, int64_t stop, Zone wanted) {
+    int64_t high = Py_MIN(search->size, stop + 1);
+    uint64_t place = (begin - low) << 2 | !low << 1 | (high > stop);
+    Key key = key_of(&search->memory, search->data + low, high - low, place, stop - low);
+    int64_t count = recall(&search->memory, key);
+    if (count < 0) return wait_for(search, (Stretch){{begin + 1, stop}, wanted, 0, key}, low, high);
+    for (int64_t index = 0; index < count; index++) {
+        add_hit(search, recalled(&search->memory, key, index) + ((uint64_t)(begin + 1) << HIT_BITS), wanted);
+    }
+    return too_many(search);
+}
+
+/* The same as `search_zone`, line by line. Lines that reach out of the zone are taken whole, unless they are long. */
+static int search_lines(Search *search, Zone zone) {
+    const char *data = search->data;
+    int64_t begin = zone.first - 1, floor = Py_MAX(0, begin - search->margin), found = break_before(data, floor, begin);
+    if (found >= 0 || !floor) begin = found + 1;
+    int64_t before[BREAKS_MAX + 1]; /* the last line breaks, the nearest first; -1 where they are far */
+    found = begin, floor = Py_MAX(0, begin - search->margin);
+    for (int line = 0; line <= search->breaks; line++) before[line] = found = break_before(data, floor, found);
+    int64_t ceiling = Py_MIN(search->size, zone.last + search->margin);
+    int outcome = 0;
+    while (!outcome && begin < zone.last) {
+        found = break_from(data, begin, ceiling);
+        int64_t stop = found >= 0 ? found + 1 : ceiling == search->size ? ceiling : zone.last;
+        outcome = search_line(search, Py_MAX(Py_MAX(0, begin - search->margin), before[search->breaks]), begin, stop, zone);
+        for (int line = search->breaks; line; line--) before[line] = before[line - 1];
+        before[0] = found;
+        begin = stop;
+    }
+    return outcome;
+}
+
+static int search_zones(Search *search, PyObject *scan, int (*each)(Search *, Zone)) {
+    if (scan == Py_None) return 0;
+    search->scan = scan;
+    int outcome = 0;
+    for (size_t index = 0; !outcome && index < search->zones.size / sizeof(Zone); index++) {
+        outcome = each(search, ((Zone *)search->zones.bytes)[index]);
+    }
+    return outcome ? outcome : flush(search);
+}
+
+typedef struct {
+    Py_buffer known, copies;
+    Py_ssize_t size;
+    int64_t reached; /* hits that end before it are carried, or in a zone */
+} Base;
+
+static void zone_up_to(Search *search, const Base *base, int64_t last) {
+    if (base->reached <= last) grow(&search->zones, &(Zone){base->reached, last}, sizeof(Zone));
+}
+
+static void carry(Search *search, Base *base, int64_t start, int64_t source, int64_t length) {
+    int64_t end = start + length, shift = start - source;
+    Zone zone = {start || source ? start + search->margin : 0, end};
+    if (end < search->size || source + length < base->size) zone.last -= search->edge;
+    if (zone.last - zone.first < (int64_t)search->margin + search->edge) return;
+    zone_up_to(search, base, zone.first - 1);
+    Py_ssize_t high = first_from(&base->known, zone.last - shift + 1);
+    for (Py_ssize_t at = first_from(&base->known, zone.first - shift); at < high; at++) {
+        add_hit(search, number_at(base->known.buf, at) + ((uint64_t)shift << HIT_BITS), zone);
+    }
+    base->reached = zone.last + 1;
+}
+
+/* Carry hits over, and list the zones. */
+static int cut(Search *search, Base *base) {
+    int64_t start = 0, source = 0, length = 0;
+    for (Py_ssize_t index = 0; index < base->copies.len; index += 24) {
+        int64_t copy[3] = {-1};
+        if (index + 24 <= base->copies.len) memcpy(copy, (char *)base->copies.buf + index, 24);
+        int64_t at = copy[0], origin = copy[1], more = copy[2];
+        if (at < start + length || more < 0 || more > search->size - at || origin < 0 || more > base->size ||
+            origin > base->size - more) {
+            PyErr_SetString(PyExc_ValueError, "a copy lies outside of its documents, or before the last one");
+            return -1;
+        }
+        if (at == start + length && origin == source + length) {
+            length += more;
+        } else {
+            /* A range may be copied again and again, and its hits with it. */
+            if (!too_many(search)) carry(search, base, start, source, length);
+            start = at, source = origin, length = more;
+        }
+    }
+    carry(search, base, start, source, length);
+    zone_up_to(search, base, search->size);
+    if (!search->zones.failed) return too_many(search);
+    PyErr_NoMemory();
+    return -1;
+}
+
+static int by_size(const void *one, const void *other) {
+    return (*(const uint64_t *)one > *(const uint64_t *)other) - (*(const uint64_t *)one < *(const uint64_t *)other);
+}
+
+PyObject *searched(PyObject *self, PyObject *args) {
+    Stretch stretches[STRETCHES_MAX];
+    Search search = {.stretches = stretches};
+    Base base = {.reached = 1};
+    PyObject *lined, *other;
+    Py_buffer memory;
+    Py_ssize_t size;
+    if (!PyArg_ParseTuple(args, "(OOw*(iiii))y#y*y*n", &lined, &other, &memory, &search.margin, &search.edge,
+                          &search.breaks, &search.most, &search.data, &size, &base.known, &base.copies, &base.size))
+        return NULL;
+    search.size = size;
+    int outcome = open_memory(&search.memory, &memory);
+    if (search.margin < 1 || search.edge < 1 || search.breaks < 0 || search.breaks > BREAKS_MAX) {
+        PyErr_SetString(PyExc_ValueError, "not the bounds of a search");
+        outcome = -1;
+    }
+    if (!outcome) outcome = cut(&search, &base);
+    if (!outcome) outcome = search_zones(&search, lined, search_lines);
+    if (!outcome) outcome = search_zones(&search, other, search_zone);
+    if (!outcome && search.hits.size) qsort(search.hits.bytes, search.hits.size / 8, 8, by_size);
+    PyObject *hits = outcome < 0 ? NULL : outcome ? Py_NewRef(Py_None) : bytes_of(&search.hits);
+    PyMem_Free(search.hits.bytes);
+    PyMem_Free(search.zones.bytes);
+    PyMem_Free(search.text.bytes);
+    PyBuffer_Release(&memory);
+    PyBuffer_Release(&base.known);
+    PyBuffer_Release(&base.copies);
+    return hits;
+}
