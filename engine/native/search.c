@@ -4,6 +4,7 @@
 
 #define TOO_MANY 1 /* beside 0 and -1, what the functions here return */
 #define BREAKS_MAX 7
+#define LINES_AT_ONCE 32 /* their slots are fetched together: one by one, that took four times as long as hashing */
 /* So much is searched at once: what a document repeats further on is known by then. */
 #define STRETCHES_MAX 512
 #define TEXT_BYTES_MAX 16384
@@ -88,15 +89,24 @@ static int search_zone(Search *search, Zone zone) {
     return wait_for(search, (Stretch){.ends = zone, .wanted = zone}, low, high);
 }
 
-/* The hits whose last byte is one of data[begin:stop], which depend on nothing before `low`. */
-static int search_line(Search *search, int64_t low, int64_t begin, int64_t stop, Zone wanted) {
+/* data[begin:stop], for the hits whose last byte it has; they depend on data[low:high]. */
+typedef struct {
+    int64_t low, begin, stop, high;
+    Key key;
+} Line;
+
+static Line line_of(const Search *search, int64_t low, int64_t begin, int64_t stop) {
     int64_t high = Py_MIN(search->size, stop + 1);
     uint64_t place = (begin - low) << 2 | !low << 1 | (high > stop);
-    Key key = key_of(&search->memory, search->data + low, high - low, place, stop - low);
-    int64_t count = recall(&search->memory, key);
-    if (count < 0) return wait_for(search, (Stretch){{begin + 1, stop}, wanted, 0, key}, low, high);
+    return (Line){low, begin, stop, high, key_of(&search->memory, search->data + low, high - low, place, stop - low)};
+}
+
+static int search_line(Search *search, const Line *line, Zone wanted) {
+    Zone ends = {line->begin + 1, line->stop};
+    int64_t count = recall(&search->memory, line->key);
+    if (count < 0) return wait_for(search, (Stretch){ends, wanted, 0, line->key}, line->low, line->high);
     for (int64_t index = 0; index < count; index++) {
-        add_hit(search, recalled(&search->memory, key, index) + ((uint64_t)(begin + 1) << HIT_BITS), wanted);
+        add_hit(search, recalled(&search->memory, line->key, index) + ((uint64_t)ends.first << HIT_BITS), wanted);
     }
     return too_many(search);
 }
@@ -108,16 +118,20 @@ static int search_lines(Search *search, Zone zone) {
     if (found >= 0 || !floor) begin = found + 1;
     int64_t before[BREAKS_MAX + 1]; /* the last line breaks, the nearest first; -1 where they are far */
     found = begin, floor = Py_MAX(0, begin - search->margin);
-    for (int line = 0; line <= search->breaks; line++) before[line] = found = break_before(data, floor, found);
+    for (int back = 0; back <= search->breaks; back++) before[back] = found = break_before(data, floor, found);
     int64_t ceiling = Py_MIN(search->size, zone.last + search->margin);
     int outcome = 0;
     while (!outcome && begin < zone.last) {
-        found = break_from(data, begin, ceiling);
-        int64_t stop = found >= 0 ? found + 1 : ceiling == search->size ? ceiling : zone.last;
-        outcome = search_line(search, Py_MAX(Py_MAX(0, begin - search->margin), before[search->breaks]), begin, stop, zone);
-        for (int line = search->breaks; line; line--) before[line] = before[line - 1];
-        before[0] = found;
-        begin = stop;
+        Line lines[LINES_AT_ONCE], *next = lines;
+        for (; next < lines + LINES_AT_ONCE && begin < zone.last; begin = next++->stop) {
+            found = break_from(data, begin, ceiling);
+            int64_t low = Py_MAX(Py_MAX(0, begin - search->margin), before[search->breaks]);
+            *next = line_of(search, low, begin, found >= 0 ? found + 1 : ceiling == search->size ? ceiling : zone.last);
+            __builtin_prefetch(next->key.slot);
+            for (int back = search->breaks; back; back--) before[back] = before[back - 1];
+            before[0] = found;
+        }
+        for (const Line *line = lines; !outcome && line < next; line++) outcome = search_line(search, line, zone);
     }
     return outcome;
 }
