@@ -9,16 +9,18 @@ import shlex
 import unicodedata
 from typing import Any, Final
 
+from gossip.schemas import lazy
+
 _UNIT_BYTES: Final = 1024
 _NAMED: Final = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
-_SURROGATE: Final = re.compile("[\ud800-\udfff]")
-_LOG_COMMAND: Final = re.compile(r"(?:\A|(?<=[\r\n]))[^\S\r\n]*::(?=[a-zA-Z])|##\w*\[")
+_SURROGATE: Final = lazy.regex("[\ud800-\udfff]")
+_LOG_COMMAND: Final = lazy.regex(r"(?:\A|(?<=[\r\n]))[^\S\r\n]*::(?=[a-zA-Z])|##\w*\[")
 """What CI takes for a command in the log of a job: GitHub `::name` where a line starts and `##[name]` anywhere, Azure
 `##vso[name]`, TeamCity `##teamcity[name]`. (actions/runner, ActionCommand.cs; azure-pipelines-agent, Command.cs)
 """
 # DEL and the C1 controls steer terminals; U+0085, U+2028 and U+2029 end a line for many readers of JSON Lines; U+202A
 # to U+202E and U+2066 to U+2069 turn the direction of what follows on a screen. For the last part see _LOG_COMMAND.
-_JSON_UNSAFE: Final = re.compile("[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]|##\\w*\\[")
+_JSON_UNSAFE: Final = lazy.regex("[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]|##\\w*\\[")
 _BYTE_SURROGATES: Final = range(0xDC80, 0xDD00)
 """Where `surrogateescape` puts the bytes 0x80 to 0xFF of a name that is not UTF-8."""
 

@@ -7,7 +7,6 @@ settles most entries; then the details of the value, and its line.
 from __future__ import annotations
 
 import binascii
-import re
 from collections import Counter
 from itertools import pairwise
 from math import log2
@@ -17,25 +16,26 @@ from typing import NamedTuple
 from gossip.engine.scorer.words import UNSEEN, Lexicon
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import WORD, read_name
+from gossip.schemas import lazy
 
 _VALUE_CHARS_MAX = 80
 """Of a longer value, its beginning is judged."""
 _GRAMS_CHARS_MAX = 24
-_LETTERS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
-_DIGITS = re.compile(r"[0-9]+")
-_PLAIN = re.compile(r"[a-zA-Z0-9]+")
-_BLANKS = re.compile(r"\s+")
-_HEX = re.compile(r"(?:0x)?[0-9a-fA-F]{8,}")
-_UUID = re.compile(r"[0-9a-fA-F]{8}-(?:[0-9a-fA-F]{4}-){3}[0-9a-fA-F]{12}")
-_BASE58 = re.compile(r"[1-9A-HJ-NP-Za-km-z]{43,44}|[13T][1-9A-HJ-NP-Za-km-z]{33}")
-_BASE64 = re.compile(rb"[A-Za-z0-9+/]{6,}={0,2}")
-_PRINTABLE = re.compile(rb"(?:[\w.@-]*:(?=.))?([ -~\s]*[!-~])\s*")
+_LETTERS = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
+_DIGITS = lazy.regex(r"[0-9]+")
+_PLAIN = lazy.regex(r"[a-zA-Z0-9]+")
+_BLANKS = lazy.regex(r"\s+")
+_HEX = lazy.regex(r"(?:0x)?[0-9a-fA-F]{8,}")
+_UUID = lazy.regex(r"[0-9a-fA-F]{8}-(?:[0-9a-fA-F]{4}-){3}[0-9a-fA-F]{12}")
+_BASE58 = lazy.regex(r"[1-9A-HJ-NP-Za-km-z]{43,44}|[13T][1-9A-HJ-NP-Za-km-z]{33}")
+_BASE64 = lazy.regex(rb"[A-Za-z0-9+/]{6,}={0,2}")
+_PRINTABLE = lazy.regex(rb"(?:[\w.@-]*:(?=.))?([ -~\s]*[!-~])\s*")
 """What base64 may hold; of `user:password`, the latter."""
-_PREFIXED = re.compile(r"((?:[a-z]{2,16}[_.-]){1,4}|(?:[A-Z]{2,16}[_-]){1,4})([A-Za-z0-9+/=]{16}.*|[0-9a-f-]{36})")
+_PREFIXED = lazy.regex(r"((?:[a-z]{2,16}[_.-]){1,4}|(?:[A-Z]{2,16}[_-]){1,4})([A-Za-z0-9+/=]{16}.*|[0-9a-f-]{36})")
 _KINDS = bytes(
     97 if 97 <= c <= 122 else 65 if 65 <= c <= 90 else 48 if 48 <= c <= 57 else min(128, c) for c in range(256)
 )
-_REPEATS = re.compile(r"(.)\1+")
+_REPEATS = lazy.regex(r"(.)\1+")
 _LEET = str.maketrans("013457@$", "oieastas")
 _SAMPLE = frozenset(
     """bad bar baz blah change changed changeme demo dummy empty enter example expired fake fixture
@@ -48,13 +48,13 @@ _SENTENCE = frozenset(
     or our she that the there they this to was we what when who why will with you""".split()
 )
 """Words that make a sentence of others: with blanks it is a description, without them somebody chose it."""
-_CAPITALISED = re.compile(r"[A-Z][a-z]+(?: [a-z]+)+")
-_TERM = re.compile(r"base(?:32|64)|sha-?(?:1|2|384|512)|utf-?8|oauth2|25519|aes-?[12]|x509|pbkdf2|argon2|md5|[hre]s256")
-_STOCK = re.compile(r"pass|pwd|secret|token|credential|qwert|asdf|letmein|hunter2|key\b|apikey")
-_COUNTING = re.compile(r"123|234|456|789|321|000|111")
+_CAPITALISED = lazy.regex(r"[A-Z][a-z]+(?: [a-z]+)+")
+_TERM = lazy.regex(r"base(?:32|64)|sha-?(?:1|2|384|512)|utf-?8|oauth2|25519|aes-?[12]|x509|pbkdf2|argon2|md5|[hre]s256")
+_STOCK = lazy.regex(r"pass|pwd|secret|token|credential|qwert|asdf|letmein|hunter2|key\b|apikey")
+_COUNTING = lazy.regex(r"123|234|456|789|321|000|111")
 _GLUES = ((b"://", "url"), (b"==", "=="), (b"=", "="), (b":", "="), (b">", "="), (b"(", "("), (b",", ","))
 """Marks between name and value, and what the first one that is there makes of the value."""
-_COMMENT = re.compile(r"\s*(?:#|//|\*|--|<!--|;|%)")
+_COMMENT = lazy.regex(r"\s*(?:#|//|\*|--|<!--|;|%)")
 _SCHEMES = frozenset((b"basic", b"bearer", b"ntlm"))
 
 

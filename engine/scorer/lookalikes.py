@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 import string
 
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
+from gossip.schemas import lazy
 
 _TRANSLATED = (
     "passwort|kennwort|senha|wachtwoord|heslo|adgangskode|salasana|passord|paroo?l[aei]?|lozinka|geslo|pasahitza"
@@ -80,29 +80,29 @@ _FORMS = {
     "document": (r"data:\w+/|iVBORw0KGgo|ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[]\s*\\*[\"'{]",),
 }
 _ANY_FORM = "|".join(f"(?P<{kind}>{'|'.join(forms)})" for kind, forms in _FORMS.items())
-_FORM = re.compile(_ANY_FORM.encode())
+_FORM = lazy.regex(_ANY_FORM.encode())
 _FOREIGN_BYTES_MAX = 4
 """Bytes that are no UTF-8. A password in Latin-1 has a few; what was decoded from a picture has many."""
-_CONTROL = re.compile(rb"[\x00-\x08\x0e-\x1a]")
-_GOES_ON = re.compile(rb"<[A-Za-z][\w :.-]{0,40}[>{](?<!<br>)|\$?\{|\$\(|\.\.\.|[\"'] ?% ?[\w(]")
+_CONTROL = lazy.regex(rb"[\x00-\x08\x0e-\x1a]")
+_GOES_ON = lazy.regex(rb"<[A-Za-z][\w :.-]{0,40}[>{](?<!<br>)|\$?\{|\$\(|\.\.\.|[\"'] ?% ?[\w(]")
 """Right behind a value, what somebody will fill in: `sk-${NAME}`, `"sk-%s" % name`."""
-_NAMES = re.compile(rb"\s*(?:(?:const|let|local|var)\s+)?(?:[\w.]+\s*,\s*)+\Z")
+_NAMES = lazy.regex(rb"\s*(?:(?:const|let|local|var)\s+)?(?:[\w.]+\s*,\s*)+\Z")
 """The other names of a line such as `user, password = "jane", "..."`."""
-_MORE_VALUES = re.compile(rb"""["'`]\s*,\s*\S""")
-_CALLED = re.compile(rb" \(\w+(?:, |\);)")
+_MORE_VALUES = lazy.regex(rb"""["'`]\s*,\s*\S""")
+_CALLED = lazy.regex(rb" \(\w+(?:, |\);)")
 """After the name of a function, in styles that put a blank there."""
-_KEY = re.compile(rb"""\\*["']\s*(?::|=>)""")
+_KEY = lazy.regex(rb"""\\*["']\s*(?::|=>)""")
 """After what is a name itself."""
 _NAME_BYTES_MIN = 3
-_KIND = re.compile(rb"""["'](?:[A-Z]\w*::)+\Z|\barn:\S*\Z""")
+_KIND = lazy.regex(rb"""["'](?:[A-Z]\w*::)+\Z|\barn:\S*\Z""")
 """Before the last part of what names a resource, as `"AWS::IAM::AccessKey"`."""
 _PASSWORD_BYTES_MAX, _MARKS_MAX = 160, 4
 """A longer value with more kinds of marks than tokens have is text, code or a table."""
 _TOKEN_BYTES = (string.ascii_letters + string.digits + "+/=-_.").encode()
-_NO_TOKEN = re.compile(rb"[0-9]{1,10}|[A-Za-z]{1,6}[0-9]?|[^\d ]+ [^\d]+")
+_NO_TOKEN = lazy.regex(rb"[0-9]{1,10}|[A-Za-z]{1,6}[0-9]?|[^\d ]+ [^\d]+")
 """These may be passwords, but as a token they are a one-time code, the name of a coin, or a description."""
-_KEY_ID = re.compile(rb"(?:0x)?(?:[0-9A-F]{8}|[0-9A-F]{16}|[0-9A-F]{40})")
-_SIGNING = re.compile(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]?keys?\Z")
+_KEY_ID = lazy.regex(rb"(?:0x)?(?:[0-9A-F]{8}|[0-9A-F]{16}|[0-9A-F]{40})")
+_SIGNING = lazy.regex(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]?keys?\Z")
 """Names under which OpenPGP's key ids stand: RFC 9580, 5.5.4."""
 
 

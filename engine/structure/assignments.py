@@ -7,34 +7,35 @@ import re
 from gossip.engine.structure.entry import Entry, Placed, Span, placed
 from gossip.engine.structure.literals import QUOTES, closing, past, unwrapped
 from gossip.engine.structure.names import NAME_BYTES, read_name
+from gossip.schemas import lazy
 
 BEFORE_BYTES, AFTER_BYTES = 120, 60
 """What the scorer is shown of the line on each side."""
-_NAME = re.compile(rb"(?i:[a-z_-]{2,20} (?=key))?[\w.$/\x80-\xff-]*")
-_SETTING = re.compile(rb"(?:\xef\xbb\xbf)?[\s#/*;:+-]*(?:<!-- )?(?:(?i:export|env|arg|set) )?(?:[A-Za-z]+ ){0,4}")
+_NAME = lazy.regex(rb"(?i:[a-z_-]{2,20} (?=key))?[\w.$/\x80-\xff-]*")
+_SETTING = lazy.regex(rb"(?:\xef\xbb\xbf)?[\s#/*;:+-]*(?:<!-- )?(?:(?i:export|env|arg|set) )?(?:[A-Za-z]+ ){0,4}")
 """Before a name whose value has the rest of the line to itself."""
-_PHRASE = re.compile(
+_PHRASE = lazy.regex(
     rb"[A-Z]?[a-z\x80-\xff]+\d{0,4}(?P<more>(?: [\w\x80-\xff-]+){1,15})[!?]?(?=\.?[ \t]*(?:\r?\Z| #|\*/|-->|[\"';}]))"
 )
-_REST = re.compile(rb"""[^\s"'`\\]+["'`][^\s"'`\\]*\w\w(?=[ \t]*(?:\r?\Z| #))""")
+_REST = lazy.regex(rb"""[^\s"'`\\]+["'`][^\s"'`\\]*\w\w(?=[ \t]*(?:\r?\Z| #))""")
 """A quote inside of a value that has the rest of its line is a character like others."""
-_WORD = re.compile(rb"[^\s\"'`\\]*")
-_ELEMENT = re.compile(rb"(?:[^<\]\r\n]|\](?!\]>))*")
-_NEXT = re.compile(rb"(?:[;,&|]|&amp;)(?:[A-Z]?[a-z_.-]{2,}[A-Za-z_]*|[A-Z_]{3,})=|</\w|<br|&(?:quot|lt|gt|#\d+);")
+_WORD = lazy.regex(rb"[^\s\"'`\\]*")
+_ELEMENT = lazy.regex(rb"(?:[^<\]\r\n]|\](?!\]>))*")
+_NEXT = lazy.regex(rb"(?:[;,&|]|&amp;)(?:[A-Z]?[a-z_.-]{2,}[A-Za-z_]*|[A-Z_]{3,})=|</\w|<br|&(?:quot|lt|gt|#\d+);")
 """In a value without quotes, what belongs to the next one or to the markup around."""
-_QUERY = re.compile(rb"[&#)<>]")
-_ENDS = {b"?": _QUERY, b"&": _QUERY, b";": re.compile(rb";|&\w+[=;]|</"), b"${": re.compile(rb"\}")}
+_QUERY = lazy.regex(rb"[&#)<>]")
+_ENDS = {b"?": _QUERY, b"&": _QUERY, b";": lazy.regex(rb";|&\w+[=;]|</"), b"${": re.compile(rb"\}")}
 """The same by what precedes the name: in a query, in a connection string, and in the default of a variable."""
 _ENCLOSING = (b'"', b"'", b";", b"${")
 _CLOSERS = {ord(")"): b"(", ord("]"): b"[", ord("}"): b"{"}
-_PIECE = re.compile(rb"""["'] ?[+.] ?["']([^"'\\]+)""")
-_THEN_VALUE = re.compile(rb"""["'][\])]? ?(?:[:,]|=>|or|\|\||\?[?:]) ?["']""")
+_PIECE = lazy.regex(rb"""["'] ?[+.] ?["']([^"'\\]+)""")
+_THEN_VALUE = lazy.regex(rb"""["'][\])]? ?(?:[:,]|=>|or|\|\||\?[?:]) ?["']""")
 """After a literal that is a name itself, as in `password = getenv("DB_PASSWORD", "...")`."""
-_MEMBER = re.compile(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
+_MEMBER = lazy.regex(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
 _HELD_BYTES_MIN = 20
-_BLOCK, _ALONE = re.compile(rb"""["']?:\r?\n\s*(?:- )?"""), re.compile(rb"\S*[^\s:,;)]\s*")
+_BLOCK, _ALONE = lazy.regex(rb"""["']?:\r?\n\s*(?:- )?"""), re.compile(rb"\S*[^\s:,;)]\s*")
 """Below a name there is its value, all alone, or the first line of a block."""
-_RECORD = re.compile(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
+_RECORD = lazy.regex(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
 
 
 def as_matched(text: bytes, full: Span, value: Span) -> list[Placed]:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from itertools import pairwise
 
 from gossip.engine.structure.entry import Placed, Span, placed
 from gossip.engine.structure.literals import QUOTES, closing, past
+from gossip.schemas import lazy
 
 _WORDS_MAX = 40
 _OPTIONS = {
@@ -30,23 +30,23 @@ _OPTIONS = {
 _JOINED = {
     program.encode(): pattern
     for pattern, programs in {
-        re.compile(rb"-p(.+)"): "mysql mysqldump mysqladmin mariadb mariadb-dump 7z 7za rar unrar",
-        re.compile(rb"\w+/([^@/]+)(?:@.*)?"): "sqlplus expdp impdp",
-        re.compile(rb"[^%]+%(.+)"): "smbclient rpcclient",
-        re.compile(rb"([^\\/].{5,})"): "use",
-        re.compile(rb"[\w.@-]+,(.+)"): "lftp",
+        lazy.regex(rb"-p(.+)"): "mysql mysqldump mysqladmin mariadb mariadb-dump 7z 7za rar unrar",
+        lazy.regex(rb"\w+/([^@/]+)(?:@.*)?"): "sqlplus expdp impdp",
+        lazy.regex(rb"[^%]+%(.+)"): "smbclient rpcclient",
+        lazy.regex(rb"([^\\/].{5,})"): "use",
+        lazy.regex(rb"[\w.@-]+,(.+)"): "lftp",
     }.items()
     for program in programs.split()
 }
 """The word that holds the password, beside something else."""
 _LAST = frozenset((b"htpasswd", b"mosquitto_passwd", b"add_user", b"change_password", b"wpa_passphrase"))
-_HALF = re.compile(rb":(.+)|([^:]+):(?:[xX]|x-oauth-basic|api_token)?")
+_HALF = lazy.regex(rb":(.+)|([^:]+):(?:[xX]|x-oauth-basic|api_token)?")
 """After curl's `-u`: a password without a user, or a key in the user's place."""
-_LOGIN, _LOGIN_BYTES_MAX = re.compile(rb"""\w:([^\s"'`/]+)\Z"""), 128
+_LOGIN, _LOGIN_BYTES_MAX = lazy.regex(rb"""\w:([^\s"'`/]+)\Z"""), 128
 """Before the protocol: https://github.com/go-sql-driver/mysql#dsn-data-source-name"""
-_GAP = re.compile(rb"""(?:["']?,|[ \t]|[\\`^]\r?\n)+""")
+_GAP = lazy.regex(rb"""(?:["']?,|[ \t]|[\\`^]\r?\n)+""")
 """Between words, also where they are the items of a list."""
-_WORD = re.compile(rb"""(?:[^\s"'`;|&<>()\[\]\\]|\\\\\w+\\\w|\\(?![rn])\w)*""")
+_WORD = lazy.regex(rb"""(?:[^\s"'`;|&<>()\[\]\\]|\\\\\w+\\\w|\\(?![rn])\w)*""")
 
 
 def command(text: bytes, _full: Span, value: Span) -> Iterator[Placed]:

@@ -11,10 +11,11 @@ from collections.abc import Iterator
 
 from gossip.engine.structure.entry import Placed, Span, placed
 from gossip.engine.structure.names import read_name
+from gossip.schemas import lazy
 
-_JSON_DATA = re.compile(rb'"(?:stringD|d)ata":\s*\{([^{}]*)\}')
-_JSON_ITEM = re.compile(rb'"([\w.-]+)":\s*"([^"]+)"')
-_YAML_ITEM = re.compile(
+_JSON_DATA = lazy.regex(rb'"(?:stringD|d)ata":\s*\{([^{}]*)\}')
+_JSON_ITEM = lazy.regex(rb'"([\w.-]+)":\s*"([^"]+)"')
+_YAML_ITEM = lazy.regex(
     rb"""\n[ +]+["']?([\w.-]+)["']?: +(?:[|>][-+]?\r?\n +)?["']?([^\s"']+)["']?(?= *(?:[\r\n#]|\Z))"""
 )
 _PLAIN = frozenset(

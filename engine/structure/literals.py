@@ -6,21 +6,22 @@ import re
 from collections.abc import Iterator
 
 from gossip.engine.structure.entry import Span
+from gossip.schemas import lazy
 
 QUOTES = b"\"'`"
-_OPENING = re.compile(rb"""(?:[bruLfNE@$]|[\w.:\[\]]{1,24}\()?(\\{0,7})("{3}|["'`])""")
+_OPENING = lazy.regex(rb"""(?:[bruLfNE@$]|[\w.:\[\]]{1,24}\()?(\\{0,7})("{3}|["'`])""")
 """With what marks or wraps a literal, as `N'`, `SecretStr("`; and the backslashes of JSON inside of JSON."""
 _INSIDE = {
-    ord('"'): re.compile(rb'[^"\\\r\n]*(?:\\[^\r\n][^"\\\r\n]*)*'),
-    ord("'"): re.compile(rb"[^'\\\r\n]*(?:\\[^\r\n][^'\\\r\n]*)*"),
-    ord("`"): re.compile(rb"[^`\\\r\n]*(?:\\[^\r\n][^`\\\r\n]*)*"),
+    ord('"'): lazy.regex(rb'[^"\\\r\n]*(?:\\[^\r\n][^"\\\r\n]*)*'),
+    ord("'"): lazy.regex(rb"[^'\\\r\n]*(?:\\[^\r\n][^'\\\r\n]*)*"),
+    ord("`"): lazy.regex(rb"[^`\\\r\n]*(?:\\[^\r\n][^`\\\r\n]*)*"),
 }
-_WRAPPED = re.compile(
+_WRAPPED = lazy.regex(
     rb"(?i:bearer|basic|token|bot|apikey) +(\S+)|\$\{[\w.-]+:[-=]?([^?+${}][^{}]*)\}|pass:(.+)"
     rb"""|\{\{[^{}]+\| ?default[( ]["']([^"']+)["'][^{}]*\}\}"""
 )
-_BLANKS = re.compile(rb"\s*(?:\w+ ?[=:] ?)?")
-_EXPRESSION = re.compile(rb"[^,()\[{]*(?:(?:\([^()]*\)|\[[^\[\]]*\]|\{[^{}]*\})[^,()\[{]*)*")
+_BLANKS = lazy.regex(rb"\s*(?:\w+ ?[=:] ?)?")
+_EXPRESSION = lazy.regex(rb"[^,()\[{]*(?:(?:\([^()]*\)|\[[^\[\]]*\]|\{[^{}]*\})[^,()\[{]*)*")
 
 
 def closing(text: bytes, start: int) -> int:

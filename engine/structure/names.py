@@ -6,33 +6,35 @@ import re
 from functools import lru_cache
 from typing import Literal, NamedTuple
 
+from gossip.schemas import lazy
+
 Kind = Literal["password", "secret", "token", "key", "any token", "any key", "auth", ""]
 """`any`: nothing says what it opens, and parsers, coins and dictionaries have such too."""
 
-WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
+WORD = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 NAME_BYTES = bytes(c for c in range(256) if c > 127 or re.match(r"[\w.$/-]", chr(c)))
-_SYNONYM = re.compile("securestring|contrase[ñn\ufffd]a|пароль|密码", re.IGNORECASE)
+_SYNONYM = lazy.regex("securestring|contrase[ñn\ufffd]a|пароль|密码", re.IGNORECASE)
 _KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
     (
         "password",
-        re.compile(
+        lazy.regex(
             r"(?:pass(?:wor[dt]s?|wr?d|w|phrase|code|e|in|out)|(?<!by)(?<!com)(?<!sur)(?<!low)(?<!high)(?<!mini)pass"
             r"|pwd?|kennwort|wachtwoord|senha|clave|psk|identified|masterauth)\Z"
         ),
     ),
-    ("secret", re.compile(r"(?:secrets?|credentials?|creds)\Z")),
-    ("any token", re.compile(r"(?:tokens?|ticket)\Z")),
-    ("any key", re.compile(r"(?<!mon)(?<!hot)(?<!tur)(?<!hoc)keys?\Z")),
-    ("auth", re.compile(r"(?:auth(?:ori[sz]ation|entication|enticator|code)?|\A[th]?otp)\Z")),
+    ("secret", lazy.regex(r"(?:secrets?|credentials?|creds)\Z")),
+    ("any token", lazy.regex(r"(?:tokens?|ticket)\Z")),
+    ("any key", lazy.regex(r"(?<!mon)(?<!hot)(?<!tur)(?<!hoc)keys?\Z")),
+    ("auth", lazy.regex(r"(?:auth(?:ori[sz]ation|entication|enticator|code)?|\A[th]?otp)\Z")),
 )
-_INSIDE = re.compile(r"password|secret(?!ar)|apikey|token(?!i[sz])")
+_INSIDE = lazy.regex(r"password|secret(?!ar)|apikey|token(?!i[sz])")
 """These count also where other letters follow them at once."""
-_OPENING = re.compile(
+_OPENING = lazy.regex(
     r"api|access|secret|priv|auth|sign|crypt|cipher|master|licen[sc]e|account|app|admin|root|shared|session|jwt|hmac"
     r"|aes|client|consumer|subscription|service|server|deploy|bot|refresh|bearer|live|webhook|security|personal|vault"
 )
 """Before `key` or `token`: it opens something."""
-_PUBLIC = re.compile(
+_PUBLIC = lazy.regex(
     r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum"
     r"|(?:pub|public|publishable|anon) ?(?:\w+ )?key|public key token|site ?key|recv keys?)\b"
 )
@@ -45,8 +47,8 @@ _ABOUT = frozenset(
     uid uri url user username uuid version""".split()
 )
 """Last words of names whose values only tell of a secret, as `secretName`."""
-_FILE = re.compile(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
-_NO_SECRET = re.compile(
+_FILE = lazy.regex(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
+_NO_SECRET = lazy.regex(
     r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
     r"|from|to|buy|sell|quote|reward|collateral) ?token"
     r"|(?:idempoten\w+|dedup\w*|cache|partition|sort|row|foreign|object|socket|websocket"
@@ -56,7 +58,7 @@ _NO_SECRET = re.compile(
 """Tokens and keys that say where to go on, which request or coin is meant, or under what something is filed; media
 types.
 """
-_MISNAMED = re.compile(r"(?:\Asecret_|(?:vault|role).?secret.?)id\Z|auth.user.info\Z", re.IGNORECASE)
+_MISNAMED = lazy.regex(r"(?:\Asecret_|(?:vault|role).?secret.?)id\Z|auth.user.info\Z", re.IGNORECASE)
 """Passwords all the same: that of Vault's AppRole (https://developer.hashicorp.com/vault/docs/auth/approle), and the
 login of Kafka's schema registry.
 """

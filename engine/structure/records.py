@@ -6,7 +6,6 @@ walk reads them all. It ends at whatever is no field: a bracket, the dash of the
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
@@ -14,28 +13,29 @@ from typing import NamedTuple
 from gossip.engine.structure.entry import Placed, Span, placed
 from gossip.engine.structure.literals import past, quoted, unwrapped
 from gossip.engine.structure.names import NAME_BYTES, read_name
+from gossip.schemas import lazy
 
 _FIELDS_MAX = 8
 FIELDS_BEHIND_BYTES = 600
 """How far before its name a value is looked for."""
-_GAP = re.compile(rb"(?:\n\+|[\s,;]|\\[rnt\r\n]|(?<=\s)(?:#|//) [^\n]*)*")
+_GAP = lazy.regex(rb"(?:\n\+|[\s,;]|\\[rnt\r\n]|(?<=\s)(?:#|//) [^\n]*)*")
 """Between fields: also comments, the marks of a diff, and line ends inside of a string."""
-_KEY = re.compile(
+_KEY = lazy.regex(
     rb"""(?:<\w+ \w+=)?"(?:\w+\.)?(?P<attribute>name|value)">"""
     rb"""|<(?P<element>[\w:.-]+)(?: [^<>]*)?>\s*(?:<!\[CDATA\[)?|--(?P<option>[\w-]+)[ =]+"""
     rb"""|[\\"':]*(?P<key>\w[\w.-]*(?::\w+(?==["']))?)[\\"']*[ \t]*(?:=>|[:=])[ \t]*(?:[|>][-+]?\r?\n[ \t]*)?"""
 )
-_CONTENT = re.compile(rb"([^<]*)(?:</[\w:.-]+>)?")
-_REST_OF_LINE = re.compile(rb"\S*(?:[ \t]+[^\s#]\S*)*")
-_BARE = re.compile(rb"\[[^\[\]]*\]|\{[^{}]*\}|[^\s,}\])\\]*")
-_VALUE_KEY = re.compile(
+_CONTENT = lazy.regex(rb"([^<]*)(?:</[\w:.-]+>)?")
+_REST_OF_LINE = lazy.regex(rb"\S*(?:[ \t]+[^\s#]\S*)*")
+_BARE = lazy.regex(rb"\[[^\[\]]*\]|\{[^{}]*\}|[^\s,}\])\\]*")
+_VALUE_KEY = lazy.regex(
     rb"(?i)(?:\w+[:_-]|param(?:eter)?|default|string|secret|current)?value|val|default|secret.?string"
 )
-_VALUE_WORD = re.compile(rb"(?i)value")
-_PART = re.compile(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
+_VALUE_WORD = lazy.regex(rb"(?i)value")
+_PART = lazy.regex(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
 """After the name of a field of a form, its value and the next boundary: RFC 7578."""
-_NAME_KEY = re.compile(rb"(?i)name\Z|key\Z")
-_DECLARED = re.compile(
+_NAME_KEY = lazy.regex(rb"(?i)name\Z|key\Z")
+_DECLARED = lazy.regex(
     rb"""(?i)(?:pass|pw|secret|token|key)[\w.-]{0,24}(?=(\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]"""
     rb"""|(?:: ?[\w\[\] |]{1,24})? ?= ?[\w.]+\()))"""
 )

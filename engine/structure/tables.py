@@ -8,24 +8,25 @@ from collections.abc import Iterator
 from gossip.engine.structure.entry import Placed, Span, placed
 from gossip.engine.structure.literals import arguments, past
 from gossip.engine.structure.names import read_name
+from gossip.schemas import lazy
 
-_VALUES = re.compile(rb"(?i)\)\s*values\s*\(\Z")
-_NEXT_ROW = re.compile(rb"\)\s*,\s*\(")
-_HEADING = re.compile(rb"[A-Za-z_\x80-\xff (). -]{0,40}[0-9]?")
-_PIPED = re.compile(rb"(?m)^\W*\|| \| ")
+_VALUES = lazy.regex(rb"(?i)\)\s*values\s*\(\Z")
+_NEXT_ROW = lazy.regex(rb"\)\s*,\s*\(")
+_HEADING = lazy.regex(rb"[A-Za-z_\x80-\xff (). -]{0,40}[0-9]?")
+_PIPED = lazy.regex(rb"(?m)^\W*\|| \| ")
 """A row, not the alternatives of a regex."""
-_RULER = re.compile(rb"[-+|:= \t\r]{5,}")
-_SEPARATED = re.compile(rb"(?![ \t]{2}.*, )")
+_RULER = lazy.regex(rb"[-+|:= \t\r]{5,}")
+_SEPARATED = lazy.regex(rb"(?![ \t]{2}.*, )")
 """Not the indented arguments of a call."""
-_EMPTY = re.compile(rb"[\s,;]*")
-_LINE, _QUOTING_LINE = re.compile(rb"[^\n]*"), re.compile(rb'[^"\n]*(?:(?:"[^"]*"|")[^"\n]*)*')
+_EMPTY = lazy.regex(rb"[\s,;]*")
+_LINE, _QUOTING_LINE = lazy.regex(rb"[^\n]*"), re.compile(rb'[^"\n]*(?:(?:"[^"]*"|")[^"\n]*)*')
 _CELL = rb"""[ ]*(?:"([^"]*(?:""[^"]*)*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^@\r]*))[ \r]*(?:[@]|\Z)"""
 """`@` stands for the mark between cells."""
 _CELLS = {
-    b"|": re.compile(_CELL.replace(b"@", b"|")),
-    b"\t": re.compile(_CELL.replace(b"@", b"\t")),
-    b";": re.compile(_CELL.replace(b"@", b";")),
-    b",": re.compile(_CELL.replace(b"@", b",")),
+    b"|": lazy.regex(_CELL.replace(b"@", b"|")),
+    b"\t": lazy.regex(_CELL.replace(b"@", b"\t")),
+    b";": lazy.regex(_CELL.replace(b"@", b";")),
+    b",": lazy.regex(_CELL.replace(b"@", b",")),
 }
 
 

@@ -8,13 +8,13 @@ https://labs.withsecure.com/publications/a-bitwise-analysis-of-aws-access-key-id
 from __future__ import annotations
 
 import base64
-import re
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Verdict
+from gossip.schemas import lazy
 
-_PREFIX: Final = re.compile(rb"(?:AKIA|ASIA|ABIA|ACCA|A3T[A-Z0-9])")
-_BODY: Final = re.compile(rb"[A-Z2-7]{16}")
+_PREFIX: Final = lazy.regex(rb"(?:AKIA|ASIA|ABIA|ACCA|A3T[A-Z0-9])")
+_BODY: Final = lazy.regex(rb"[A-Z2-7]{16}")
 _ACCOUNT_MAX: Final = 999_999_999_999
 
 

@@ -8,6 +8,7 @@ from urllib.parse import unquote_to_bytes
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
 from gossip.engine.validators.codec import base64, utc
+from gossip.schemas import lazy
 
 _MASK: Final = 0xFFFFFFFF
 _MARK_CHARS: Final = 4
@@ -43,13 +44,13 @@ _SERVICES: Final = {
     b"+ACR": "container-registry",
     b"APIM": "api-management",
 }
-_ENCODED: Final = re.compile(rb"[A-Za-z0-9+/_-]{40,88}={0,2}")
-_COMMON: Final = re.compile(rb"[A-Za-z0-9]{52}JQQJ99([A-Za-z0-9])([A-L])[A-Za-z0-9]{16}([A-Za-z0-9]{4})[A-Za-z0-9]{4}")
+_ENCODED: Final = lazy.regex(rb"[A-Za-z0-9+/_-]{40,88}={0,2}")
+_COMMON: Final = lazy.regex(rb"[A-Za-z0-9]{52}JQQJ99([A-Za-z0-9])([A-L])[A-Za-z0-9]{16}([A-Za-z0-9]{4})[A-Za-z0-9]{4}")
 _COMMON_SEED: Final = b"Default0"
 _LETTERS: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-_DAY: Final = re.compile(rb"20[0-9]{2}-[0-9]{2}-[0-9]{2}(?:T[0-9]{2}:[0-9]{2}(?::[0-9]{2})?(?:\.[0-9]{1,7})?Z)?")
-_SECONDS: Final = re.compile(rb"[0-9]{9,11}")
-_FIELD: Final = re.compile(rb"[a-zA-Z0-9-]{1,40}")
+_DAY: Final = lazy.regex(rb"20[0-9]{2}-[0-9]{2}-[0-9]{2}(?:T[0-9]{2}:[0-9]{2}(?::[0-9]{2})?(?:\.[0-9]{1,7})?Z)?")
+_SECONDS: Final = lazy.regex(rb"[0-9]{9,11}")
+_FIELD: Final = lazy.regex(rb"[a-zA-Z0-9-]{1,40}")
 _SIGNATURE_BYTES: Final = 32
 
 

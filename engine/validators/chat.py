@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, Verdict
 from gossip.engine.validators.codec import base64, utc
+from gossip.schemas import lazy
 
-_TELEGRAM: Final = re.compile(rb"([0-9]{6,12}):[A-Za-z0-9_-]{35}")
-_DISCORD: Final = re.compile(rb"([A-Za-z0-9_-]{22,28})\.[A-Za-z0-9_-]{6}\.[A-Za-z0-9_-]{27,38}")
-_SNOWFLAKE: Final = re.compile(rb"[1-9][0-9]{16,19}")
+_TELEGRAM: Final = lazy.regex(rb"([0-9]{6,12}):[A-Za-z0-9_-]{35}")
+_DISCORD: Final = lazy.regex(rb"([A-Za-z0-9_-]{22,28})\.[A-Za-z0-9_-]{6}\.[A-Za-z0-9_-]{27,38}")
+_SNOWFLAKE: Final = lazy.regex(rb"[1-9][0-9]{16,19}")
 _DISCORD_EPOCH_MS: Final = 1_420_070_400_000
 
 

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 import base64 as b64
 import hashlib
-import re
 import zlib
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, VALID, Options, Validator, Verdict, judged, known_only, whole
 from gossip.engine.validators.codec import base62, base64
+from gossip.schemas import lazy
 
 _GEOMETRY: Final = ("prefix_skip", "payload_len", "checksum_len")
 _PAYLOAD_LEN_MAX: Final = 4096
 
-_GITHUB: Final = re.compile(rb"gh[oprsu]_[0-9A-Za-z]{30,}")
-_FINE_GRAINED: Final = re.compile(rb"github_pat_[0-9A-Za-z]{22}_[0-9A-Za-z]{59}")
-_GITLAB: Final = re.compile(
+_GITHUB: Final = lazy.regex(rb"gh[oprsu]_[0-9A-Za-z]{30,}")
+_FINE_GRAINED: Final = lazy.regex(rb"github_pat_[0-9A-Za-z]{22}_[0-9A-Za-z]{59}")
+_GITLAB: Final = lazy.regex(
     rb"(?P<head>[A-Za-z0-9_-]{27,350})\.(?:[0-9a-z]{2}\.)?(?P<length>[0-9a-z]{2})(?P<crc>[0-9a-z]{7})"
 )
-_GITLAB_PREFIX: Final = re.compile(rb"(?:[A-Za-z0-9]{1,20}-)?gl[a-z]{2,6}-(?:t[0-9]_)?")
+_GITLAB_PREFIX: Final = lazy.regex(rb"(?:[A-Za-z0-9]{1,20}-)?gl[a-z]{2,6}-(?:t[0-9]_)?")
 _GITLAB_FIELDS: Final = {b"c": "cell", b"g": "group", b"o": "organization", b"p": "project", b"u": "user"}
-_GRAFANA: Final = re.compile(rb"glsa_[0-9A-Za-z]{32}_([0-9a-f]{8})")
-_MATRIX: Final = re.compile(
+_GRAFANA: Final = lazy.regex(rb"glsa_[0-9A-Za-z]{32}_([0-9a-f]{8})")
+_MATRIX: Final = lazy.regex(
     rb"(?:(?P<known>sy[rt]_[A-Za-z0-9+/=_-]{1,400}_[A-Za-z]{20}|m(?:at|ar|ct|cr)_[A-Za-z0-9]{30})"
     rb"|m[a-z]{2}_[A-Za-z0-9]{30})_[0-9A-Za-z]{6}"
 )

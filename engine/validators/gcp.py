@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
 from gossip.engine.validators.codec import json_object
 from gossip.engine.validators.private_key import armoured
+from gossip.schemas import lazy
 
-_PROJECT: Final = re.compile(r"[a-z0-9.:-]{1,63}")
-_KEY_ID: Final = re.compile(r"[0-9a-f]{40}")
+_PROJECT: Final = lazy.regex(r"[a-z0-9.:-]{1,63}")
+_KEY_ID: Final = lazy.regex(r"[0-9a-f]{40}")
 _SHOWN: Final = frozenset({"type", "bits", "curve"})
 
 

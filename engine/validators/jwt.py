@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import hmac
-import re
 from typing import Final
 from urllib.parse import urlsplit
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Options, Validator, Verdict, known_only, text
 from gossip.engine.validators.codec import base64, json_object, utc
+from gossip.schemas import lazy
 
 _FACT_CHARS_MAX: Final = 100
-_NAME: Final = re.compile(r"[A-Za-z0-9._:/@+-]{1,100}")
-_FORM: Final = re.compile(rb"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*\.[A-Za-z0-9_-]*")
-_SEALED_FORM: Final = re.compile(rb"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+){3}")
+_NAME: Final = lazy.regex(r"[A-Za-z0-9._:/@+-]{1,100}")
+_FORM: Final = lazy.regex(rb"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*\.[A-Za-z0-9_-]*")
+_SEALED_FORM: Final = lazy.regex(rb"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+){3}")
 
 _SIGNATURE_BYTES: Final = {
     "HS256": (32,),

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import hashlib
 import hmac
-import re
 from functools import cache
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
 from gossip.engine.validators.codec import base64
+from gossip.schemas import lazy
 
 _PGP_BEGIN: Final = b"-----BEGIN PGP PRIVATE KEY BLOCK-----"
 _PGP_END: Final = b"-----END PGP PRIVATE KEY BLOCK-----"
-_PGP_CRC: Final = re.compile(rb"=[A-Za-z0-9+/]{4}")
-_ENCODED: Final = re.compile(rb"[A-Za-z0-9+/]+={0,2}")
-_ESCAPED_LINE: Final = re.compile(rb"\\+[nr]")
-_PGP_HEADER: Final = re.compile(rb"[A-Za-z]+: .*")
+_PGP_CRC: Final = lazy.regex(rb"=[A-Za-z0-9+/]{4}")
+_ENCODED: Final = lazy.regex(rb"[A-Za-z0-9+/]+={0,2}")
+_ESCAPED_LINE: Final = lazy.regex(rb"\\+[nr]")
+_PGP_HEADER: Final = lazy.regex(rb"[A-Za-z]+: .*")
 _PGP_VERSIONS: Final = (2, 3, 4, 5, 6)
 _CRC24_INIT: Final = 0xB704CE
 _CRC24_POLY: Final = 0x1864CFB
@@ -24,7 +24,7 @@ _PGP_BYTES_MIN: Final = 12
 _PGP_BYTES_MAX: Final = 16 * 1024
 """The checksum of more than this is not computed: it is a loop over bytes in Python."""
 
-_PPK: Final = re.compile(
+_PPK: Final = lazy.regex(
     rb"PuTTY-User-Key-File-(?P<version>[23]): (?P<kind>[a-z0-9@.-]{1,60})\r?\n"
     rb"Encryption: (?P<cipher>none|aes256-cbc)\r?\n"
     rb"Comment: (?P<comment>[^\r\n]*)\r?\n"

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 from urllib.parse import unquote_to_bytes, urlsplit
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, VALID, Verdict
 from gossip.engine.validators.codec import base64
+from gossip.schemas import lazy
 
-_CONTROL: Final = re.compile(rb"[\x00-\x1f\x7f]")
-_TEMPLATE: Final = re.compile(
+_CONTROL: Final = lazy.regex(rb"[\x00-\x1f\x7f]")
+_TEMPLATE: Final = lazy.regex(
     rb"\$\{[^}]*\}|\$\([^)]*\)|\$[A-Z_]+|\{\{.*\}\}|\{[A-Za-z_.]*\}|<[^>]*>|%[A-Z_]+%|%\([a-z_]+\)s|%s|\*{3,}|\.{3}|\[[A-Z_]+\]"
 )
 """A password that a program or a reader is to fill in, or that was struck out."""
-_HOST: Final = re.compile(r"[A-Za-z0-9._:-]{1,253}")
-_SCHEME: Final = re.compile(r"[a-z][a-z0-9+.-]{0,40}")
+_HOST: Final = lazy.regex(r"[A-Za-z0-9._:-]{1,253}")
+_SCHEME: Final = lazy.regex(r"[a-z][a-z0-9+.-]{0,40}")
 
 
 def basic_auth(secret: bytes) -> Verdict:

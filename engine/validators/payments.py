@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Verdict
+from gossip.schemas import lazy
 
-_STRIPE: Final = re.compile(rb"([rs]k)_(?:org_)?(live|test)_[A-Za-z0-9]{16,}")
+_STRIPE: Final = lazy.regex(rb"([rs]k)_(?:org_)?(live|test)_[A-Za-z0-9]{16,}")
 _STRIPE_KINDS: Final = {b"sk": "secret", b"rk": "restricted"}
-_CARD: Final = re.compile(rb"[0-9]{12,19}")
+_CARD: Final = lazy.regex(rb"[0-9]{12,19}")
 _DOUBLED: Final = (0, 2, 4, 6, 8, 1, 3, 5, 7, 9)
 
 

@@ -7,19 +7,20 @@ from typing import TYPE_CHECKING, Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
 from gossip.engine.validators.codec import base64, json_object
+from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_BEGIN: Final = re.compile(rb"-----BEGIN ([A-Z0-9][A-Z0-9 -]{0,40})-----")
-_ENCODED: Final = re.compile(rb"[A-Za-z0-9+/]+={0,2}")
-_SUMMED: Final = re.compile(rb"([A-Za-z0-9+/]+={0,2})(=[A-Za-z0-9+/]{4})?")
+_BEGIN: Final = lazy.regex(rb"-----BEGIN ([A-Z0-9][A-Z0-9 -]{0,40})-----")
+_ENCODED: Final = lazy.regex(rb"[A-Za-z0-9+/]+={0,2}")
+_SUMMED: Final = lazy.regex(rb"([A-Za-z0-9+/]+={0,2})(=[A-Za-z0-9+/]{4})?")
 """The body of an armoured key, and the checksum that OpenPGP has below it."""
-_HEADER: Final = re.compile(rb"[A-Za-z][A-Za-z0-9-]*:.*")
-_CONTINUED: Final = re.compile(rb"""["'][ \t]*+\+?[ \t]*+(?=[\r\n]|\Z)|(?:(?<=[\r\n])|\A)[ \t]*+\+?[ \t]*+["']""")
+_HEADER: Final = lazy.regex(rb"[A-Za-z][A-Za-z0-9-]*:.*")
+_CONTINUED: Final = lazy.regex(rb"""["'][ \t]*+\+?[ \t]*+(?=[\r\n]|\Z)|(?:(?<=[\r\n])|\A)[ \t]*+\+?[ \t]*+["']""")
 """How a string literal goes on in the next line: quote and plus at either end."""
-_ESCAPED_LINE: Final = re.compile(rb"\\+[nr]")
-_CIPHER: Final = re.compile(rb"DEK-Info:[ \t]*([A-Z0-9]{3,12}-[A-Z0-9-]{3,12}),[0-9A-Fa-f]{16,32}")
+_ESCAPED_LINE: Final = lazy.regex(rb"\\+[nr]")
+_CIPHER: Final = lazy.regex(rb"DEK-Info:[ \t]*([A-Z0-9]{3,12}-[A-Z0-9-]{3,12}),[0-9A-Fa-f]{16,32}")
 
 _LINE_CHARS: Final = {b"OPENSSH PRIVATE KEY": 70}
 """How long the lines of a body are, where that is not 64 as RFC 7468 has it."""

@@ -8,13 +8,14 @@ from typing import Final
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
 from gossip.engine.validators.codec import base64, json_object, utc
 from gossip.engine.validators.jwt import host
+from gossip.schemas import lazy
 
 _SIGNATURE_CHARS: Final = 43
-_SIGNATURE: Final = re.compile(rb"[A-Za-z0-9+/_-]{43,}")
+_SIGNATURE: Final = lazy.regex(rb"[A-Za-z0-9+/_-]{43,}")
 _STATEMENT_BYTES_MAX: Final = 512
 _PYPI_HOSTS: Final = (b"pypi.org", b"test.pypi.org")
-_HOST: Final = re.compile(rb"[a-z0-9-]+(?:\.[a-z0-9-]+)+(?::[0-9]{1,5})?")
-_URL_BASE64: Final = re.compile(rb"[A-Za-z0-9_-]+={0,2}")
+_HOST: Final = lazy.regex(rb"[a-z0-9-]+(?:\.[a-z0-9-]+)+(?::[0-9]{1,5})?")
+_URL_BASE64: Final = lazy.regex(rb"[A-Za-z0-9_-]+={0,2}")
 
 
 def sentry(secret: bytes) -> Verdict:

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Verdict
+from gossip.schemas import lazy
 
 _ID: Final = rb"[0-9]{10,13}"
 _USER: Final = rb"(?:" + _ID + rb"-){3}[A-Za-z0-9-]{28,34}"
 
-_CONFIG_ACCESS: Final = re.compile(rb"[0-9]-[A-Za-z0-9]{163,166}")
-_BOT: Final = re.compile(rb"(?:" + _ID + rb"-" + _ID + rb"[A-Za-z0-9-]*|[0-9]{8,14}-[A-Za-z0-9]{18,26})")
-_USER_TOKEN: Final = re.compile(_USER)
-_APP: Final = re.compile(rb"[0-9]-[A-Za-z0-9]+-[0-9]+-[A-Za-z0-9]+")
-_LEGACY: Final = re.compile(rb"[0-9]+-[0-9]+-[0-9]+-[A-Fa-f0-9]+")
-_WORKSPACE: Final = re.compile(rb"(?:[0-9]-)?[A-Za-z0-9]{8,48}")
-_CONFIG_REFRESH: Final = re.compile(rb"[0-9]-[A-Za-z0-9]{146}")
+_CONFIG_ACCESS: Final = lazy.regex(rb"[0-9]-[A-Za-z0-9]{163,166}")
+_BOT: Final = lazy.regex(rb"(?:" + _ID + rb"-" + _ID + rb"[A-Za-z0-9-]*|[0-9]{8,14}-[A-Za-z0-9]{18,26})")
+_USER_TOKEN: Final = lazy.regex(_USER)
+_APP: Final = lazy.regex(rb"[0-9]-[A-Za-z0-9]+-[0-9]+-[A-Za-z0-9]+")
+_LEGACY: Final = lazy.regex(rb"[0-9]+-[0-9]+-[0-9]+-[A-Fa-f0-9]+")
+_WORKSPACE: Final = lazy.regex(rb"(?:[0-9]-)?[A-Za-z0-9]{8,48}")
+_CONFIG_REFRESH: Final = lazy.regex(rb"[0-9]-[A-Za-z0-9]{146}")
 
 _FORMS: Final = (
     (b"xoxp-", "user", _USER_TOKEN),

@@ -5,19 +5,19 @@ from __future__ import annotations
 import base64 as b64
 import binascii
 import json
-import re
 from typing import Final
 
 from gossip.engine.validators.base import INDETERMINATE, INVALID, VALID, Verdict, judged
 from gossip.engine.validators.codec import base58check, bech32_holds
+from gossip.schemas import lazy
 
-_AGE: Final = re.compile(rb"AGE-SECRET-KEY-(PQ-)?1[02-9A-Z]{50,200}")
-_NOSTR: Final = re.compile(rb"nsec1[02-9a-z]{58}")
-_WIF: Final = re.compile(rb"[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}")
-_EXTENDED: Final = re.compile(rb"[xyztuv]prv[1-9A-HJ-NP-Za-km-z]{107}")
-_STELLAR: Final = re.compile(rb"S[A-Z2-7]{55}")
-_ETHEREUM: Final = re.compile(rb"(?:0x)?([0-9a-fA-F]{64})")
-_SOLANA: Final = re.compile(rb"\[\s*[0-9]{1,3}(?:\s*,\s*[0-9]{1,3}){63}\s*\]")
+_AGE: Final = lazy.regex(rb"AGE-SECRET-KEY-(PQ-)?1[02-9A-Z]{50,200}")
+_NOSTR: Final = lazy.regex(rb"nsec1[02-9a-z]{58}")
+_WIF: Final = lazy.regex(rb"[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}")
+_EXTENDED: Final = lazy.regex(rb"[xyztuv]prv[1-9A-HJ-NP-Za-km-z]{107}")
+_STELLAR: Final = lazy.regex(rb"S[A-Z2-7]{55}")
+_ETHEREUM: Final = lazy.regex(rb"(?:0x)?([0-9a-fA-F]{64})")
+_SOLANA: Final = lazy.regex(rb"\[\s*[0-9]{1,3}(?:\s*,\s*[0-9]{1,3}){63}\s*\]")
 _SOLANA_CHARS_MAX: Final = 1024
 
 _WIF_NETWORKS: Final = {0x80: "main", 0xEF: "test"}

@@ -29,7 +29,7 @@ def unsound_patterns(source: str) -> list[str]:
     }
     complaints = []
     for node in ast.walk(tree):
-        if isinstance(node, ast.Call) and re.fullmatch(r"re\.[a-z]+", ast.unparse(node.func)) and node.args:
+        if isinstance(node, ast.Call) and re.fullmatch(r"re\.[a-z]+|lazy\.regex", ast.unparse(node.func)) and node.args:
             flags = re.VERBOSE if re.search(r"\bre\.(VERBOSE|X)\b", ast.unparse(node)) else 0
             parsed = _parser.parse(_text(node.args[0], known), flags)
             if any(op is _parser.ATOMIC_GROUP or _many(op, argument) for op, argument in _parts(parsed)):

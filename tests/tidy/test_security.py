@@ -24,6 +24,9 @@ SAFE_YAML = ROOT / "engine" / "yamltext.py"
 CALLS = frozenset({"eval", "exec", "compile", "__import__"})
 METHODS = frozenset({"os.system", "os.popen", "yaml.load", "yaml.load_all", "yaml.full_load", "yaml.unsafe_load"})
 SEARCHES = frozenset({"compile", "findall", "finditer", "fullmatch", "match", "search", "split", "sub", "subn"})
+COMPILING = frozenset({"lazy.regex", *(f"re.{name}" for name in SEARCHES)})
+LAZY = ROOT / "schemas" / "lazy.py"
+"""It compiles what `lazy.regex` was given, which is checked there."""
 GLOBS = ROOT / "connectors" / "git" / "refs" / "selection.py"
 """The user's own --branch, which `fnmatch` translates."""
 
@@ -48,7 +51,7 @@ def foreign_patterns(tree: ast.Module) -> list[str]:
     for node in ast.walk(tree):
         if isinstance(node, ast.ImportFrom) and node.module == "re":
             found.append("from re import")
-        elif isinstance(node, ast.Call) and ast.unparse(node.func) in {f"re.{name}" for name in SEARCHES}:
+        elif isinstance(node, ast.Call) and ast.unparse(node.func) in COMPILING:
             names = [part.id for part in ast.walk(node.args[0]) if isinstance(part, ast.Name)]
             found += [ast.unparse(node) for name in names if not name.isupper()]
     return found
@@ -65,7 +68,7 @@ def test_nothing_that_is_read_is_run() -> None:
 def test_no_pattern_of_others_meets_a_backtracking_engine() -> None:
     """Rules, allowlists and ignore files go to RE2 and Vectorscan, whose time is bounded."""
     found = {path for path in PRODUCT if foreign_patterns(ast.parse(path.read_text("utf-8")))}
-    assert found == {GLOBS}
+    assert found == {GLOBS, LAZY}
 
 
 @pytest.mark.parametrize(
@@ -77,6 +80,7 @@ def test_no_pattern_of_others_meets_a_backtracking_engine() -> None:
         "yaml.load(text)",
         "subprocess.run(text, shell=True)",
         "re.compile(rule.regex)",
+        "lazy.regex(rule.regex)",
         "from re import compile",
     ],
 )

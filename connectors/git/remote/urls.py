@@ -14,6 +14,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from gossip.schemas import lazy
 from gossip.schemas.errors import MisuseError
 
 DEFAULT_PORTS = MappingProxyType({"file": 0, "git": 9418, "http": 80, "https": 443, "ssh": 22})
@@ -22,13 +23,13 @@ DEFAULT_PORTS = MappingProxyType({"file": 0, "git": 9418, "http": 80, "https": 4
 URL_CHARS_MAX = 4096
 FORGES = frozenset({"bitbucket.org", "codeberg.org", "gitea.com", "github.com", "gitlab.com"})
 """Hosts whose every short path is a repository, whatever it looks like."""
-_GIT_OVER = re.compile(r"git\+(?=[a-z]+://)", re.IGNORECASE)
+_GIT_OVER = lazy.regex(r"git\+(?=[a-z]+://)", re.IGNORECASE)
 """Before `http` or `https`: a repository, though its name looks like a file's or an index's."""
-_FILE_NAME = re.compile(r"/|[^/]*\.[a-z0-9]{1,10}", re.IGNORECASE)
-_URL = re.compile(r"([a-z][a-z0-9+.-]*)://(?:([^/]*)@)?([^/]*)(.*)", re.IGNORECASE | re.DOTALL)
-_SCP_LIKE = re.compile(r"(?:([^/@:]+)@)?(\[[^\]/]+\]|[^/:@\[]+):(?!//)(.*)", re.DOTALL)
-_HOST = re.compile(r"(\[[0-9a-z:.%]+\]|[^:\[\]]*)(?::(\d{0,9}))?", re.IGNORECASE)
-_UNPRINTABLE = re.compile(r"[\x00-\x20\x7f]")
+_FILE_NAME = lazy.regex(r"/|[^/]*\.[a-z0-9]{1,10}", re.IGNORECASE)
+_URL = lazy.regex(r"([a-z][a-z0-9+.-]*)://(?:([^/]*)@)?([^/]*)(.*)", re.IGNORECASE | re.DOTALL)
+_SCP_LIKE = lazy.regex(r"(?:([^/@:]+)@)?(\[[^\]/]+\]|[^/:@\[]+):(?!//)(.*)", re.DOTALL)
+_HOST = lazy.regex(r"(\[[0-9a-z:.%]+\]|[^:\[\]]*)(?::(\d{0,9}))?", re.IGNORECASE)
+_UNPRINTABLE = lazy.regex(r"[\x00-\x20\x7f]")
 
 
 class Login(NamedTuple):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from gossip.engine.decode.archives.tarheader import parse
+from gossip.schemas import lazy
 
 SINGLE = frozenset({"gzip", "bzip2", "xz", "lzma", "zstd", "rpm"})
 """Kinds that hold one stream. Where that is a tar or cpio the two count as one level."""
@@ -29,11 +30,11 @@ _MAGICS: tuple[tuple[bytes, str], ...] = (
 )
 UNSUPPORTED = frozenset({"rar", "cab", "lz4", "lzip", "compress"})
 _FIRST = frozenset(magic[0] for magic, _ in _MAGICS)
-_CPIO = re.compile(rb"07070(?:[12][0-9a-fA-F]{104}|7[0-7]{70})")
-_BZIP2 = re.compile(rb"BZh[1-9](?:1AY&SY|\x17rE8P\x90)")
-_SKIPPABLE = re.compile(rb"[\x50-\x5f]\x2a\x4d\x18")
-_COMPRESS = re.compile(rb"\x1f\x9d[\x80\x89-\x90]")
-_LZMA = re.compile(rb"[\x00-\xe0]\x00\x00..(?:\xff{8}|.{5}\x00\x00\x00)", re.DOTALL)
+_CPIO = lazy.regex(rb"07070(?:[12][0-9a-fA-F]{104}|7[0-7]{70})")
+_BZIP2 = lazy.regex(rb"BZh[1-9](?:1AY&SY|\x17rE8P\x90)")
+_SKIPPABLE = lazy.regex(rb"[\x50-\x5f]\x2a\x4d\x18")
+_COMPRESS = lazy.regex(rb"\x1f\x9d[\x80\x89-\x90]")
+_LZMA = lazy.regex(rb"[\x00-\xe0]\x00\x00..(?:\xff{8}|.{5}\x00\x00\x00)", re.DOTALL)
 _PATTERNS = {
     0x42: (_BZIP2, "bzip2"),
     0x30: (_CPIO, "cpio"),
@@ -41,7 +42,7 @@ _PATTERNS = {
     **dict.fromkeys(range(0x50, 0x60), (_SKIPPABLE, "zstd")),
 }
 _OCTAL = frozenset(bytes((digit,)) for digit in b" 01234567")
-_PREPENDED = re.compile(rb"MZ|\x7fELF|#!|Cr24")
+_PREPENDED = lazy.regex(rb"MZ|\x7fELF|#!|Cr24")
 _PREPENDED_NAMES = (".exe", ".zip", ".jar", ".war", ".pyz", ".pex", ".par", ".crx", ".run", ".sfx", ".xpi")
 
 

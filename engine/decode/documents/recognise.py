@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import re
+from gossip.schemas import lazy
 
 _BY_NAME = {
     ".dockerconfigjson": "docker-config",
@@ -49,14 +49,14 @@ _CLASS_MAJOR_MIN = 45
 of processors, which is small.
 """
 
-_OFFICE = re.compile(
+_OFFICE = lazy.regex(
     r"(?:^|[/\\!:])(?:"
     r"word[/\\](?:glossary[/\\])?(?:document|header|footer|comments\w*?|footnotes|endnotes)\d*"
     r"|xl[/\\](?:sharedstrings|comments\d*|(?:worksheets|comments|threadedcomments)[/\\][\w.-]+)"
     r"|ppt[/\\](?:slides|notesslides|slidelayouts|slidemasters|comments)[/\\][\w.-]+"
     r")\.xml\Z"
 )
-_OPENDOCUMENT = re.compile(r"(?:^|[/\\!:])(?:content|styles)\.xml\Z")
+_OPENDOCUMENT = lazy.regex(r"(?:^|[/\\!:])(?:content|styles)\.xml\Z")
 
 
 def extractor_for(name: str, head: bytes) -> str | None:

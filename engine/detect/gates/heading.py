@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import re
-
 from gossip.engine.detect.gates.window import window
 from gossip.engine.limits import WINDOW_RADIUS_BYTES
 from gossip.engine.structure.names import read_name
+from gossip.schemas import lazy
 
-_OF_ALL = re.compile(rb"(?i)(?:checksums|hashes|digests|encrypted_?data|dependencies|(?:key|secret|remote)ref)\W*\Z")
-_OF_KEYS = re.compile(rb"(?i)cache\W*\Z|cache@|cache/")
-_CHECKSUM = re.compile(rb"[0-9a-f]{40}|[0-9a-f]{64}")
-_LISTED = re.compile(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
+_OF_ALL = lazy.regex(rb"(?i)(?:checksums|hashes|digests|encrypted_?data|dependencies|(?:key|secret|remote)ref)\W*\Z")
+_OF_KEYS = lazy.regex(rb"(?i)cache\W*\Z|cache@|cache/")
+_CHECKSUM = lazy.regex(rb"[0-9a-f]{40}|[0-9a-f]{64}")
+_LISTED = lazy.regex(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
 _OTHERS_MIN = 2
 """Checksums around it under names that say nothing of secrets."""
-_WORD = re.compile(rb"[a-z]{3,16}")
-_ACCOUNT = re.compile(rb"""(?i)(?:user(?:name)?|database|db(?:_?name)?)["']? ?[:=] ?["']?([a-z]+)\b""")
+_WORD = lazy.regex(rb"[a-z]{3,16}")
+_ACCOUNT = lazy.regex(rb"""(?i)(?:user(?:name)?|database|db(?:_?name)?)["']? ?[:=] ?["']?([a-z]+)\b""")
 
 
 def listed_as_other(data: bytes, start: int, end: int, name: bytes) -> bool:

@@ -6,12 +6,12 @@ placeholder's word inside stays; tier three are UUIDs, which name things.
 
 from __future__ import annotations
 
-import re
 from functools import cache
 
 from gossip.engine.rules.patterns import Pattern
 from gossip.engine.scorer.tokens import WORDS_RATIO, token_ratio
 from gossip.engine.validators.codec import base64
+from gossip.schemas import lazy
 
 _MATCH = (
     r"(?i)\b(?:insert|enter|paste|put|add|type)[_ -](?:your|the|my)[_ -]",
@@ -51,18 +51,18 @@ _SECRET = (
 )
 _ENCODED = (*_SECRET[:2], r"(?i)(?:example.?|password|secret|test|user:pass(?:word)?|aladdin:open ?sesame)")
 """The same of what base64 says, with the examples that documents of HTTP have."""
-_BARE_NAME = re.compile(rb"\$([A-Za-z_][A-Za-z0-9_.: -]{15,})")
+_BARE_NAME = lazy.regex(rb"\$([A-Za-z_][A-Za-z0-9_.: -]{15,})")
 _NAME_RATIO = 2.2
 """Bytes a token: one of 271 names of variables has less; so has random text of 32 characters after a prefix, but for
 one in 500 (one in ten where it is hexadecimal).
 """
-_KEY_ID = re.compile(rb"A(?:KIA|SIA|BIA|CCA)[A-Z]{16}")
+_KEY_ID = lazy.regex(rb"A(?:KIA|SIA|BIA|CCA)[A-Z]{16}")
 """Key ids of AWS without a digit: few are, and many a name begins with `ASIAPACIFIC`."""
 _KEY_CHARS_MIN = 6
 """Different ones after the prefix: one random id in fifty million has fewer."""
-_DATA = re.compile(rb'\{\s*\\?"[^"\\]+\\?"\s*:|\[\s*[0-9]+\s*,')
+_DATA = lazy.regex(rb'\{\s*\\?"[^"\\]+\\?"\s*:|\[\s*[0-9]+\s*,')
 """How keys begin that are written as a JSON object, or as a list of their bytes."""
-_UUID = re.compile(rb"[0-9a-fA-F]{8}-(?:[0-9a-fA-F]{4}-){3}[0-9a-fA-F]{12}")
+_UUID = lazy.regex(rb"[0-9a-fA-F]{8}-(?:[0-9a-fA-F]{4}-){3}[0-9a-fA-F]{12}")
 
 
 @cache

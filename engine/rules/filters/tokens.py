@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 
+from gossip.schemas import lazy
+
 NUMBER_MAX = 1e15
-_TOKEN = re.compile(
+_TOKEN = lazy.regex(
     r"""(?P<space>\s+|//[^\n]*|/\*.*?\*/)
       | (?P<raw>`[^`]*`|r\"\"\".*?\"\"\")
       | (?P<text>"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')
