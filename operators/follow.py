@@ -18,7 +18,8 @@ from itertools import islice
 from bytewax.inputs import FixedPartitionedSource
 
 from gossip.operators.pace import NAP_SECONDS, PacedPartition
-from gossip.operators.planners import BATCH_UNITS, PLANNERS_MAX, Planned, planned, reason_of
+from gossip.operators.planners import BATCH_UNITS, PLANNERS_MAX
+from gossip.operators.plans import Planned, planned, reason_of
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError

@@ -4,19 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
-from typing import cast
 
 from bytewax.inputs import FixedPartitionedSource
 
-from gossip.engine.memory.plan import remembered_plan
-from gossip.engine.memory.records import lane_of
 from gossip.operators.pace import PacedPartition
+from gossip.operators.plans import Planned, planned
 from gossip.operators.worker import Worker
-from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import ENUMERATE
-from gossip.schemas.protocols import RememberedSource
-from gossip.schemas.summary import Loss
-from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 PLANNERS_MAX = 64
 BATCH_UNITS = 8
@@ -24,8 +18,6 @@ BATCH_UNITS = 8
 AHEAD_UNITS_MAX = 4096
 """Nothing more is planned while so many wait: each worker holds them all."""
 _WAITING_SECONDS = 0.001
-
-Planned = ScanUnit | HistoryUnit | PlanReport
 
 
 class PlannerSource(FixedPartitionedSource[Planned, None]):
@@ -82,33 +74,3 @@ class Planner(PacedPartition[Planned]):
 
     def snapshot(self) -> None:
         """Nothing to resume from."""
-
-
-def planned(worker: Worker, target: int) -> Iterator[Planned]:
-    """The units of one target and its PlanReport. A source that fails half-way ends with a loss, never an exception."""
-    units = histories = size = 0
-    try:
-        for item in _plan(worker, target):
-            if isinstance(item, ScanUnit):
-                units, size = units + 1, size + item.bytes
-            elif isinstance(item, HistoryUnit):
-                histories += 1
-            yield item
-    except (GossipError, OSError) as err:
-        name = worker.tools.name(target)
-        loss = Loss("unreadable", name, reason_of(err).removeprefix(f"{name}: "))
-        yield PlanReport(target, units, histories, size, (loss,))
-
-
-def _plan(worker: Worker, target: int) -> Iterator[Planned]:
-    source, memory = worker.tools.source(target), worker.memory
-    if memory is None:
-        return source.plan()
-    records = worker.tools.records(target)
-    state = memory.known(records.item.hex(), lane_of(records.item.hex(), memory.lanes))
-    return remembered_plan(cast("RememberedSource", source), records, state)
-
-
-def reason_of(err: Exception) -> str:
-    """Why something cannot be read, without its name where the system says one."""
-    return (err.strerror or str(err)) if isinstance(err, OSError) else str(err)

@@ -13,18 +13,18 @@ from gossip.engine.decode.content import Policy
 from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import FindingMaker, item_of
-from gossip.engine.memory.records import Records
-from gossip.operators.rounds import Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
-from gossip.schemas.memory import Memory
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
 from gossip.schemas.protocols import Head, HistorySource, RememberedSource, Source, SourceFactory
 from gossip.schemas.units import Place, Target
 
 if TYPE_CHECKING:
+    from gossip.engine.memory.records import Records
+    from gossip.operators.rounds import Rounds
     from gossip.operators.spread import Spread, WorkQueue
+    from gossip.schemas.memory import Memory
 
 FirstLook = Callable[[frozenset[int]], Detector]
 _PATHS_KNOWN_MAX = 16_384
@@ -204,6 +204,8 @@ class Tools:
 
     def records(self, target: int) -> Records:
         """What makes the ledger's rows of a target."""
+        from gossip.engine.memory.records import Records
+
         return Records(self.name(target), self.item(target))
 
     def path_findings(self, target: int, path: bytes, object_id: str, place: Place | None = None) -> list[Finding]:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.schemas.finding import Finding
-from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.summary import Loss, Totals
-from gossip.schemas.units import Sighting
+from gossip.schemas.units import PlanReport, Sighting
+
+if TYPE_CHECKING:
+    from gossip.schemas.ledger import UnitRecord
 
 
 @dataclass
@@ -26,6 +29,12 @@ class PlanResult(Result):
     """A target was planned."""
 
     planned_units: int
+
+    @classmethod
+    def of(cls, plan: PlanReport) -> PlanResult:
+        """What a plan adds to the totals."""
+        totals = Totals(skipped=Counter(dict(plan.skipped)), notes=Counter(dict(plan.notes)))
+        return cls(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units)
 
 
 @dataclass(kw_only=True)

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator
 
 from gossip.engine.memory.records import PASSING_LOSSES
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
-from gossip.schemas.summary import Totals
 from gossip.schemas.units import PlanReport
 
 
 def plan_results(plan: PlanReport, *, ends: bool) -> list[Result | Mark]:
     """What a plan adds to the totals, and its marks; with `ends`, where no history follows, the target's end too."""
-    totals = Totals(skipped=Counter(dict(plan.skipped)), notes=Counter(dict(plan.notes)))
     return [
-        PlanResult(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units),
+        PlanResult.of(plan),
         *(Mark(plan.target, record) for record in plan.opening),
         *(Mark(plan.target, record, _content_records(plan), if_found=not plan.news) for record in plan.closing),
         *(ending(plan) if ends else ()),

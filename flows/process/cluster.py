@@ -14,7 +14,6 @@ import signal
 import socket
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -26,7 +25,7 @@ from bytewax.dataflow import Dataflow
 
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.connections import guarded
-from gossip.flows.process.errors import ClusterError, Interrupted, describe, root_cause
+from gossip.flows.process.errors import ClusterError, Interrupted, describe, interruptible, root_cause
 from gossip.flows.process.tuning import leave_worker_alone, settle_heap
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError
 from gossip.schemas.protocols import ResultWriter
@@ -45,7 +44,6 @@ A worker ends it by the wall clock, and would wait for those that missed a step 
 """
 _PANIC = "PanicException"
 """What the runtime raises where it fails itself, as in processes that lost another one. It is no `Exception`."""
-_STOPPING = (signal.SIGINT, signal.SIGTERM)
 TICK_SECONDS = 0.5
 _LOOPBACK = "127.0.0.1"
 
@@ -96,7 +94,7 @@ def run_single(flow: Dataflow) -> None:
     from bytewax._bytewax import run_main
 
     settle_heap()
-    with _signals(), _quiet_runtime():
+    with interruptible(), _quiet_runtime():
         try:
             run_main(flow)
         except BaseException as err:
@@ -128,7 +126,7 @@ def run_cluster(
     settle_heap()
     addresses = [f"{_LOOPBACK}:{port}" for port in free_ports(processes)]
     children: list[_Child] = []
-    with _signals() if tick is None else contextlib.nullcontext():
+    with interruptible() if tick is None else contextlib.nullcontext():
         try:
             for number in range(processes):
                 children.append(_start(number, addresses, make_flow, children, farewell))
@@ -181,24 +179,6 @@ def free_ports(count: int) -> list[int]:
             if len(found) == count:
                 return found
     raise ClusterError(f"no {count} free ports on {_LOOPBACK}")
-
-
-@contextlib.contextmanager
-def _signals() -> Iterator[None]:
-    """SIGINT and SIGTERM raise Interrupted in the main thread; elsewhere signals are the caller's."""
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-
-    def stop(number: int, _frame: object) -> None:
-        raise Interrupted(number)
-
-    before = {number: signal.signal(number, stop) for number in _STOPPING}
-    try:
-        yield
-    finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
 
 
 def _start(

@@ -13,12 +13,10 @@ from gossip.flows.process.errors import Interrupted
 from gossip.flows.process.stdio import say, say_compiling, tell
 from gossip.flows.run.detector import build_first_look, detector_maker
 from gossip.flows.run.report import RunReport
-from gossip.flows.run.session import Session
 from gossip.flows.scan.execution import execute
 from gossip.flows.scan.fetch_progress import fetching
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs
-from gossip.flows.scan.profile import Profiles
 from gossip.flows.scan.settings import baseline_of, config_of_scan, remembering, topic_of, use_stores
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
@@ -30,6 +28,8 @@ from gossip.schemas.protocols import Reporter
 from gossip.schemas.summary import EXIT_CLEAN, Summary
 
 if TYPE_CHECKING:
+    from gossip.flows.run.session import Session
+    from gossip.flows.scan.profile import Profiles
     from gossip.flows.scan.progress import ProgressBar
 
 _SIGNAL_EXIT = 128
@@ -48,7 +48,7 @@ def run_scan(options: ScanOptions) -> int:
         config = replace(fetched, tenant_key=session.state.tenant_key) if session else fetched
         if known is not None:
             known.check_key(config.tenant_key, options.state)
-        profiles = Profiles() if options.profile else None
+        profiles = _profiles() if options.profile else None
         worker, rules = _worker(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
         outputs = open_outputs(config, options, session, to)
         report = RunReport(config, outputs.reporters, rules, outputs.bar, known, partial(new_secrets, worker))
@@ -77,6 +77,12 @@ def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
         finally:
             report.abort()
     return report.summary
+
+
+def _profiles() -> Profiles:
+    from gossip.flows.scan.profile import Profiles
+
+    return Profiles()
 
 
 def _worker(

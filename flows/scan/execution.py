@@ -1,22 +1,27 @@
-"""Running the dataflow of a scan, in this process or on a cluster of forked ones."""
+"""Running a scan: as a dataflow, in this process or on a cluster of forked ones; a small one without a dataflow."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from gossip.flows.process.cluster import run_cluster, run_single, supported
+from gossip.flows.process.errors import interruptible
 from gossip.flows.process.stdio import say
+from gossip.flows.process.tuning import settle_heap
 from gossip.flows.run.report import DirectWriter, RunReport
-from gossip.flows.scan.dataflow import build_flow
-from gossip.flows.scan.processes import processes_for
-from gossip.flows.scan.profile import Profiles
+from gossip.flows.scan.processes import ONE_PROCESS_BYTES_MAX, processes_for
+from gossip.operators.content import scan_unit
+from gossip.operators.plans import Planned, planned
 from gossip.operators.worker import Worker
 from gossip.schemas.observer import OUTPUT
 from gossip.schemas.protocols import ResultWriter
+from gossip.schemas.results import PlanResult
+from gossip.schemas.units import PlanReport, ScanUnit
 
 if TYPE_CHECKING:
     from bytewax.dataflow import Dataflow
+
+    from gossip.flows.scan.profile import Profiles
 
 
 def execute(
@@ -30,6 +35,50 @@ def execute(
 
     Raises Interrupted, ClusterError, and what the outputs raise.
     """
+    with interruptible():
+        plan = _small_plan(worker) if jobs is None and profiles is None else None
+        if plan is not None:
+            started()
+            _run_directly(worker, report, plan)
+            return
+    _run_flow(worker, report, jobs or processes_for(worker.config), started, profiles)
+
+
+def _small_plan(worker: Worker) -> Iterable[Planned] | None:
+    """The plan of a scan that is done before Bytewax has loaded, and has nothing to spread, place or commit; None for
+    any other.
+    """
+    targets = worker.config.targets
+    modes = {target.option("mode") for target in targets}
+    if worker.memory is not None or "history" in modes:
+        return None
+    plan = (item for target in targets for item in planned(worker, target.index))
+    if modes != {"staged"}:
+        return plan if processes_for(worker.config) == 1 else None
+    # The size of a repository says nothing of what is staged in it.
+    items, size = [], 0
+    for item in plan:
+        items.append(item)
+        size += item.bytes if isinstance(item, ScanUnit) else 0
+        if size > ONE_PROCESS_BYTES_MAX:
+            return None
+    return items
+
+
+def _run_directly(worker: Worker, report: RunReport, plan: Iterable[Planned]) -> None:
+    settle_heap()
+    for item in plan:
+        if isinstance(item, ScanUnit):
+            report.write(scan_unit(worker.tools, item))
+        elif isinstance(item, PlanReport):
+            report.write(PlanResult.of(item))
+
+
+def _run_flow(
+    worker: Worker, report: RunReport, processes: int, started: Callable[[], None], profiles: Profiles | None
+) -> None:
+    from gossip.flows.process.cluster import run_cluster, run_single, supported
+    from gossip.flows.scan.dataflow import build_flow
 
     def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
         if profiles is not None:
@@ -39,7 +88,6 @@ def execute(
 
     if profiles is not None:
         profiles.started()
-    processes = jobs or processes_for(worker.config)
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in worker.config.targets):
         worker.for_cluster(processes)
         write = worker.observer.timed(OUTPUT, report.write)

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
-from gossip.flows.run.session import Session, held_state
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.urls import is_elsewhere, use_storage_options
 from gossip.schemas.errors import MisuseError
@@ -17,6 +16,7 @@ from gossip.schemas.errors import MisuseError
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.flows.run.baseline import KnownSecrets
+    from gossip.flows.run.session import Session
     from gossip.flows.scan.options import ScanOptions
     from gossip.schemas.config import ScanConfig
 
@@ -108,6 +108,8 @@ def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None 
             raise MisuseError(
                 f"--state {options.state}: lies in the target {target.name}; choose a folder elsewhere, or --no-state"
             )
+    from gossip.flows.run.session import Session, held_state
+
     key = config.tenant_key if options.tenant_key_file is not None else None
     with held_state(options.state, key, options.lake, options.storage_options) as state:
         yield Session(state, to)

@@ -25,7 +25,7 @@ from gossip.connectors.git.source import GitSource
 from gossip.connectors.lake.lane import CommitLane
 from gossip.flows.cli.main import main
 from gossip.operators import commit, follow, planners
-from gossip.operators.planners import planned
+from gossip.operators.plans import planned
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:

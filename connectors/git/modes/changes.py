@@ -45,7 +45,7 @@ class StagedChange:
 
     def blobs(self) -> Iterator[BlobAt]:
         """The files that no parent has, at whatever path."""
-        trees = TreeReader(self._store)
+        trees, self.losses = TreeReader(self._store), []
         known: set[File] = set()
         try:
             known = self._repository.head_files(self._store, trees)

@@ -1,0 +1,47 @@
+"""The plan of one target, for whoever scans it: planners of a dataflow, or a scan without one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import cast
+
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import GossipError
+from gossip.schemas.protocols import RememberedSource
+from gossip.schemas.summary import Loss
+from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
+
+Planned = ScanUnit | HistoryUnit | PlanReport
+
+
+def planned(worker: Worker, target: int) -> Iterator[Planned]:
+    """The units of one target and its PlanReport. A source that fails half-way ends with a loss, never an exception."""
+    units = histories = size = 0
+    try:
+        for item in _plan(worker, target):
+            if isinstance(item, ScanUnit):
+                units, size = units + 1, size + item.bytes
+            elif isinstance(item, HistoryUnit):
+                histories += 1
+            yield item
+    except (GossipError, OSError) as err:
+        name = worker.tools.name(target)
+        loss = Loss("unreadable", name, reason_of(err).removeprefix(f"{name}: "))
+        yield PlanReport(target, units, histories, size, (loss,))
+
+
+def _plan(worker: Worker, target: int) -> Iterator[Planned]:
+    source, memory = worker.tools.source(target), worker.memory
+    if memory is None:
+        return source.plan()
+    from gossip.engine.memory.plan import remembered_plan
+    from gossip.engine.memory.records import lane_of
+
+    records = worker.tools.records(target)
+    state = memory.known(records.item.hex(), lane_of(records.item.hex(), memory.lanes))
+    return remembered_plan(cast("RememberedSource", source), records, state)
+
+
+def reason_of(err: Exception) -> str:
+    """Why something cannot be read, without its name where the system says one."""
+    return (err.strerror or str(err)) if isinstance(err, OSError) else str(err)
