@@ -18,6 +18,8 @@ from tests.property.test_introduced import Folder, MemoryStore, edited, folders,
 class Store(MemoryStore):
     """Trees, and blobs of which some are missing."""
 
+    shortcut = None
+
     def __init__(self, missing: set[bytes]) -> None:
         super().__init__()
         self.missing = missing

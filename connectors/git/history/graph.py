@@ -16,6 +16,7 @@ from datetime import UTC, datetime, timedelta, timezone
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.history.commit_graph import read_commit_graph
+from gossip.connectors.git.native import in_c
 from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.formats import is_hex_id
@@ -304,11 +305,20 @@ def read_frontier(
 
 def parse_commit(data: bytes) -> Commit:
     """Tree, parents and committer time of a commit object. Raises PermanentError if it has no sound tree line."""
+    fields = commit_fields(data)
+    if fields is None:
+        raise PermanentError("commit without a tree")
+    return Commit(*fields)
+
+
+@in_c
+def commit_fields(data: bytes) -> tuple[bytes, tuple[bytes, ...], int] | None:
+    """What a Commit holds; None without a sound tree line."""
     head = data.partition(b"\n\n")[0]
     lines = head.split(b"\n")
     tree = _id_after(b"tree ", lines[0])
     if tree is None:
-        raise PermanentError("commit without a tree")
+        return None
     parents = []
     for line in lines[1:]:
         parent = _id_after(b"parent ", line)
@@ -317,7 +327,7 @@ def parse_commit(data: bytes) -> Commit:
         parents.append(parent)
     found = _COMMITTER.search(head)
     # A commit without a readable time (old tools made such) sorts first among its peers.
-    return Commit(tree, tuple(parents), int(found[1]) if found else 0)
+    return tree, tuple(parents), int(found[1]) if found else 0
 
 
 def author_of(data: bytes) -> tuple[str, str, str]:

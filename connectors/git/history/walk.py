@@ -143,21 +143,40 @@ class Walker:
         self.present.add(blob)
         return True
 
+    def check(self, files: list[tuple[bytes, bytes]]) -> None:
+        """Count as lost those of some (path, blob id) that are not there."""
+        for path, blob in files:
+            if blob not in self.present and not self.has(blob):
+                self.trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace"))
+
 
 def introduce(walker: Walker, history: History, wanted: Container[bytes] | None = None) -> Introduced:
-    """What commits introduce: of the wanted blobs, if they are known. Every blob is checked for presence on the way."""
-    if history.many:
-        walker.read_all()
-    walk = _Walk(walker, wanted)
-    added = tuple(
-        b"" if commit.tree in commit.parents else b"".join([blob + path + b"\0" for path, blob in walk.hits(commit)])
-        for commit in history.commits
-    )
+    """What commits introduce; blobs that are not wanted may be left out. Each is checked for presence on the way."""
+    added = _by_shortcut(walker, history)
+    if added is None:
+        if history.many:
+            walker.read_all()
+        added = tuple(map(_Walk(walker, wanted).added, history.commits))
     for path, blob in history.files:
         if not walker.has(blob):
             walker.trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace") or "named by a ref")
     names = tuple(commit.name for commit in history.commits)
     return Introduced(history.first, names, added, history.files, walker.trees.taken())
+
+
+def _by_shortcut(walker: Walker, history: History) -> tuple[bytes, ...] | None:
+    """What each commit introduces; None unless there is a shortcut and all trees are as they should be."""
+    store = walker.store
+    try:
+        found = None if store.shortcut is None else store.shortcut.introduce(history.commits, store.read)
+    except PermanentError:
+        return None
+    if found is None:
+        return None
+    store.release_pages()
+    added, elsewhere = found
+    walker.check(elsewhere)
+    return added
 
 
 def walk_commits(
@@ -208,6 +227,12 @@ class _Walk:
         self._wanted = wanted
         self._seen: set[bytes] = set()
 
+    def added(self, commit: PlannedCommit) -> bytes:
+        """Its `hits`, as `Introduced` holds them."""
+        if commit.tree in commit.parents:
+            return b""
+        return b"".join([blob + path + b"\0" for path, blob in self.hits(commit)])
+
     def hits(self, commit: PlannedCommit) -> list[tuple[bytes, bytes]]:
         """(path, blob id) of what a commit introduces and somebody asks for, in Git's order: that of whole paths.
 
@@ -242,8 +267,6 @@ class _Walk:
                     else:
                         stack.append((path + b"/", blob, before))
         files.sort()
-        present, wanted = self._walker.present, self._wanted
-        for path, blob in files:
-            if blob not in present and not self._walker.has(blob):
-                self._trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace"))
+        self._walker.check(files)
+        wanted = self._wanted
         return files if wanted is None else [file for file in files if file[1] in wanted]

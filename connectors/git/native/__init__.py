@@ -2,4 +2,5 @@
 
 from gossip.engine.native import twin
 
-in_c = twin("gossip.connectors.git.native._git")
+GIT = "gossip.connectors.git.native._git"
+in_c = twin(GIT)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.objects.alternates import object_folders
 from gossip.connectors.git.objects.loose import MissingObjectError, loose_names, loose_path, read_loose
 from gossip.connectors.git.objects.packed import Packs
+from gossip.connectors.git.objects.shortcut import shortcut_to
 from gossip.connectors.git.packs.file import PackFile
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
 from gossip.connectors.git.packs.pack import OFS_DELTA, REF_DELTA, TREE, Entry
@@ -45,6 +46,7 @@ class ObjectStore:
         """Packs and alternates that cannot be read at all."""
         self.folders = object_folders((objects, *borrowed), self.losses)
         self.packs = Packs(self.folders, form, self.losses, verify=verify)
+        self.shortcut = shortcut_to(self.packs.files, form.size)
         self._cache: OrderedDict[tuple[int, int], tuple[int, bytes]] = OrderedDict()
         self._cache_bytes = 0
         self._resolving: set[bytes] = set()
@@ -81,6 +83,11 @@ class ObjectStore:
 
     def read(self, name: bytes) -> tuple[int, bytes]:
         """(kind, content) of an object. Raises MissingObjectError, or PermanentError where no copy of it is sound."""
+        self._reads += 1
+        if self._reads % READS_PER_RELEASE == 0:
+            self.release_pages()
+        if self.shortcut is not None and (known := self.shortcut.read(name)) is not None:
+            return known
         if not self._resolving:
             self._retries = 0
         found = self.packs.find(name)
@@ -101,6 +108,11 @@ class ObjectStore:
         if name == self.form.empty_tree:
             return TREE, b""
         raise MissingObjectError(f"object {name.hex()} is not in the repository")
+
+    def release_pages(self) -> None:
+        """Let go of what was read of large packs."""
+        for file in self.packs.files:
+            file.pack.release_pages()
 
     def _other_copy(self, name: bytes, damaged: int) -> tuple[int, bytes] | None:
         """The object from another pack, or a loose one, if there is a sound one."""
@@ -127,10 +139,6 @@ class ObjectStore:
 
     def _packed(self, number: int, offset: int) -> tuple[int, bytes]:
         file = self.packs.files[number]
-        self._reads += 1
-        if self._reads % READS_PER_RELEASE == 0:
-            for each in self.packs.files:
-                each.pack.release_pages()
         chain: list[bytes] = []
         offsets: list[int] = []
         seen: set[int] = set()

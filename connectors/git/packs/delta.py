@@ -1,13 +1,55 @@
-"""What a delta copies from its base (https://git-scm.com/docs/pack-format#_deltified_representation)."""
+"""Deltas: what they make, and what they copy (https://git-scm.com/docs/pack-format#_deltified_representation)."""
 
 from __future__ import annotations
 
 from array import array
+from functools import cache
+from importlib import import_module
 from itertools import chain
+from typing import TYPE_CHECKING
 
 from gossip.connectors.git.native import in_c
 
+if TYPE_CHECKING:
+    from types import ModuleType
+
 _COPY_BYTES_DEFAULT = 0x10000
+_SIZE_BYTES_MAX = 9
+"""Longer numbers are refused before they are read: adding up a million of their bytes takes for ever."""
+
+
+def sizes_of(delta: bytes) -> tuple[int, int] | None:
+    """(size of the result, where the instructions begin); None unless a delta begins with two sizes."""
+    at = size = 0
+    for _ in range(2):  # that of the base comes first
+        size = shift = 0
+        for byte in delta[at : at + _SIZE_BYTES_MAX]:
+            size |= (byte & 0x7F) << shift
+            shift += 7
+            at += 1
+            if not byte & 0x80:
+                break
+        else:
+            return None
+    return size, at
+
+
+@in_c
+def patched(base: bytes, delta: bytes, most: int) -> bytes | None:
+    """What a delta makes of its base; None if it does not fit, or makes more than `most` bytes."""
+    sizes = sizes_of(delta)
+    if sizes is None or sizes[0] > most:
+        return None
+    try:
+        return b"".join(_dulwich().apply_delta(base, delta))
+    except Exception:  # dulwich's compiled module raises its own, and plain errors for odd input
+        return None
+
+
+@cache
+def _dulwich() -> ModuleType:
+    """Loaded when it is needed: with the twin in C it never is."""
+    return import_module("dulwich._pack")
 
 
 @in_c
@@ -19,16 +61,16 @@ def copied(delta: bytes, size: int) -> bytes:
 def copies_of(delta: bytes, size: int) -> list[tuple[int, int, int]]:
     """(start in the result, start in the base, size) of every copied range, in order.
 
-    The delta must be one that was applied, with a result of `size` bytes. Everything between the ranges it inserts.
+    They end before one that is cut short, or lies past the `size` of the result. Everything between them is inserted.
     """
-    at = 0
-    for _ in range(2):  # the sizes of the base and of the result
-        while delta[at] & 0x80:
-            at += 1
-        at += 1
+    sizes = sizes_of(delta)
+    if sizes is None:
+        return []
+    at, end = sizes[1], len(delta)
+    delta += bytes(7)  # so that an instruction that is cut short can be read to its end
     copies: list[tuple[int, int, int]] = []
     add = copies.append
-    position, end = 0, len(delta)
+    position = 0
     while at < end:
         op = delta[at]
         at += 1
@@ -59,7 +101,8 @@ def copies_of(delta: bytes, size: int) -> list[tuple[int, int, int]]:
             length |= delta[at] << 16
             at += 1
         length = length or _COPY_BYTES_DEFAULT
+        if at > end or position + length > size:
+            break
         add((position, source, length))
         position += length
-    # A last one past the end of the base is passed over where deltas are applied.
-    return copies if position <= size or not copies or sum(copies[-1][::2]) <= size else copies[:-1]
+    return copies

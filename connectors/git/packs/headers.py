@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from array import array
+from bisect import bisect_left
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.packs.pack import OFS_DELTA, TAG
+from gossip.connectors.git.native import in_c
+from gossip.connectors.git.packs.pack import OFS_DELTA, TAG, header_at
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    import mmap
 
     from gossip.connectors.git.packs.index import Index
     from gossip.connectors.git.packs.layout import Layout
@@ -19,9 +21,31 @@ NONE, FOREIGN = -1, -2
 """In the place of a base: it is stored whole; its base is not in this pack."""
 UNKNOWN = 0
 """The kind of what is damaged, or made of something that lies behind it or elsewhere."""
-_PLACES_MAX = 500_000
-"""Entries whose positions may all be held for a moment: that costs 100 bytes each, and saves half of the time."""
 SIZE_MAX = 0xFFFF_FFFF
+
+Columns = tuple[bytearray, bytearray, "array[int]", "array[int]"]
+"""Kinds, skips, sizes and bases, as `Headers` has them."""
+
+
+@in_c
+def plain_headers(data: mmap.mmap | bytes, name_bytes: int, at: array[int], first: int, columns: Columns) -> int:
+    """Fill the columns from a position on, with whole objects and deltas by distance whose bases are of a known kind.
+    Returns the position of the first other entry, or the number of all.
+    """
+    kinds, skips, sizes, bases = columns
+    for place in range(first, len(kinds)):
+        try:
+            kind, size, start, offset = header_at(data, name_bytes, at[place])
+        except PermanentError:
+            return place
+        base = NONE
+        if kind > TAG:
+            base = bisect_left(at, offset, 0, place)
+            if kind != OFS_DELTA or base == place or at[base] != offset or kinds[base] == UNKNOWN:
+                return place
+            kind = kinds[base]
+        kinds[place], skips[place], sizes[place], bases[place] = kind, start - at[place], min(size, SIZE_MAX), base
+    return len(kinds)
 
 
 class Headers:
@@ -31,53 +55,36 @@ class Headers:
 
     def __init__(self, pack: Pack, index: Index, layout: Layout) -> None:
         self.layout = layout
-        self.kinds = bytearray()
-        self.skips = bytearray()
+        count = len(layout.order)
+        self.kinds = bytearray(count)
+        self.skips = bytearray(count)
         """How long a header is: the compressed data begins behind it."""
-        self.sizes: array[int] = array("I")
+        self.sizes: array[int] = array("I", [0]) * count
         """Inflated bytes: the object's, or its delta's; SIZE_MAX stands for more, too."""
-        self.bases: array[int] = array("i")
+        self.bases: array[int] = array("i", [NONE]) * count
         self.damaged: list[tuple[int, str]] = []
         """(offset, reason) of headers that cannot be read."""
         self.sound = True
         """Whether every delta leads to an object of this pack. A base by distance lies before its delta, so only bases
         by name, a distance of nothing or to no entry, and damaged headers can prevent that; most packs have none.
         """
-        offsets = iter(layout.at[:-1])
-        while len(self.kinds) < index.count:
+        columns, place = (self.kinds, self.skips, self.sizes, self.bases), 0
+        while (place := plain_headers(pack.map, pack.form.size, layout.at, place, columns)) < count:
             try:
-                self._read(pack, index, offsets)
+                self._read_delta(pack, index, place)
             except PermanentError as err:
-                self.damaged.append((layout.at[len(self.kinds)], str(err)))
-                self.kinds.append(UNKNOWN)
-                self.skips.append(0)
-                self.sizes.append(0)
-                self.bases.append(NONE)
-                self.sound = False
+                self.damaged.append((layout.at[place], str(err)))
+            self.sound = self.sound and self.kinds[place] != UNKNOWN
+            place += 1
 
-    def _read(self, pack: Pack, index: Index, offsets: Iterator[int]) -> None:
-        """Up to the end, or to a header that cannot be read."""
-        kinds, skips, sizes, bases = self.kinds, self.skips, self.sizes, self.bases
-        at, position = self.layout.at, self._positions(index.count)
-        for place, (kind, size, data, base) in enumerate(pack.headers(offsets), len(kinds)):
-            if kind <= TAG:
-                kinds.append(kind)
-                bases.append(NONE)
-            else:
-                parent = position(base, -1) if kind == OFS_DELTA else self._named(pack, index, data)
-                known = kinds[parent] if 0 <= parent < place else UNKNOWN
-                if known == UNKNOWN:
-                    self.sound = False
-                kinds.append(known)
-                bases.append(parent if parent >= 0 else FOREIGN)
-            skips.append(data - at[place])
-            sizes.append(size if size < SIZE_MAX else SIZE_MAX)  # noqa: FURB136  (min() takes three times as long)
-
-    def _positions(self, count: int) -> Callable[[int, int], int]:
-        """What gives the position of an offset, or else its second argument."""
-        if count > _PLACES_MAX:
-            return lambda offset, _: self.layout.position(offset)
-        return dict(zip(self.layout.at[:-1], range(count), strict=True)).get
+    def _read_delta(self, pack: Pack, index: Index, place: int) -> None:
+        """One whose base is given by name, or is not as it should be. Raises PermanentError."""
+        kind, size, data, base = pack.entry(self.layout.at[place])
+        parent = self.layout.position(base) if kind == OFS_DELTA else self._named(pack, index, data)
+        self.kinds[place] = self.kinds[parent] if 0 <= parent < place else UNKNOWN
+        self.bases[place] = parent if parent >= 0 else FOREIGN
+        self.skips[place] = data - self.layout.at[place]
+        self.sizes[place] = min(size, SIZE_MAX)
 
     def _named(self, pack: Pack, index: Index, data: int) -> int:
         """The position of a base by name, whose id ends at `data`."""

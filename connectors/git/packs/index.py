@@ -82,6 +82,11 @@ class PackIndex:
         if size < least or any(a > b for a, b in pairwise(self._starts)):
             raise PermanentError(f"pack index {path.name}: cut short or inconsistent")
 
+    @property
+    def mapped(self) -> mmap.mmap | None:
+        """The whole file, if it is of version 2."""
+        return self._map if self._v2 else None
+
     def name(self, entry: int) -> bytes:
         """The raw object id of an entry."""
         start = self._name_base + entry * self._stride
@@ -103,11 +108,13 @@ class PackIndex:
             raw = self._map[self._names_at : self._names_at + self._stride * self.count]
             return array("Q", (int.from_bytes(raw[i : i + 4], "big") for i in range(0, len(raw), self._stride)))
         start = self._names_at + self.count * (self._name_bytes + 4)
-        small = big_endian("I", self._map[start : start + 4 * self.count])
-        offsets = array("Q", small)
-        for entry, value in enumerate(small):
-            if value & LARGE:
-                offsets[entry] = self._large(value)
+        raw, wide = self._map[start : start + 4 * self.count], bytearray(8 * self.count)
+        memoryview(wide).cast("I")[1::2] = memoryview(raw).cast("I")  # with no step of Python for each
+        offsets = big_endian("Q", wide)
+        if not raw[::4].isascii():  # some are marked as LARGE
+            for entry, value in enumerate(offsets):
+                if value & LARGE:
+                    offsets[entry] = self._large(value)
         return offsets
 
     def offset(self, entry: int) -> int:
@@ -170,7 +177,7 @@ def find_name(data: mmap.mmap, starts: list[int], base: int, stride: int, name: 
     return None
 
 
-def big_endian(code: str, raw: bytes) -> array[int]:
+def big_endian(code: str, raw: bytes | bytearray) -> array[int]:
     """Numbers as files hold them. Raises ValueError for a part of one."""
     values: array[int] = array(code)
     values.frombytes(raw)

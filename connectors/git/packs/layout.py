@@ -6,46 +6,39 @@ from array import array
 from bisect import bisect_left, bisect_right
 from typing import TYPE_CHECKING
 
+from gossip.connectors.git.native import in_c
+
 if TYPE_CHECKING:
     from gossip.connectors.git.packs.index import Index
 
-_BUCKET_ENTRIES = 16
-"""How many entries a bucket has on average: a search in one costs as much as finding it."""
+
+@in_c
+def in_pack_order(offsets: array[int], order: array[int], at: array[int]) -> None:
+    """Fill `order` with the numbers of the offsets, the lowest first, and all of `at` but its last with these."""
+    order[:] = array("I", sorted(range(len(offsets)), key=offsets.__getitem__))
+    at[:-1] = array("Q", map(offsets.__getitem__, order))
 
 
 class Layout:
     """A pack's entries in its own order, by position."""
 
-    __slots__ = ("_marks", "_shift", "at", "order")
+    __slots__ = ("at", "order")
 
     def __init__(self, index: Index, end: int) -> None:
         """`end` is where the last entry ends. Raises PermanentError for an index without sound offsets."""
         offsets = index.offsets()
-        self.order: array[int] = array("I", sorted(range(index.count), key=offsets.__getitem__))
+        self.order: array[int] = array("I", [0]) * len(offsets)
         """Entry number in the index, by position."""
-        self.at: array[int] = array("Q", map(offsets.__getitem__, self.order))
+        self.at: array[int] = array("Q", [end]) * (len(offsets) + 1)
         """Offset in the pack, by position; and the end, which also stands for all that is said to lie past it."""
-        inside = bisect_left(self.at, end)
-        self.at[inside:] = array("Q", [end]) * (index.count - inside + 1)
-        last = self.at[-2] if index.count else 0
-        self._shift = max(0, (last // (index.count // _BUCKET_ENTRIES + 1)).bit_length())
-        self._marks: array[int] = array(
-            "I",
-            (
-                bisect_left(self.at, bucket << self._shift, 0, index.count)
-                for bucket in range((last >> self._shift) + 1)
-            ),
-        )
-        self._marks.append(index.count)
+        in_pack_order(offsets, self.order, self.at)
+        inside = bisect_left(self.at, end, 0, len(offsets))
+        self.at[inside:] = array("Q", [end]) * (len(self.at) - inside)
 
     def position(self, offset: int) -> int:
         """The position of the entry at an offset, -1 if none begins there."""
-        bucket = offset >> self._shift
-        if bucket + 1 >= len(self._marks):
-            return -1
-        low, high = self._marks[bucket], self._marks[bucket + 1]
-        found = bisect_left(self.at, offset, low, high)
-        return found if found < high and self.at[found] == offset else -1
+        found = bisect_left(self.at, offset)
+        return found if found < len(self.order) and self.at[found] == offset else -1
 
     def end_of(self, offset: int) -> int:
         """Where the entry after the one at `offset` begins: an offset before the end."""

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import mmap
 import sys
+import zlib as strict_zlib
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
-from dulwich._pack import apply_delta
-
+from gossip.connectors.git.native import in_c
+from gossip.connectors.git.packs.delta import patched, sizes_of
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
     from pathlib import Path
 
 try:
@@ -37,6 +38,8 @@ OBJECT_BYTES_MAX = 1 << 30
 STREAM_CHUNK_BYTES = 1 << 20
 _AT_ONCE_BYTES = 1 << 14
 """Compressed data up to this size is inflated in one call: at worst it makes a thousand times as much."""
+_SMALL_BYTES = 1 << 11
+"""Of an entry as it is stored. Larger ones are worth the tables that the faster library builds for each."""
 _SLACK_BYTES = 1 << 10
 """By how much compressed data may be longer than its content."""
 
@@ -62,6 +65,56 @@ class Entry(NamedTuple):
     """OFS_DELTA: the base's offset; else 0. REF_DELTA: the base's id lies before `data`."""
 
 
+def header_at(data: mmap.mmap | bytes, name_bytes: int, offset: int) -> tuple[int, int, int, int]:
+    """What an Entry holds, of the bytes of a pack. Raises PermanentError where there can be none."""
+    try:
+        byte = data[offset]
+        at = offset + 1
+        kind, size, base = byte >> 4 & 7, byte & 15, 0
+        shift = 4
+        while byte & 0x80 and shift < _SHIFT_MAX:
+            byte = data[at]
+            size |= (byte & 0x7F) << shift
+            shift += 7
+            at += 1
+        if byte & 0x80 or size > _SIZE_MAX:
+            raise PermanentError(f"impossible size at {offset}")
+        if kind == OFS_DELTA:
+            byte = data[at]
+            at += 1
+            distance = byte & 0x7F
+            while byte & 0x80 and distance <= offset:
+                byte = data[at]
+                distance = ((distance + 1) << 7) | (byte & 0x7F)
+                at += 1
+            if byte & 0x80 or distance > offset:
+                raise PermanentError(f"impossible base at {offset}")
+            base = offset - distance
+        elif kind == REF_DELTA:
+            at += name_bytes
+        elif kind not in _KINDS:
+            raise PermanentError(f"object kind {kind} at {offset}")
+    except IndexError:
+        at = len(data) + 1
+    if at > len(data) - name_bytes:
+        raise PermanentError(f"header at {offset} runs past the end")
+    return kind, size, at, base
+
+
+@in_c
+def entry_data(data: mmap.mmap | bytes, name_bytes: int, offset: int, end: int, most: int) -> bytes | None:
+    """The inflated data of the entry from `offset` to `end`; None if it is damaged, or has more than `most` bytes."""
+    inflater = strict_zlib.decompressobj()  # the other one takes some streams that the format forbids
+    try:
+        _, size, start, _ = header_at(data, name_bytes, offset)
+        if size > most:
+            return None
+        made = inflater.decompress(data[start:end], size + 1)
+    except (PermanentError, strict_zlib.error):
+        return None
+    return made if inflater.eof and len(made) == size else None
+
+
 class Pack:
     """One pack file, mapped. Not thread-safe to close while in use."""
 
@@ -85,44 +138,10 @@ class Pack:
 
     def entry(self, offset: int) -> Entry:
         """The header at an offset. Raises PermanentError where there can be none."""
-        return Entry(*next(self.headers((offset,))))
-
-    def headers(self, offsets: Iterable[int]) -> Iterator[tuple[int, int, int, int]]:
-        """What an Entry holds, for many. Raises PermanentError at the first offset where there can be none."""
-        data, name_bytes = self.map, self.form.size
-        for offset in offsets:
-            try:
-                byte = data[offset]
-                at = offset + 1
-                kind, size, base = byte >> 4 & 7, byte & 15, 0
-                shift = 4
-                while byte & 0x80 and shift < _SHIFT_MAX:
-                    byte = data[at]
-                    size |= (byte & 0x7F) << shift
-                    shift += 7
-                    at += 1
-                if byte & 0x80 or size > _SIZE_MAX:
-                    raise PermanentError(f"pack {self.path.name}: impossible size at {offset}")
-                if kind == OFS_DELTA:
-                    byte = data[at]
-                    at += 1
-                    distance = byte & 0x7F
-                    while byte & 0x80 and distance <= offset:
-                        byte = data[at]
-                        distance = ((distance + 1) << 7) | (byte & 0x7F)
-                        at += 1
-                    if byte & 0x80 or distance > offset:
-                        raise PermanentError(f"pack {self.path.name}: impossible base at {offset}")
-                    base = offset - distance
-                elif kind == REF_DELTA:
-                    at += name_bytes
-                elif kind not in _KINDS:
-                    raise PermanentError(f"pack {self.path.name}: object kind {kind} at {offset}")
-            except IndexError:
-                at = self.end + 1
-            if at > self.end:
-                raise PermanentError(f"pack {self.path.name}: header at {offset} runs past the end")
-            yield kind, size, at, base
+        try:
+            return Entry(*header_at(self.map, self.form.size, offset))
+        except PermanentError as err:
+            raise PermanentError(f"pack {self.path.name}: {err}") from None
 
     @property
     def checksum(self) -> bytes:
@@ -144,6 +163,14 @@ class Pack:
     def base_name(self, data: int) -> bytes:
         """The id of the base of a REF_DELTA whose compressed data begins there."""
         return self.map[data - self.form.size : data]
+
+    def data_at(self, offset: int, end: int) -> bytes:
+        """As `inflate`, of the entry at an offset."""
+        if end - offset <= _SMALL_BYTES:
+            data = entry_data(self.map, self.form.size, offset, end, OBJECT_BYTES_MAX)
+            if data is not None:
+                return data
+        return self.inflate(self.entry(offset), end)
 
     def inflate(self, entry: Entry, end: int) -> bytes:
         """The entry's data; `end` is where the next entry begins. Raises PermanentError if it is damaged or too large.
@@ -205,12 +232,12 @@ class Pack:
 
     def resolve(self, base: bytes, delta: bytes) -> bytes:
         """The object that a delta makes of its base. Raises PermanentError if it does not fit or makes too much."""
-        if len(delta) < 4 or (delta[1] | delta[3]) & 0x80:  # else the size has three bytes at most
-            self._check_size(_result_size(delta), " by a delta")
-        try:
-            return b"".join(apply_delta(base, delta))
-        except Exception as err:  # dulwich's compiled module raises its own, and plain errors for odd input
-            raise PermanentError(f"pack {self.path.name}: a delta does not fit its base: {err}") from err
+        data = patched(base, delta, OBJECT_BYTES_MAX)
+        if data is None:
+            size, _ = sizes_of(delta) or (0, 0)
+            self._check_size(size, " by a delta")
+            raise PermanentError(f"pack {self.path.name}: a delta does not fit its base")
+        return data
 
     def release_pages(self) -> None:
         """Let go of the pages of the file that were read, which this process counts as its own. Read again, they come
@@ -223,19 +250,3 @@ class Pack:
         """Release the map."""
         self._view.release()
         self.map.close()
-
-
-def _result_size(delta: bytes) -> int:
-    """The second of the two numbers that a delta begins with, 0 where it is cut short."""
-    at = size = shift = 0
-    try:
-        while delta[at] & 0x80 and at < _SHIFT_MAX // 7:
-            at += 1
-        for byte in delta[at + 1 : at + 2 + _SHIFT_MAX // 7]:
-            size |= (byte & 0x7F) << shift
-            if not byte & 0x80:
-                return size
-            shift += 7
-    except IndexError:
-        pass
-    return 0

@@ -120,7 +120,7 @@ class UnitReader:
         for step in reversed(chain):
             if self._checks is not None:
                 self._checks.stored(unit.offsets[step], unit.ends[step])
-            raw = pack.inflate(pack.entry(unit.offsets[step]), unit.ends[step])
+            raw = pack.data_at(unit.offsets[step], unit.ends[step])
             data = raw if unit.bases[step] < 0 else pack.resolve(data, raw)
         return data, raw
 
