@@ -25,7 +25,7 @@ from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.judge import Judge, Witness
 from gossip.engine.detect.match import Match, by_place, without_shadowed
 from gossip.engine.detect.nested import REFUSALS, Budget, children
-from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more, text_key
+from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, holds_for, more, text_key
 from gossip.engine.detect.parts import Joiner
 from gossip.engine.detect.prefilter import Prefilter
 from gossip.engine.detect.windows import windows_of
@@ -235,17 +235,18 @@ class Detector:
     def _known_inside(self, child: Buffer, budget: Budget) -> list[Kept]:
         """The same for what was decoded from a document itself, perhaps as equal bytes of an earlier one."""
         key = text_key(child, budget.depth)
-        outcome = None if key is None else self._texts.find(key)
-        if outcome is not None and budget.take(outcome.items, outcome.size):
+        outcome = self._texts.find(key)
+        if outcome is not None and holds_for(outcome, child) and budget.take(outcome.items, outcome.size):
             add_counts(self.suppressed, outcome.suppressed)
             add_counts(budget.dropped, outcome.dropped)
             return outcome.kept
         suppressed, dropped, (items, size) = dict(self.suppressed), dict(budget.dropped), budget.left
         kept = list(self._inside(child, child, budget))
         refused = more(budget.dropped, dropped)
-        if key is not None and not refused.keys() & REFUSALS:
-            items, size = items - budget.left[0], size - budget.left[1]
-            self._texts.keep(key, Outcome(kept, more(self.suppressed, suppressed), items, size, refused))
+        items, size = items - budget.left[0], size - budget.left[1]
+        outcome = Outcome(kept, more(self.suppressed, suppressed), items, size, refused)
+        if not refused.keys() & REFUSALS and holds_for(outcome, child):
+            self._texts.keep(key, outcome)
         return kept
 
     def place_rejects(

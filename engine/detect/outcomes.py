@@ -137,11 +137,15 @@ def _key(kind: bytes, rule: int, data: bytes, window: tuple[int, int], seen: tup
     return blake3(head + data[first:last]).digest()
 
 
-def text_key(child: Buffer, depth: int) -> bytes | None:
-    """The key of a text decoded from a document; None where more than its bytes may count: next to an allow comment."""
-    assert child.parent is not None
-    low, high = child.span
-    if _ALLOW_MARK.holds(child.parent.data[max(0, low - LINE_CONTEXT_BYTES - 4) : high + LINE_CONTEXT_BYTES + 4]):
-        return None
+def text_key(child: Buffer, depth: int) -> bytes:
+    """The key of a text decoded from a document."""
     head = b"%s %d %d " % (child.steps[0].encode(), child.escaped, depth)
     return blake3(head + child.data).digest()
+
+
+def holds_for(outcome: Outcome, child: Buffer) -> bool:
+    """Whether the outcome of a decoded text is that of its bytes alone: next to an allow comment, more may count."""
+    assert child.parent is not None
+    low, high = child.span
+    around = slice(max(0, low - LINE_CONTEXT_BYTES - 4), high + LINE_CONTEXT_BYTES + 4)
+    return outcome.quiet or not _ALLOW_MARK.holds(child.parent.data[around])
