@@ -48,6 +48,9 @@ class Segment:
     def spot(self, start: int, end: int) -> Spot:
         """The place of a half-open span of the segment."""
         line, column, character = self._place(start)
+        text = self.data[start:end]
+        if text.isascii() and b"\n" not in text and start + len(text) == end:
+            return Spot(line, column, line, column + len(text), (character, character + len(text)))
         end_line, end_column, end_character = self._place(end)
         return Spot(line, column, end_line, end_column, (character, end_character))
 

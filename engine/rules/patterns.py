@@ -8,12 +8,15 @@ import re2
 
 from gossip.engine.rules.syntax.forms import render
 from gossip.engine.rules.syntax.parser import Parsed, UnsupportedSyntaxError, parse
+from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 _MEMORY_BYTES_MAX = 64 * 1024 * 1024
 """RE2's budget for one pattern; its default of 8 MiB makes wide rules fall back to a slower engine."""
+_MAYBE_WIDE = lazy.regex(r"\\(?:[pP2-7]|x[^0-7])")
+"""Escapes that may stand for more than ASCII."""
 
 
 class PatternError(ValueError):
@@ -53,6 +56,12 @@ def byte_form(pattern: str, parsed: Parsed | None = None) -> bytes:
     """The pattern for `compile_bytes`: itself where it is plain, else written out over bytes. Raises PatternError."""
     parsed = parsed or read_pattern(pattern)
     return (pattern if parsed.exact else render(parsed.node, "re2")).encode("ascii")
+
+
+def checked_pattern(pattern: str) -> Pattern:
+    """Of a pattern that is known to be sound. Most are plain at a glance, and to read them takes longer than a scan."""
+    plain = pattern.isascii() and not _MAYBE_WIDE.search(pattern)
+    return Pattern(pattern.encode() if plain else byte_form(pattern))
 
 
 class Found:

@@ -35,7 +35,7 @@ _PREFIXED = lazy.regex(r"((?:[a-z]{2,16}[_.-]){1,4}|(?:[A-Z]{2,16}[_-]){1,4})([A
 _KINDS = bytes(
     97 if 97 <= c <= 122 else 65 if 65 <= c <= 90 else 48 if 48 <= c <= 57 else min(128, c) for c in range(256)
 )
-_REPEATS = lazy.regex(r"(.)\1+")
+_REPEATED = lazy.regex(r"(.)(?=\1)")
 _LEET = str.maketrans("013457@$", "oieastas")
 _SAMPLE = frozenset(
     """bad bar baz blah change changed changeme demo dummy empty enter example expired fake fixture
@@ -178,7 +178,7 @@ def detail_facts(value: Value, lexicon: Lexicon) -> set[str]:
     reads = min(sum(surprises) // len(surprises) // 8, 16) if surprises else -1
     steps = list(map(sub, raw[1:40], raw))
     strides = list(map(sub, raw[2:40], raw))
-    shape = _REPEATS.sub(r"\1", kinds)
+    shape = _REPEATED.sub("", kinds)
     bits = log2(len(raw)) - sum([n * log2(n) for n in Counter(raw).values() if n > 1]) / len(raw)
     found = {
         *(f"r:{least}" for least in range(3, min(reads, 12) + 1)),

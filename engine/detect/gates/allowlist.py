@@ -10,7 +10,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.rules.filters.evaluate import compiled
-from gossip.engine.rules.patterns import Pattern, byte_form
+from gossip.engine.rules.patterns import Pattern, checked_pattern
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -74,12 +74,12 @@ class CompiledAllowlist:
         checks = []
         if self.allowlist.regexes:
             if self._regexes is None:
-                self._regexes = [Pattern(byte_form(regex)) for regex in self.allowlist.regexes]
+                self._regexes = [checked_pattern(regex) for regex in self.allowlist.regexes]
             text = getattr(parts, self.allowlist.regex_target)
             checks.append(any(regex.holds(text) for regex in self._regexes))
         if self._stopwords:
             lowered = parts.secret.lower()
-            checks.append(any(word in lowered for word in self._stopwords))
+            checks.append(any(map(lowered.__contains__, self._stopwords)))
         if self.allowlist.condition == "OR":
             if any(checks):
                 return Verdict.ALLOWED
@@ -96,7 +96,7 @@ class CompiledAllowlist:
         checks = []
         if self.allowlist.paths:
             if self._paths is None:
-                self._paths = [Pattern(byte_form(regex)) for regex in self.allowlist.paths]
+                self._paths = [checked_pattern(regex) for regex in self.allowlist.paths]
             checks.append(any(regex.holds(path) for regex in self._paths))
         if self.allowlist.commits:
             # An abbreviated id in the rule file names every commit that begins with it.
