@@ -38,8 +38,8 @@ NEAR_BYTES_MAX = SCORED_BYTES_MAX
 LINED_BREAKS_MAX = 2
 """Expressions with no more line breaks in a hit have a database of their own, whose hits are remembered by lines."""
 
-LINE_MEMORY_BYTES = 4 * 1024 * 1024
-"""For these: 229,000 lines and 65,000 hits."""
+LINE_MEMORY_BYTES = 2 * 1024 * 1024
+"""For these: 114,000 lines and 32,000 hits."""
 
 HITS_HELD_MAX = 50_000
 """Hits of one document that are held at once. A document with more is read as a stream, and nothing is carried over to

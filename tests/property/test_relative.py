@@ -15,6 +15,7 @@ from gossip.engine.detect import prefilter
 from gossip.engine.detect.detector import Base, Detector, Scanned
 from gossip.engine.detect.judge import Judged
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes
+from gossip.engine.detect.search import Bounds, line_memory
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Allowlist, CharClass, Component, LocalContext, Rule, RuleSet
 from tests.support.scanning import builtin_detector
@@ -149,13 +150,14 @@ SLOW = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_to
 
 
 @settings(SLOW, max_examples=300)
-@given(chains(), st.sampled_from([1, 64, 520]), st.sampled_from([3, 50_000]), st.sampled_from([2, 16_384]))
+@given(chains(), st.sampled_from([128, 4096, 1 << 20]), st.sampled_from([3, 50_000]), st.sampled_from([2, 16_384]))
 def test_a_chain_of_versions_is_scanned_as_if_each_were_alone(
-    steps: list[Step], carried: int, held: int, outcomes: int
+    steps: list[Step], memory: int, held: int, outcomes: int
 ) -> None:
     """Whatever the rules, with every way of decoding, and however little is held."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(prefilter, "_CARRIED_MIN", carried)
+        searcher = OURS._prefilter._searcher._replace(memory=line_memory(memory), bounds=Bounds(hits=held))
+        patch.setattr(OURS._prefilter, "_searcher", searcher)
         patch.setattr(prefilter, "HITS_HELD_MAX", held)
         patch.setattr("gossip.engine.detect.outcomes.OUTCOMES_HELD_MAX", outcomes)
         check(OURS, PLAIN, steps)
@@ -186,19 +188,6 @@ def test_budgets_count_what_was_known_before(steps: list[Step], items: int) -> N
 def test_built_in_rules(steps: list[Step]) -> None:
     """The rules as they ship: hundreds of expressions, some without a bound."""
     check(builtin_detector(), builtin_detector("anchors"), steps)
-
-
-def test_neighbourhoods() -> None:
-    """Ranges that follow one another in both are one; what is carried leaves a margin where something else begins."""
-    margin, edge = prefilter._MARGIN, prefilter._EDGE_BYTES
-    zones, carried = prefilter.neighbourhoods([(0, 0, 3000), (3000, 3000, 1000), (4010, 4000, 6000)], 10_010, 10_000)
-    assert carried == [(0, 4000 - edge, 0), (4010 + margin, 10_010, 10)]
-    assert zones == [(4000 - edge + 1, 4010 + margin - 1)]
-    assert prefilter.neighbourhoods([], 7, 100) == ([(0, 7)], [])
-    assert prefilter.neighbourhoods([(0, 50, 5000)], 5000, 6000) == (
-        [(0, margin - 1), (5000 - edge + 1, 5000)],
-        [(margin, 5000 - edge, -50)],
-    )
 
 
 def test_outcomes_are_bounded_by_their_matches() -> None:

@@ -110,7 +110,7 @@ def uncovered(pattern: str, text: bytes) -> list[tuple[int, int]]:
         program = compile_rules(rule_of(pattern))
     except MisuseError:
         assume(False)
-    database = load_database(program.database)
+    database = load_database(program.database or program.other)
     if database is None or program.plans[0].everywhere:
         return []
     return [span for data in (text, AROUND + text + AROUND) for span in missed(program, database, 0, data)]

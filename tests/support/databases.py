@@ -19,12 +19,12 @@ VARIABLE = "TEST_DATABASES"
 """Names the folder."""
 
 
-def shared_compiler() -> Callable[[list[Expression]], bytes | None]:
+def shared_compiler() -> Callable[[dict[int, Expression]], bytes | None]:
     """What stands in for the call of Vectorscan."""
     real, folder = compiler._compile, Path(os.environ[VARIABLE])
 
-    def compiled(expressions: list[Expression]) -> bytes | None:
-        path = folder / sha256(repr([(one.text, one.flags) for one in expressions]).encode()).hexdigest()
+    def compiled(expressions: dict[int, Expression]) -> bytes | None:
+        path = folder / sha256(repr([(n, one.text, one.flags) for n, one in expressions.items()]).encode()).hexdigest()
         with path.with_suffix(".part").open("a+b") as part:
             fcntl.flock(part, fcntl.LOCK_EX)
             if not path.exists():
