@@ -13,6 +13,8 @@ _KINDS: dict[str, type] = {
 }
 _KIND = ""
 """The key under which an object names its class."""
+_TREES = frozenset({"content", "place"})
+"""Fields that have tuples in tuples."""
 
 
 def stored_rules(rule_set: RuleSet) -> bytes:
@@ -38,7 +40,15 @@ def _plain(value: Any) -> dict[str, Any]:
 
 def _made(said: dict[str, Any]) -> object:
     kind = _KINDS[said.pop(_KIND)]
-    return kind(**{name: _tuples(value) if type(value) is list else value for name, value in said.items()})
+    for name, value in said.items():
+        if type(value) is list:
+            said[name] = _tuples(value) if name in _TREES else tuple(value)
+    if kind is not Rule:
+        return kind(**said)
+    # Its constructor would set thirty fields one by one, most of them to what the class has anyway.
+    rule = object.__new__(Rule)
+    vars(rule).update(said)
+    return rule
 
 
 def _tuples(values: list[Any]) -> tuple[Any, ...]:

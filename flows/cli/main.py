@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import os
 import signal
 import sys
@@ -111,6 +113,7 @@ def main() -> None:
     hold_streams()
     leave_no_core()
     end_by_signals()
+    atexit.register(gc.freeze)  # else Python looks for garbage in all that the system is about to take back
     try:
         cli.main(prog_name="gossip", standalone_mode=True)
     except MisuseError as err:
