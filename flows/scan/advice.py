@@ -16,7 +16,6 @@ from gossip.connectors.git.detect import small_text
 from gossip.connectors.report.display import counted, shell_line, visible
 from gossip.connectors.report.formats import format_of
 from gossip.connectors.report.places import from_here
-from gossip.engine.memory.decision import PARKED
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import is_pipe
 from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
@@ -89,7 +88,7 @@ class Advice:
         if "interrupted" in summary.losses:
             goes_on = "it goes on where it was" if options.state else "with --state DIR a stopped scan goes on"
             yield f"Next: run it again; {goes_on}"
-        elif PARKED in summary.losses:
+        elif "parked" in summary.losses:
             yield "Next: mend what could not be read, and let the next scan try it again:"
             yield f"  {command('unpark', *lake_words(options.state))}"
         elif options.state is not None:

@@ -6,9 +6,6 @@ Logins stay here: no target, and so no process that scans, ever has one.
 from __future__ import annotations
 
 import os
-import queue
-import shutil
-import tempfile
 import threading
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -80,6 +77,8 @@ def _fetch_all(
     show: Callable[[str, Progress | None], None],
 ) -> dict[int, Target]:
     """Fetch in threads, so that a signal ends this one at once; all are gone when this returns."""
+    import queue
+
     todo: queue.SimpleQueue[Target] = queue.SimpleQueue()
     done: queue.SimpleQueue[tuple[int, Fetched]] = queue.SimpleQueue()
     stop = threading.Event()
@@ -148,6 +147,9 @@ def _folder(state: str | None) -> Iterator[str]:
     if state is not None:
         yield os.path.join(state, MIRRORS_FOLDER)
         return
+    import shutil
+    import tempfile
+
     remove_abandoned()
     folder = tempfile.mkdtemp(prefix=_TEMPORARY)
     try:
@@ -171,6 +173,9 @@ def _held(folder: str) -> Iterator[None]:
 
 def remove_abandoned() -> None:
     """Remove temporary mirrors of processes that were killed: those whose lock nobody holds."""
+    import shutil
+    import tempfile
+
     try:
         import fcntl
     except ImportError:
