@@ -13,11 +13,11 @@ import random
 import signal
 import socket
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
+from itertools import chain
 from multiprocessing.connection import Connection, wait
 from typing import IO, TYPE_CHECKING, Any, NamedTuple
 
@@ -130,8 +130,6 @@ def run_cluster(
         try:
             for number in range(processes):
                 children.append(_start(number, addresses, make_flow, children, farewell))
-                if number < processes - 1:  # the last one connects to all others, and nobody to it
-                    _await_listener(children[-1], addresses[number])
             started()
             _follow(children, on_result, tick, farewell)
         finally:
@@ -162,6 +160,8 @@ def _scratch() -> IO[bytes]:
     """A file for what is said while nobody listens: in memory, for there may be no folder that can be written."""
     with contextlib.suppress(AttributeError, OSError):
         return open(os.memfd_create("gossip"), "w+b")
+    import tempfile
+
     return tempfile.TemporaryFile()
 
 
@@ -169,7 +169,8 @@ def free_ports(count: int) -> list[int]:
     """Loopback ports that nothing listens on now, all different."""
     found: list[int] = []
     with contextlib.ExitStack() as held:
-        for port in random.sample(_PORTS, len(_PORTS)):
+        first = random.randrange(len(_PORTS))  # noqa: S311 - only so that two scans do not try the same ones
+        for port in chain(_PORTS[first:], _PORTS[:first]):
             probe = held.enter_context(socket.socket())
             try:
                 probe.bind((_LOOPBACK, port))
@@ -200,7 +201,7 @@ def _start(
         return _Child(start_child(f"gossip-{number}", work, PipeWriter(theirs).failed), ours, stderr)
 
 
-def _await_listener(child: _Child, address: str) -> None:
+def _await_listener(address: str) -> None:
     """Wait until a child listens: one that comes too early to its predecessors sleeps a whole second before it retries.
 
     A test connection would be taken for a worker. But an address on which somebody listens cannot be bound, while one
@@ -208,21 +209,23 @@ def _await_listener(child: _Child, address: str) -> None:
     """
     host, _, port = address.rpartition(":")
     deadline = time.monotonic() + _LISTEN_SECONDS
-    while time.monotonic() < deadline and child.process.is_alive():
+    while time.monotonic() < deadline:
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
                 probe.bind((host, int(port)))
             except OSError:
                 return
-        time.sleep(0.002)
+        time.sleep(0.001)
 
 
 def _child_main(number: int, addresses: list[str], make_flow: FlowFactory, writer: PipeWriter) -> None:
     from bytewax._bytewax import cluster_main
 
-    leave_worker_alone()
     flow = guarded(make_flow(lambda: writer, number), addresses, writer.failed)
+    if number:  # it connects to all before it, each of which has waited in the same way
+        _await_listener(addresses[number - 1])
+    leave_worker_alone()
     cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
 
 

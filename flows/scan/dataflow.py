@@ -21,9 +21,7 @@ from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import open_source
 from gossip.operators.ahead import ahead
 from gossip.operators.attribute import Incoming, attribute
-from gossip.operators.commit import commit
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
-from gossip.operators.follow import FollowSource
 from gossip.operators.novelty import new_secrets
 from gossip.operators.planners import PlannerSource
 from gossip.operators.scan import scan
@@ -35,8 +33,10 @@ from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from bytewax.inputs import Source
     from bytewax.operators import KeyedStream
 
+    from gossip.operators.plans import Planned
     from gossip.schemas.protocols import ResultWriter
 
 
@@ -47,8 +47,7 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
     targets = worker.config.targets
     placed = frozenset(target.index for target in targets if target.option("mode") == "history")
     flow = Dataflow("gossip_scan")
-    planners = PlannerSource(worker) if worker.rounds is None else FollowSource(worker, worker.rounds)
-    planned = op.input("lanes", flow, planners)  # the name that Bytewax's metrics have had for this step
+    planned = op.input("lanes", flow, _planners(worker))  # the name that Bytewax's metrics have had for this step
     units = op.filter_map("units", planned, lambda item: item if isinstance(item, ScanUnit) else None)
     plans: Stream[HistoryUnit | PlanReport] = op.filter_map(
         "plans", planned, lambda item: None if isinstance(item, ScanUnit) else item
@@ -72,12 +71,22 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
 
     results: Stream[Any] = op.merge("results", op.map("strip", scanned, UnitResult.for_writer), reports, attributed)
     if worker.memory is not None:
+        from gossip.operators.commit import commit
+
         results = commit("commit", results, worker, worker.memory, lambda err: writer().failed(err))
     if worker.units is not None:
         op.output("write", results, LocalSink(writer))
     else:
         op.output("write", op.key_on("to_writer", results, lambda _result: PARTITION), ResultSink(writer))
     return flow
+
+
+def _planners(worker: Worker) -> Source[Planned]:
+    if worker.rounds is None:
+        return PlannerSource(worker)
+    from gossip.operators.follow import FollowSource
+
+    return FollowSource(worker, worker.rounds)
 
 
 def flow(*paths: str, format: str | None = None, output: str | None = None, **options: Any) -> Dataflow:  # noqa: A002

@@ -24,10 +24,15 @@ import os, socket, struct, sys
 from gossip.flows.process import cluster
 from gossip.flows.cli.main import main
 
-held, wait = [], cluster._await_listener
+held, start = [], cluster._start
 
-def intruded(child, address):
-    wait(child, address)
+def intruded(number, addresses, *more):
+    if number:
+        intrude(addresses[0])
+    return start(number, addresses, *more)
+
+def intrude(address):
+    cluster._await_listener(address)
     host, _, port = address.rpartition(":")
     os.seteuid(65534)
     held.append(socket.socket())
@@ -35,7 +40,7 @@ def intruded(child, address):
     held[-1].connect((host, int(port)))
     held[-1].sendall(struct.pack("<QQ", 0xC2F1FB770118ADD9, 1))  # "I am worker 1"
 
-cluster._await_listener = intruded
+cluster._start = intruded
 main()
 """
 
