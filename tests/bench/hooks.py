@@ -1,21 +1,32 @@
 """How long a hook takes: a commit of one file, and a push of many commits to a server with a history.
 
-    python -m tests.bench.hooks [--commits 100] [--history 2000] [--files 50] [-n 5]
+    python -m tests.bench.hooks [--commits 100] [--history 2000] [--files 50] [-n 5] [--betterleaks PROGRAM]
 
 Needs the `git` program. Prints medians and extremes of wall time and CPU seconds of `gossip hook` alone, as Git runs
-it, with the built-in rules and a warm cache of them.
+it, and of `gossip scan --staged`, with the built-in rules and a warm cache of them. Where Betterleaks is installed, it
+scans what is staged too, in turns with them, and each line ends with the ratio to its median.
 """
 
 from __future__ import annotations
 
 import argparse
 import os
+import resource
+import shutil
 import statistics
+import string
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+from random import Random
+
+ROOT = Path(__file__).resolve().parents[2]
+GOSSIP = (sys.executable, "-P", "-m", "gossip")
+PEER = "betterleaks git --staged"
+SOURCE = ROOT / "engine" / "identity.py"
+"""An ordinary file: it speaks of keys and secrets, and has none."""
 
 
 def main() -> None:
@@ -25,17 +36,27 @@ def main() -> None:
     parser.add_argument("--history", type=int, default=2000)
     parser.add_argument("--files", type=int, default=50, help="files of the tree; each commit changes one")
     parser.add_argument("-n", type=int, default=5)
+    parser.add_argument("--betterleaks", default=shutil.which("betterleaks"), metavar="PROGRAM")
     arguments = parser.parse_args()
+    staged = {"hook pre-commit": (*GOSSIP, "hook", "pre-commit"), "scan --staged": (*GOSSIP, "scan", "--staged")}
+    if arguments.betterleaks:
+        staged[PEER] = (arguments.betterleaks, "git", "--staged")
     with tempfile.TemporaryDirectory() as folder:
         local, server, old = build(Path(folder), arguments)
-        (local / "file0.txt").write_text("staged\n")
-        git(local, "add", ".")
-        report("pre-commit, one file", local, "pre-commit", b"", {}, arguments.n)
+        for title, more in (("one source file", ""), ("one with a secret", f'TOKEN = "{secret()}"\n')):
+            (local / "source.py").write_text(SOURCE.read_text("utf-8") + more, "utf-8")
+            git(local, "add", ".")
+            report(title, measured(staged, local, arguments.n, code=int(bool(more))))
         new = git(local, "rev-parse", "main")
         apart = quarantine(local, server, old, new)
         lines = f"{old} {new} refs/heads/main\n".encode()
-        title = f"pre-receive, {arguments.commits} commits on {arguments.history}"
-        report(title, server, "pre-receive", lines, apart, arguments.n)
+        taken = measured({"hook pre-receive": (*GOSSIP, "hook", "pre-receive")}, server, arguments.n, lines, apart)
+        report(f"{arguments.commits} commits on {arguments.history}", taken)
+
+
+def secret() -> str:
+    """A made-up token that both scanners report."""
+    return "glpat-" + "".join(Random(1).sample(string.ascii_letters + string.digits, 20))
 
 
 def build(root: Path, arguments: argparse.Namespace) -> tuple[Path, Path, str]:
@@ -87,22 +108,45 @@ def quarantine(local: Path, server: Path, old: str, new: str) -> dict[str, str]:
     return named
 
 
-def report(title: str, folder: Path, kind: str, lines: bytes, variables: dict[str, str], repeats: int) -> None:
-    """Run a hook some times and print what it took."""
-    environment = {**os.environ, **variables, "PYTHONPATH": str(Path(__file__).resolve().parents[2])}
-    command = [sys.executable, "-P", "-m", "gossip", "hook", kind]
-    wall, cpu = [], []
+def measured(
+    commands: dict[str, tuple[str, ...]],
+    folder: Path,
+    repeats: int,
+    lines: bytes = b"",
+    variables: dict[str, str] | None = None,
+    *,
+    code: int = 0,
+) -> dict[str, list[tuple[float, float]]]:
+    """Wall time and CPU seconds of each run of each command, in turns, after one that warms up. All end with `code`."""
+    environment = {**os.environ, **(variables or {}), "PYTHONPATH": str(ROOT)}
+    taken: dict[str, list[tuple[float, float]]] = {name: [] for name in commands}
     for _ in range(repeats + 1):
-        used, start = os.times(), time.perf_counter()
-        subprocess.run(command, input=lines, cwd=folder, env=environment, check=True)
-        wall.append(time.perf_counter() - start)
-        now = os.times()
-        cpu.append(now.children_user - used.children_user + now.children_system - used.children_system)
-    wall, cpu = sorted(wall[1:]), sorted(cpu[1:])
-    print(
-        f"{title}: {statistics.median(wall):.2f} s ({wall[0]:.2f} to {wall[-1]:.2f}), "
-        f"CPU {statistics.median(cpu):.2f} s ({cpu[0]:.2f} to {cpu[-1]:.2f})"
-    )
+        for name, command in commands.items():
+            used, start = cpu_seconds(), time.perf_counter()
+            done = subprocess.run(command, input=lines, cwd=folder, env=environment, capture_output=True, check=False)
+            taken[name].append((time.perf_counter() - start, cpu_seconds() - used))
+            if done.returncode != code:
+                sys.exit(f"{name}: exit code {done.returncode}, not {code}: {done.stderr.decode(errors='replace')}")
+    return {name: runs[1:] for name, runs in taken.items()}
+
+
+def cpu_seconds() -> float:
+    """Of all children that have ended."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def report(title: str, taken: dict[str, list[tuple[float, float]]]) -> None:
+    """Print what each command took."""
+    for name, runs in taken.items():
+        wall, cpu = (sorted(column) for column in zip(*runs, strict=True))
+        ratio = ""
+        if PEER in taken and name != PEER:
+            ratio = f", {statistics.median(wall) / statistics.median(run[0] for run in taken[PEER]):.2f} of Betterleaks"
+        print(
+            f"{name}, {title}: {statistics.median(wall):.3f} s ({wall[0]:.3f} to {wall[-1]:.3f}), "
+            f"CPU {statistics.median(cpu):.3f} s ({cpu[0]:.3f} to {cpu[-1]:.3f}){ratio}"
+        )
 
 
 def git(folder: Path, *arguments: str, stdin: bytes = b"") -> str:
