@@ -19,7 +19,6 @@ from gossip.flows.hooks.scope import Scope, scope_of
 from gossip.flows.hooks.script import script_options
 from gossip.flows.hooks.text import HookReporter
 from gossip.flows.process.stdio import say_compiling, tell
-from gossip.flows.run.baseline import known_secrets
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
 from gossip.schemas.detection import Detection
@@ -97,6 +96,8 @@ def _known_to(options: HookOptions, tenant_key: bytes) -> KnownSecrets | None:
     path = options.baseline
     if path is None or not (os.path.isabs(path) or os.path.lexists(path)):
         return None
+    from gossip.flows.run.baseline import known_secrets
+
     known = known_secrets(path)
     known.check_key(tenant_key)
     return known

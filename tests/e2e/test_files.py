@@ -110,8 +110,9 @@ def test_unreadable_file_is_named(tmp_path: Path, rules: str) -> None:
             "sys.stdout.flush(); os.setgid(65534); os.setuid(65534); main()"
         )
         arguments = ["scan", "-q", "--format", "jsonl", str(folder), "--rules", str(folder / "rules.toml")]
+        cold = environment() | {"GOSSIP_CACHE_DIR": str(tmp_path / "cold")}  # so that root loads what compiles, too
         done = subprocess.run(
-            [command()[0], "-c", code, *arguments], capture_output=True, env=environment(), check=False, timeout=60
+            [command()[0], "-c", code, *arguments], capture_output=True, env=cold, check=False, timeout=60
         )
         assert done.returncode == 3, done.stderr
         assert done.stdout.count(b'"path":"open.txt"') == 2

@@ -260,7 +260,7 @@ def test_two_scans_at_once_with_a_cold_cache(tree: str, tmp_path: Path, monkeypa
     warm = scan(*ONE_RULE, str(small)).findings
     for (out, _), _ in ended:
         assert [json.loads(line) for line in out.splitlines() if b'"type":"finding"' in line] == warm
-    assert len(list((tmp_path / "cold").iterdir())) == 1
+    assert sorted(file.suffix for file in (tmp_path / "cold").iterdir()) == [".program", ".rules"]
 
 
 def start(tree: str, rules: str, jobs: str) -> subprocess.Popen[bytes]:

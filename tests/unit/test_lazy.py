@@ -16,8 +16,9 @@ def test_it_has_all_of_a_pattern() -> None:
     assert [getattr(ours, name) for name in names] == [getattr(theirs, name) for name in names]
 
 
-def test_nothing_is_compiled_before_it_is_used() -> None:
+@pytest.mark.parametrize("pattern", ["(", "a{2,1}"])
+def test_nothing_is_compiled_before_it_is_used(pattern: str) -> None:
     """A wrong pattern shows then."""
-    wrong = lazy.regex("(")
+    wrong = lazy.regex(pattern)
     with pytest.raises(re.error):
         wrong.search("")
