@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from io import BytesIO
 from typing import BinaryIO, NamedTuple
 
-from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, archive_kind, expand
+from gossip.engine.decode.archives import archive_kind
 from gossip.engine.decode.binary import is_binary
 from gossip.engine.decode.documents import Part, extract, extractor_for
 from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
@@ -84,6 +84,8 @@ def contents(
     if kind is None:
         yield from _leaf(name, head, whole, (), policy)
         return
+    from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, expand
+
     stream: BinaryIO = ChunkStream(whole) if seekable is None else seekable()  # type: ignore[assignment]
     with stream:
         for item in expand(kind, name, stream, ArchiveLimits(), clock):

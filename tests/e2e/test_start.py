@@ -19,6 +19,7 @@ pytestmark = needs_git
 SLOW_TO_LOAD = (
     *("bytewax", "cryptography", "logging", "multiprocessing", "pydantic", "pygit2", "tempfile", "tomli"),
     *("gossip.engine.rules.anchors", "gossip.engine.validators.registry", "gossip.schemas.ledger"),
+    "gossip.engine.decode.archives.expansion",
 )
 LOADED = f"""
 import sys
