@@ -25,9 +25,9 @@ from gossip.schemas.results import Mark, UnitResult
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, WalkBatch, WalkResult, WalkUnit
 
-WANTED_PER_HISTORY = 1024
+WANTED_PER_HISTORY = 64
 """Wanted blobs that a history unit may bring along: more are sent with several units at once."""
-BATCHES_PER_WORKER = 8
+BATCHES_PER_WORKER = 3
 """Of walks, at least, where there are so many: so that all workers end at about the same time."""
 
 Incoming = HistoryUnit | PlanReport | UnitResult

@@ -70,25 +70,28 @@ class Graph:
 
     def ordered(self) -> Iterator[tuple[bytes, Commit]]:
         """Every commit, ancestors first. Parents that are not in the graph do not hold a commit back."""
+        commits = self.commits
         children: dict[bytes, list[bytes]] = {}
         waiting: dict[bytes, int] = {}
         ready: list[tuple[int, bytes]] = []
-        for name, commit in self.commits.items():
-            known = {parent for parent in commit.parents if parent in self.commits}
-            for parent in known:
-                children.setdefault(parent, []).append(name)
+        for name, commit in commits.items():
+            known = 0
+            for parent in commit.parents:
+                if parent in commits:
+                    children.setdefault(parent, []).append(name)
+                    known += 1
             if known:
-                waiting[name] = len(known)
+                waiting[name] = known
             else:
                 ready.append((commit.time, name))
         heapq.heapify(ready)
         while ready:
             _, name = heapq.heappop(ready)
-            yield name, self.commits[name]
+            yield name, commits[name]
             for child in children.pop(name, ()):
                 waiting[child] -= 1
                 if not waiting[child]:
-                    heapq.heappush(ready, (self.commits[child].time, child))
+                    heapq.heappush(ready, (commits[child].time, child))
 
 
 def read_graph(
@@ -127,7 +130,9 @@ def reading(
         if name in shallow:
             commit.parents = ()
         graph.commits[name] = commit
-        stack.extend((parent, f"parent of commit {name.hex()}") for parent in commit.parents)
+        for parent in commit.parents:
+            if parent not in graph.commits:
+                stack.append((parent, f"parent of commit {name.hex()}"))  # noqa: PERF401 - a generator is slower
         if len(graph.commits) % COMMITS_PER_STOP == 0:
             yield
 

@@ -49,7 +49,8 @@ class History(NamedTuple):
 
     first: int
     """Order of the first one."""
-    commits: tuple[PlannedCommit, ...]
+    commits: tuple[tuple[bytes, bytes, tuple[bytes, ...]], ...]
+    """What a PlannedCommit holds, in plain tuples: these go to another process in a third of the time."""
     files: tuple[tuple[bytes, bytes], ...] = ()
     """(path, blob id) of what no commit needs to hold: files of the index, and blobs that a ref names directly, whose
     path is empty.
@@ -98,7 +99,7 @@ def histories(store: ObjectStore, graph: Graph, files: tuple[tuple[bytes, bytes]
     """The commits of a graph in runs of COMMITS_PER_UNIT, the files with the last one."""
     packed = sum(file.index.count for file in store.packs.files)
     many = packed <= min(len(graph.commits) * OBJECTS_PER_COMMIT, OBJECTS_MAX)
-    commits = planned_commits(store, graph)
+    commits = (commit[:] for commit in planned_commits(store, graph))
     first = 0
     while len(run := tuple(islice(commits, COMMITS_PER_UNIT))) == COMMITS_PER_UNIT:
         yield History(first, run, many=many)
@@ -156,11 +157,12 @@ def introduce(walker: Walker, history: History, wanted: Container[bytes] | None 
     if added is None:
         if history.many:
             walker.read_all()
-        added = tuple(map(_Walk(walker, wanted).added, history.commits))
+        walk = _Walk(walker, wanted)
+        added = tuple(walk.added(tree, parents) for _, tree, parents in history.commits)
     for path, blob in history.files:
         if not walker.has(blob):
             walker.trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace") or "named by a ref")
-    names = tuple(commit.name for commit in history.commits)
+    names = tuple(name for name, _, _ in history.commits)
     return Introduced(history.first, names, added, history.files, walker.trees.taken())
 
 
@@ -227,21 +229,19 @@ class _Walk:
         self._wanted = wanted
         self._seen: set[bytes] = set()
 
-    def added(self, commit: PlannedCommit) -> bytes:
-        """Its `hits`, as `Introduced` holds them."""
-        if commit.tree in commit.parents:
-            return b""
-        return b"".join([blob + path + b"\0" for path, blob in self.hits(commit)])
+    def added(self, tree: bytes, parents: Sequence[bytes]) -> bytes:
+        """The `hits` of a commit, as `Introduced` holds them."""
+        return b"" if tree in parents else b"".join([blob + path + b"\0" for path, blob in self.hits(tree, parents)])
 
-    def hits(self, commit: PlannedCommit) -> list[tuple[bytes, bytes]]:
+    def hits(self, tree: bytes, parents: Sequence[bytes]) -> list[tuple[bytes, bytes]]:
         """(path, blob id) of what a commit introduces and somebody asks for, in Git's order: that of whole paths.
 
         The same as `introduced` says of it.
         """
         known, seen = self._trees.versions.added, self._seen
         files: list[tuple[bytes, bytes]] = []
-        name_bytes = len(commit.tree)
-        stack: list[tuple[bytes, bytes, Sequence[bytes]]] = [(b"", commit.tree, commit.parents)]
+        name_bytes = len(tree)
+        stack: list[tuple[bytes, bytes, Sequence[bytes]]] = [(b"", tree, parents)]
         while stack:
             prefix, tree, parents = stack.pop()
             added = known(tree, parents)

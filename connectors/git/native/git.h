@@ -33,6 +33,7 @@ bool parse_entry(const Py_buffer *pack, size_t name_bytes, uint64_t offset, Entr
 PyObject *entry_data(PyObject *self, PyObject *args);
 PyObject *in_pack_order(PyObject *self, PyObject *args);
 PyObject *plain_headers(PyObject *self, PyObject *args);
+PyObject *blob_families(PyObject *self, PyObject *args);
 
 /* commit.c */
 PyObject *commit_fields(PyObject *self, PyObject *args);

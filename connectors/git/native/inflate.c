@@ -172,8 +172,9 @@ static inline uint8_t *read_block(Input *in, const Code codes[2], uint8_t *begin
         while (symbol < END_OF_BLOCK) {
             if (out == end) return NULL;
             *out++ = symbol;
-            refill(in);
+            /* The bits that are left are enough, and the table need not wait for new ones. */
             symbol = decode(in, &codes[0]);
+            refill(in);
         }
         if (symbol == END_OF_BLOCK) return out;
         if ((symbol -= END_OF_BLOCK + 1) >= Py_ARRAY_LENGTH(least_length)) return NULL;

@@ -4,6 +4,7 @@
 #include "git.h"
 
 static PyMethodDef functions[] = {
+    {"blob_families", blob_families, METH_VARARGS, NULL},
     {"commit_fields", commit_fields, METH_VARARGS, NULL},
     {"copied", copied, METH_VARARGS, NULL},
     {"in_pack_order", in_pack_order, METH_VARARGS, NULL},

@@ -1,4 +1,4 @@
-/* Entries of packs (https://git-scm.com/docs/pack-format). Twins: packs/pack.py, packs/layout.py, packs/headers.py. */
+/* Entries of packs (https://git-scm.com/docs/pack-format). Twins: packs/{pack,layout,headers,plan}.py. */
 
 #include "git.h"
 
@@ -125,4 +125,46 @@ PyObject *plain_headers(PyObject *self, PyObject *args) {
     PyBuffer_Release(&pack), PyBuffer_Release(&offsets);
     for (int n = 0; n < 4; n++) PyBuffer_Release(&columns[n]);
     return fit ? PyLong_FromSsize_t(place) : NULL;
+}
+
+/* Writes the families of blobs to `out`, unless that is NULL; how many members they have. `first` and `next` are the
+ * first child of each entry, and the next child of its base. No circle has a root, so none is entered. */
+static size_t list_families(const uint8_t *kinds, const int32_t *bases, int32_t count, const int32_t *first,
+                            const int32_t *next, int32_t *out) {
+    size_t members = 0;
+    for (int32_t root = 0; root < count; root++) {
+        if (kinds[root] != BLOB || bases[root] != NONE) continue;
+        for (int32_t node = root; node != NONE; members++) {
+            if (out) out[members] = node;
+            if (first[node] != NONE) {
+                node = first[node];
+                continue;
+            }
+            while (node != root && next[node] == NONE) node = bases[node];
+            node = next[node];
+        }
+    }
+    return members;
+}
+
+PyObject *blob_families(PyObject *self, PyObject *args) {
+    Py_buffer kinds, parents;
+    if (!PyArg_ParseTuple(args, "y*y*", &kinds, &parents)) return NULL;
+    int32_t count = Py_MIN(kinds.len, INT32_MAX), *first = NULL;
+    PyObject *result = NULL;
+    if (holds(&parents, count, 4) && ((first = PyMem_New(int32_t, 2 * (size_t)count)) || PyErr_NoMemory())) {
+        const int32_t *bases = parents.buf;
+        int32_t *next = first + count;
+        for (int32_t node = 0; node < count; node++) first[node] = next[node] = NONE;
+        for (int32_t node = count; node--;) {
+            if (bases[node] < 0 || bases[node] >= count) continue;
+            next[node] = first[bases[node]];
+            first[bases[node]] = node;
+        }
+        result = PyBytes_FromStringAndSize(NULL, 4 * list_families(kinds.buf, bases, count, first, next, NULL));
+        if (result) list_families(kinds.buf, bases, count, first, next, (int32_t *)BYTES(result));
+    }
+    PyMem_Free(first);
+    PyBuffer_Release(&kinds), PyBuffer_Release(&parents);
+    return result;
 }

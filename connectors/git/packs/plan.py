@@ -10,12 +10,13 @@ from array import array
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.connectors.git.native import in_c
 from gossip.connectors.git.packs.headers import FOREIGN, NONE, Headers
 from gossip.connectors.git.packs.layout import Layout
 from gossip.connectors.git.packs.pack import BLOB
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from gossip.connectors.git.packs.index import Index
     from gossip.connectors.git.packs.pack import Pack
@@ -53,37 +54,6 @@ class PackPlan:
     """(offset, reason) of headers that cannot be read."""
 
 
-class _Family:
-    """Collects nodes into units of about UNIT_BYTES."""
-
-    def __init__(self, pack: str) -> None:
-        self.pack = pack
-        self.reset()
-
-    def reset(self) -> None:
-        self.entries: array[int] = array("I")
-        self.offsets: array[int] = array("Q")
-        self.ends: array[int] = array("Q")
-        self.bases: array[int] = array("i")
-        self.wanted = bytearray()
-        self.bytes = 0
-        self.placed: dict[int, int] = {}
-
-    def add(self, entry: int, offset: int, end: int, base: int, *, wanted: bool) -> int:
-        self.entries.append(entry)
-        self.offsets.append(offset)
-        self.ends.append(end)
-        self.bases.append(base)
-        self.wanted.append(wanted)
-        return len(self.wanted) - 1
-
-    def unit(self) -> tuple[PackUnit, int]:
-        unit = PackUnit(self.pack, self.entries, self.offsets, self.ends, self.bases, bytes(self.wanted))
-        size = self.bytes
-        self.reset()
-        return unit, size
-
-
 class _Tree(NamedTuple):
     """The delta families of a pack, by position: flat arrays, for a pack may have millions of entries."""
 
@@ -110,37 +80,64 @@ def plan_pack(
     `headers` are those of the pack, if they are known. Raises PermanentError for an index without sound offsets.
     """
     headers = headers or Headers(pack, index, Layout(index, pack.end))
-    order, at = headers.layout.order, headers.layout.at
-    tree = _families(headers.bases)
+    order, at, bases = headers.layout.order, headers.layout.at, headers.bases
     found.damaged.extend(headers.damaged)
     pack.release_pages()
     if not headers.sound:
-        for i, parent in enumerate(tree.parents):
+        tree = _families(bases)
+        for i, parent in enumerate(bases):
             if parent == FOREIGN:
                 found.foreign.extend(order[node] for node in _subtree(i, tree))
         found.foreign.extend(order[node] for node in _unrooted(at, tree, found))
-    builder = _Family(str(pack.path))
-    for root, kind in enumerate(headers.kinds):
-        if kind != BLOB or tree.parents[root] != NONE:
-            continue
-        size = headers.sizes[root]
-        most = min(max(UNIT_BYTES, size * _VERSIONS_MIN), UNIT_BYTES * _GROWTH_MAX)
-        stack = [root]
-        while stack:
-            node = stack.pop()
-            entry = order[node]
-            base = _base_place(builder, tree.parents[node], tree.parents, order, at)
-            wanted = skip is None or not skip(index.name(entry))
-            builder.placed[node] = builder.add(entry, at[node], at[node + 1], base, wanted=wanted)
-            if wanted:
-                builder.bytes += size  # members of a family resemble its root in size
-            if tree.last[node] >= 0:
-                stack.extend(tree.children(node))
-            if builder.bytes >= (most if stack else UNIT_BYTES) or len(builder.wanted) >= UNIT_NODES_MAX:
-                yield builder.unit()
-        builder.placed.clear()
-    if builder.wanted:
-        yield builder.unit()
+    nodes = memoryview(blob_families(headers.kinds, bases)).cast("i")
+    first = total = size = most = 0
+    wanted, above = bytearray(), list[int]()
+    for end, node in enumerate(nodes, 1):
+        if bases[node] == NONE:
+            size = headers.sizes[node]  # members of a family resemble its root in size
+            most = min(max(UNIT_BYTES, size * _VERSIONS_MIN), UNIT_BYTES * _GROWTH_MAX)
+        if skip is None or not skip(index.name(order[node])):
+            wanted.append(1)
+            total += size
+        else:
+            wanted.append(0)
+        full = total >= most or len(wanted) >= UNIT_NODES_MAX or end == len(nodes)
+        if full or (total >= UNIT_BYTES and bases[nodes[end]] == NONE):
+            yield _unit(str(pack.path), headers, [*above, *nodes[first:end]], bytes(wanted)), total
+            # Where a family was cut, the chain of bases is added again, unwanted: inflating it twice is cheap.
+            above = _bases_of(nodes[end], bases) if end < len(nodes) else []
+            first, total, wanted = end, 0, bytearray(len(above))
+
+
+def _unit(pack: str, headers: Headers, nodes: Sequence[int], wanted: bytes) -> PackUnit:
+    order, at, bases = headers.layout.order, headers.layout.at, headers.bases
+    places = {node: place for place, node in enumerate(nodes)} | {NONE: -1}
+    return PackUnit(
+        pack,
+        array("I", [order[node] for node in nodes]),
+        array("Q", [at[node] for node in nodes]),
+        array("Q", [at[node + 1] for node in nodes]),
+        array("i", [places[bases[node]] for node in nodes]),
+        wanted,
+    )
+
+
+def _bases_of(node: int, bases: array[int]) -> list[int]:
+    """From the root of its family down."""
+    chain = []
+    while (node := bases[node]) >= 0:
+        chain.append(node)
+    return chain[::-1]
+
+
+@in_c
+def blob_families(kinds: bytearray, bases: array[int]) -> bytes:
+    """The positions of all blobs that a whole one leads to, as an `array("i")`: each is followed by what is made of it,
+    else they are in the order of the pack.
+    """
+    tree = _families(bases)
+    roots = (root for root, kind in enumerate(kinds) if kind == BLOB and bases[root] == NONE)
+    return array("i", (node for root in roots for node in _subtree(root, tree))).tobytes()
 
 
 def _families(bases: array[int]) -> _Tree:
@@ -148,7 +145,7 @@ def _families(bases: array[int]) -> _Tree:
     tree = _Tree(bases, blank, blank[:])
     _, last, before = tree
     for node, parent in enumerate(bases):
-        if parent >= 0:
+        if 0 <= parent < len(bases):
             before[node] = last[parent]
             last[parent] = node
     return tree
@@ -173,18 +170,3 @@ def _subtree(node: int, tree: _Tree) -> Iterator[int]:
         node = stack.pop()
         yield node
         stack.extend(tree.children(node))
-
-
-def _base_place(builder: _Family, parent: int, parents: array[int], order: array[int], at: array[int]) -> int:
-    """The place of a base in the unit being built, -1 for none.
-
-    Where a family was cut, the chain of bases is added again, unwanted: inflating it twice is cheap.
-    """
-    chain = []
-    while parent >= 0 and parent not in builder.placed:
-        chain.append(parent)
-        parent = parents[parent]
-    place = builder.placed[parent] if parent >= 0 else -1
-    for base in reversed(chain):
-        place = builder.placed[base] = builder.add(order[base], at[base], at[base + 1], place, wanted=False)
-    return place

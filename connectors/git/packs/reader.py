@@ -71,7 +71,7 @@ class UnitReader:
         unit, content = self._unit, self._observer.timed(INFLATE, self._content)
         for node, wanted in enumerate(unit.wanted):
             try:
-                pieces = self._pieces(node)
+                pieces = None if unit.bases[node] >= 0 or self._waiting[node] else self._pieces(node)
                 if pieces is not None:
                     if wanted:
                         yield Rebuilt(node, None, pieces)
@@ -92,8 +92,7 @@ class UnitReader:
         self._pack.release_pages()
 
     def _pieces(self, node: int) -> Iterator[bytes] | None:
-        if self._unit.bases[node] >= 0 or self._waiting[node]:
-            return None
+        """Those of a large blob that is no delta and no base."""
         entry = self._pack.entry(self._unit.offsets[node])
         if entry.kind != BLOB or entry.size < STREAM_BYTES_MIN:
             return None
