@@ -33,6 +33,7 @@ static inline bool read_copy(Delta *delta, uint8_t op, uint64_t *source, uint64_
     return true;
 }
 
+/* As in the twin, a last instruction that reaches too far is passed over. */
 static bool follow(Delta delta, const uint8_t *base, size_t base_size, uint8_t *out, size_t size) {
     size_t left = size;
     while (delta.at < delta.end) {
@@ -40,9 +41,10 @@ static bool follow(Delta delta, const uint8_t *base, size_t base_size, uint8_t *
         uint64_t source, length = op;
         if (op & 0x80) {
             if (!read_copy(&delta, op, &source, &length)) return false;
-            if (source + length > base_size || length > left) break; /* dulwich passes over such a last one */
+            if (source + length > base_size || length > left) break;
             memcpy(out, base + source, length);
         } else {
+            if (length > size) break;
             if (!op || length > (size_t)(delta.end - delta.at) || length > left) return false;
             memcpy(out, delta.at, length);
             delta.at += length;
