@@ -69,8 +69,10 @@ class Planner(PacedPartition[Planned]):
         return batch
 
     def pause(self) -> float:
-        """While units wait to be taken."""
-        return _WAITING_SECONDS
+        """While units wait to be taken. A lone planner's worker has been sent all of them and is never idle; and a
+        sleep, which the system may draw out, would keep it from the walks that follow the last unit.
+        """
+        return _WAITING_SECONDS if len(self._worker.config.targets) > 1 else 0.0
 
     def snapshot(self) -> None:
         """Nothing to resume from."""
