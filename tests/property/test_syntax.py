@@ -110,13 +110,18 @@ def uncovered(pattern: str, text: bytes) -> list[tuple[int, int]]:
         program = compile_rules(rule_of(pattern))
     except MisuseError:
         assume(False)
-    database = load_database(program.database or program.other)
-    if database is None or program.plans[0].everywhere:
+    if program.plans[0].everywhere:
         return []
-    return [span for data in (text, AROUND + text + AROUND) for span in missed(program, database, 0, data)]
+    databases = databases_of(program)
+    return [span for data in (text, AROUND + text + AROUND) for span in missed(program, databases, 0, data)]
 
 
-def missed(program: Program, database: Any, rule: int, text: bytes) -> list[tuple[int, int]]:
+def databases_of(program: Program) -> list[Any]:
+    """Those that it has, loaded."""
+    return [load_database(each) for each in (program.database, program.other) if each]
+
+
+def missed(program: Program, databases: list[Any], rule: int, text: bytes) -> list[tuple[int, int]]:
     """Matches of a rule that no hit leads to."""
     hits: list[tuple[int, int]] = []
 
@@ -124,7 +129,8 @@ def missed(program: Program, database: Any, rule: int, text: bytes) -> list[tupl
         if program.probes[probe].rule == rule:
             hits.append((probe, end))
 
-    database.scan(text, match_event_handler=on_hit)
+    for database in databases:
+        database.scan(text, match_event_handler=on_hit)
     places = [(end - program.probes[probe].back, end + program.probes[probe].ahead) for probe, end in hits]
     found = [one.span() for one in compile_bytes(program.plans[rule].pattern.encode()).finditer(text)]
     # A rule whose expression was replaced by its keywords finds nothing without one of them: so it says.
@@ -144,12 +150,12 @@ def test_long_texts_hide_no_match() -> None:
     """Random matches of rules whose expressions Vectorscan 5.4.12 misses amid other text."""
     rules = RuleSet(tuple(rule for rule in load_builtin().rules if rule.id in DEAR))
     program = compile_rules(rules, "off")
-    database, rng = load_database(program.database), Random(1)
+    databases, rng = databases_of(program), Random(1)
     lost = []
     for number, rule in enumerate(rules.rules):
         node = read_pattern(rule.regex or "").node
         texts = [AROUND + sample(node, rng) + b"\n" + AROUND for _ in range(60)]
-        lost += [rule.id for text in texts if missed(program, database, number, text)]
+        lost += [rule.id for text in texts if missed(program, databases, number, text)]
     assert (lost, len(rules.rules)) == ([], len(DEAR))
 
 
