@@ -75,7 +75,9 @@ PyObject *commit_fields(PyObject *self, PyObject *args) {
         Py_DECREF(parent);
     }
     PyObject *result = NULL;
-    if (parents && !PyErr_Occurred()) result = Py_BuildValue("ONL", tree, PyList_AsTuple(parents), committer_time(head));
+    if (parents && !PyErr_Occurred()) {
+        result = Py_BuildValue("ONL", tree, PyList_AsTuple(parents), committer_time(head));
+    }
     Py_XDECREF(tree);
     Py_XDECREF(parents);
     return or_none(result);

@@ -14,7 +14,9 @@ enum { COMMIT = 1, TREE = 2, BLOB = 3, TAG = 4, OFS_DELTA = 6, REF_DELTA = 7 };
 /* Inside the module, NULL without an exception says "not as it should be". To Python that is None. */
 static inline PyObject *or_none(PyObject *result) { return result || PyErr_Occurred() ? result : Py_NewRef(Py_None); }
 
-static inline uint32_t big_endian(const uint8_t *at) { return (uint32_t)at[0] << 24 | at[1] << 16 | at[2] << 8 | at[3]; }
+static inline uint32_t big_endian(const uint8_t *at) {
+    return (uint32_t)at[0] << 24 | at[1] << 16 | at[2] << 8 | at[3];
+}
 
 /* inflate.c */
 PyObject *inflate_exactly(const uint8_t *stream, size_t available, uint64_t size);

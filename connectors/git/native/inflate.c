@@ -220,7 +220,8 @@ static bool read_stream(Input in, uint8_t *begin, uint8_t *end) {
         last = take(&in, 1);
         unsigned type = take(&in, 2);
         if (type == 0) {
-            if (!(head = take_bytes(&in, 4)) || (head[0] ^ head[2]) != 0xFF || (head[1] ^ head[3]) != 0xFF) return false;
+            head = take_bytes(&in, 4);
+            if (!head || (head[0] ^ head[2]) != 0xFF || (head[1] ^ head[3]) != 0xFF) return false;
             size_t size = head[0] | head[1] << 8;
             const uint8_t *stored = take_bytes(&in, size);
             if (!stored || size > (size_t)(end - out)) return false;

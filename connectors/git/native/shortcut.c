@@ -2,7 +2,7 @@
 
 #include "git.h"
 
-#define SLOT_BITS 15
+#define SLOTS_MAX (1 << 15)
 #define CHAIN_MAX 4096 /* Git makes none that is longer; a circle is. */
 #define SLACK_BYTES 1024
 #define FANOUT_AT 8
@@ -19,8 +19,9 @@ struct Shortcut {
     Pack *packs;
     size_t pack_count, name_bytes, object_bytes_max;
     Object *slots; /* An object has one place, by its key. */
-    size_t held, held_max, hand;
+    size_t slot_count, held, held_max, hand;
     Entry *chain;
+    size_t chain_max;
 };
 
 size_t name_bytes_of(const Shortcut *self) { return self->name_bytes; }
@@ -71,7 +72,7 @@ static size_t weight(const Object *object) {
 }
 
 static Object *slot_of(const Shortcut *self, uint64_t key) {
-    return &self->slots[key * 0x9E3779B97F4A7C15u >> (64 - SLOT_BITS)];
+    return &self->slots[(key * 0x9E3779B97F4A7C15u >> 32) * self->slot_count >> 32];
 }
 
 static void forget(Shortcut *self, Object *slot) {
@@ -84,7 +85,7 @@ static void remember(Shortcut *self, const Object *object) {
     Object *slot = slot_of(self, object->key);
     forget(self, slot);
     self->held += weight(object);
-    while (self->held > self->held_max) forget(self, &self->slots[self->hand++ % (1 << SLOT_BITS)]);
+    while (self->held > self->held_max) forget(self, &self->slots[self->hand++ % self->slot_count]);
     *slot = shared(object);
 }
 
@@ -101,7 +102,7 @@ static bool read_at(Shortcut *self, size_t number, uint64_t offset, Object *obje
     size_t depth = 0;
     for (;; depth++) {
         Entry *entry = &self->chain[depth];
-        if (depth == CHAIN_MAX || offset >= (size_t)pack->pack.len) return false;
+        if (depth == self->chain_max || offset >= (size_t)pack->pack.len) return false;
         uint64_t key = offset * self->pack_count + number;
         const Object *slot = slot_of(self, key);
         if (slot->data && slot->key == key) {
@@ -166,7 +167,7 @@ static PyObject *read_object(PyObject *self, PyObject *name) {
 static void destroy(PyObject *object) {
     Shortcut *self = (Shortcut *)object;
     PyTypeObject *type = Py_TYPE(object);
-    for (size_t n = 0; self->slots && n < 1 << SLOT_BITS; n++) {
+    for (size_t n = 0; self->slots && n < self->slot_count; n++) {
         if (self->slots[n].data) release(&self->slots[n]);
     }
     for (size_t n = 0; n < self->pack_count; n++) {
@@ -189,6 +190,17 @@ static bool add_pack(Shortcut *self, PyObject *files) {
     return false;
 }
 
+/* No more than the packs can fill: a scan may have thousands of small repositories open. */
+static bool make_room(Shortcut *self) {
+    uint64_t objects = 1;
+    for (size_t n = 0; n < self->pack_count; n++) objects += self->packs[n].count;
+    self->slot_count = Py_MIN(2 * objects, SLOTS_MAX);
+    self->chain_max = Py_MIN(objects, CHAIN_MAX);
+    self->slots = PyMem_Calloc(self->slot_count, sizeof *self->slots);
+    self->chain = PyMem_New(Entry, self->chain_max);
+    return (self->slots && self->chain) || PyErr_NoMemory();
+}
+
 static PyObject *create(PyTypeObject *type, PyObject *args, PyObject *keywords) {
     PyObject *packs;
     Py_ssize_t name_bytes, object_bytes_max, held_max;
@@ -200,11 +212,9 @@ static PyObject *create(PyTypeObject *type, PyObject *args, PyObject *keywords) 
     self->object_bytes_max = object_bytes_max;
     self->held_max = held_max;
     self->packs = PyMem_Calloc(PyTuple_GET_SIZE(packs), sizeof *self->packs);
-    self->slots = PyMem_Calloc(1 << SLOT_BITS, sizeof *self->slots);
-    self->chain = PyMem_New(Entry, CHAIN_MAX);
-    bool made = (self->packs && self->slots && self->chain) || PyErr_NoMemory();
+    bool made = self->packs || PyErr_NoMemory();
     for (Py_ssize_t n = 0; made && n < PyTuple_GET_SIZE(packs); n++) made = add_pack(self, PyTuple_GET_ITEM(packs, n));
-    if (!made) Py_CLEAR(self);
+    if (!made || !make_room(self)) Py_CLEAR(self);
     return (PyObject *)self;
 }
 

@@ -68,7 +68,7 @@ static inline bool at_end(const Cursor *cursor) { return *cursor->next == SIZE(c
 static inline const uint8_t *entry_of(const Cursor *cursor) { return BYTES(cursor->tree.data) + *cursor->next; }
 static inline size_t size_of(const Cursor *cursor) { return cursor->next[1] - cursor->next[0]; }
 
-/* Moves on in a parent to an entry. Whether it has the same one; else, `*other` is its id of that name, if any. */
+/* Moves on in a parent to an entry. Whether it has the same one; else, where its entry of that name ends, if any. */
 static inline bool has_entry(Cursor *parent, const uint8_t *entry, size_t size, const uint8_t **end_of_other) {
     for (*end_of_other = NULL; !at_end(parent); parent->next++) {
         const uint8_t *theirs = entry_of(parent);
@@ -82,12 +82,13 @@ static inline bool has_entry(Cursor *parent, const uint8_t *entry, size_t size, 
 
 static bool add_file(Walk *walk, size_t size) {
     size_t at = PyByteArray_GET_SIZE(walk->added);
-    if ((walk->added_bytes += size) > ADDED_BYTES_MAX || PyByteArray_Resize(walk->added, at + size + 1) < 0) return false;
+    walk->added_bytes += size;
+    if (walk->added_bytes > ADDED_BYTES_MAX || PyByteArray_Resize(walk->added, at + size + 1) < 0) return false;
     memcpy(PyByteArray_AS_STRING(walk->added) + at, walk->key, size);
     PyByteArray_AS_STRING(walk->added)[at + size] = 0;
     if (is_packed(walk->shortcut, walk->key)) return true;
-    Py_ssize_t name_bytes = walk->name_bytes;
-    PyObject *file = Py_BuildValue("y#y#", walk->key + name_bytes, (Py_ssize_t)size - name_bytes, walk->key, name_bytes);
+    Py_ssize_t name_bytes = walk->name_bytes, path_bytes = size - name_bytes;
+    PyObject *file = Py_BuildValue("y#y#", walk->key + name_bytes, path_bytes, walk->key, name_bytes);
     bool noted = file && PyList_Append(walk->absent, file) == 0;
     Py_XDECREF(file);
     return noted;
