@@ -100,7 +100,8 @@ def half_committed(location: Location, lanes: Iterable[str]) -> list[str]:
     """Those of some lanes whose last commit has not come to the ledger. To build such a lane is to end the commit."""
     with suppress(LakeMissingError):
         found, told = location.table(OCCURRENCES), location.table(LEDGER)
-        return [lane for lane in lanes if found.lane_version(lane) > told.lane_version(lane)]
+        # Each question reads a log, and most lanes were never written to.
+        return [lane for lane in lanes if (last := found.lane_version(lane)) and last > told.lane_version(lane)]
     return []
 
 

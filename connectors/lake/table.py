@@ -164,7 +164,8 @@ class LakeTable:
         from deltalake import CommitProperties, Transaction, WriterProperties, write_deltalake
 
         # The library refuses columns that say something else of themselves than those of the table, which may be older.
-        bare = rows.cast(pa.schema([column.remove_metadata() for column in rows.schema]))
+        # No cast: that would load Arrow's functions, which takes longer than the write.
+        bare = pa.table(rows.columns, schema=pa.schema([column.remove_metadata() for column in rows.schema]))
         with guarded("write to it", self.shown):
             write_deltalake(
                 self.delta,
