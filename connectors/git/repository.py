@@ -115,6 +115,10 @@ class Repository:
         """(object id, ref name) of every ref, HEAD, and the HEADs of linked worktrees, in name order; of the selected
         ones, if some are.
         """
+        return self._tips
+
+    @cached_property
+    def _tips(self) -> list[tuple[bytes, str]]:
         names = sorted(self.refs.ids)
         found = [(self.refs.ids[name], display_path(name)) for name in names if self._selection.selects(name)]
         if not self._selection.everything:  # else what symbolic refs name is among the others
