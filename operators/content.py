@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from array import array
+from collections import Counter
 from collections.abc import Iterable, Iterator
 
 from gossip.engine.decode.content import Left, Text, contents, is_plain
@@ -84,8 +85,9 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
     lineage = document.lineage
     data = None if lineage is None or tools.config.whole_blobs else lineage.data
     if lineage is not None and data is not None:
+        whole = result.totals.whole if document.object_id else Counter[str]()  # only of blobs is that worth saying
         if is_plain(_base_name(document), data, tools.policy):
-            hits = _search(searched.detector, lineage, data, result)
+            hits = _search(searched.detector, lineage, data, whole)
             if not _stands_in(data, result):
                 searched.add(document, data, hits)
             result.totals.bytes += len(data)
@@ -93,7 +95,7 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             if document.path is not None:
                 _by_path(tools, target, document, result)
             return
-        result.totals.whole["content"] += 1
+        whole["content"] += 1
     counted = _Counted(document.chunks)
     sightings: list[tuple[Match, tuple[str, ...]]] = []
     members: dict[tuple[str, ...], None] = {}
@@ -178,7 +180,9 @@ def inside(name: str, container: tuple[str, ...]) -> str:
     return "!".join((name, *container))
 
 
-def _search(detector: Detector | DeltaDetector, lineage: Lineage, data: bytes, result: UnitResult) -> array[int] | None:
+def _search(
+    detector: Detector | DeltaDetector, lineage: Lineage, data: bytes, whole: Counter[str]
+) -> array[int] | None:
     """The hits of a document held in memory, by what tells it from its base where that is known."""
     base, copies, cause = lineage.base, lineage.copies, lineage.cause
     # Unlink the bases: else one kept document keeps its whole delta chain in memory.
@@ -193,9 +197,9 @@ def _search(detector: Detector | DeltaDetector, lineage: Lineage, data: bytes, r
     hits = detector.search(data, known)
     lineage.hits = hits if lineage.awaited else None
     if known is None:
-        result.totals.whole[cause] += 1
+        whole[cause] += 1
     elif hits is None:
-        result.totals.whole["many-hits"] += 1
+        whole["many-hits"] += 1
     return hits
 
 
