@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any, BinaryIO, cast
 from blake3 import blake3
 
 from gossip.engine.findings import display_path
+from gossip.engine.limits import SEGMENT_BYTES
 from gossip.schemas.errors import PermanentError
-from gossip.schemas.protocols import Document, Opened, Skip
+from gossip.schemas.protocols import Document, Lineage, Opened, Skip
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import Place
 
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 
 CHUNK_BYTES = 1 << 20
 """Content is read in pieces of this size; a smaller file is one piece."""
+WHOLE_BYTES_MAX = SEGMENT_BYTES
+"""A smaller file is read at once and held whole, which the detector is faster at."""
 
 _written: set[tuple[int, int]] = set()
 """Device and number of the files that `leave_out_outputs` has met."""
@@ -59,55 +62,61 @@ def open_file(full: bytes, path: bytes, *, follow: bool = False) -> Iterator[Ope
 
     `follow`: the user named this very path, so a symlink or a pipe is what they meant.
     """
-    name = display_path(path)
-    flags = os.O_RDONLY | os.O_CLOEXEC | (0 if follow else os.O_NOFOLLOW | os.O_NONBLOCK)
     try:
-        handle = os.open(full, flags)
+        handle = os.open(full, os.O_RDONLY | (0 if follow else os.O_NOFOLLOW | os.O_NONBLOCK))
     except OSError as err:
         if follow and err.errno in (errno.ENOENT, errno.ELOOP) and os.path.islink(full):
-            yield Loss("unreadable", name, "a symbolic link that leads nowhere")
+            yield Loss("unreadable", display_path(path), "a symbolic link that leads nowhere")
         else:
-            yield Skip("symlink", path) if err.errno == errno.ELOOP else _unreadable(name, err)
+            yield Skip("symlink", path) if err.errno == errno.ELOOP else _unreadable(display_path(path), err)
         return
     try:
         status = os.fstat(handle)
         regular = stat.S_ISREG(status.st_mode)
         if not follow and not regular:
             yield Skip("special", path)
-            return
-        if (status.st_dev, status.st_ino) in _written:
+        elif (status.st_dev, status.st_ino) in _written:
             yield Skip("output", path)
-            return
-        yield from open_handle(handle, path, status.st_size if regular else None)
+        else:
+            yield document_of(handle, path, status.st_size if regular else None)
     finally:
         os.close(handle)
 
 
-def open_handle(handle: int, path: bytes, size: int | None = None) -> Iterator[Opened]:
+def document_of(handle: int, path: bytes, size: int | None = None) -> Document | Loss:
     """The document behind an open handle, under the name `path`. `size` is a regular file's, if it is known."""
     name = display_path(path)
     try:
-        first = _read_full(handle) if size is None or size >= CHUNK_BYTES else _read_small(handle, size)
+        if size is not None and size < WHOLE_BYTES_MAX:
+            first, wanted = _read_whole(handle, size), WHOLE_BYTES_MAX
+        else:
+            first, wanted = _read_full(handle), CHUNK_BYTES
     except OSError as err:
-        yield _unreadable(name, err)
-        return
-    content = Content(handle, first, name)
-
-    def seekable() -> BinaryIO:
-        return (
-            io.BytesIO(first)
-            if len(first) < CHUNK_BYTES
-            else cast("BinaryIO", io.BufferedReader(_Anew(handle), 1 << 16))
+        return _unreadable(name, err)
+    if len(first) < wanted:
+        return Document(
+            name,
+            (first,) if len(first) <= CHUNK_BYTES else _pieces(first),
+            lambda: path + b"\0" + blake3(first).digest(),
+            lambda: Place(path),
+            path,
+            seekable=None if size is None else lambda: io.BytesIO(first),
+            lineage=Lineage(first),
         )
-
-    yield Document(
+    content = Content(handle, first, name)
+    return Document(
         name,
         content.chunks(),
         lambda: path + b"\0" + content.digest(),
         lambda: Place(path),
-        path=path,
-        seekable=None if size is None else seekable,
+        path,
+        seekable=None if size is None else lambda: cast("BinaryIO", io.BufferedReader(_Anew(handle), 1 << 16)),
     )
+
+
+def _pieces(data: bytes) -> Iterator[bytes]:
+    """The chunks in which it would have been read: what content is, is told by the first one."""
+    return (data[at : at + CHUNK_BYTES] for at in range(0, len(data), CHUNK_BYTES))
 
 
 def _unreadable(name: str, err: OSError) -> Loss:
@@ -127,14 +136,14 @@ def _read_full(handle: int, wanted: int = CHUNK_BYTES) -> bytes:
     return parts[0] if len(parts) == 1 else b"".join(parts)
 
 
-def _read_small(handle: int, size: int) -> bytes:
+def _read_whole(handle: int, size: int) -> bytes:
     """A regular file of a known size in one call, with a buffer of its size; more calls only if that was wrong."""
     first = os.read(handle, size + 1)
-    return first if len(first) == size else first + _read_full(handle, CHUNK_BYTES - len(first))
+    return first if len(first) == size else first + _read_full(handle, WHOLE_BYTES_MAX - len(first))
 
 
 class Content:
-    """A handle's content in chunks, and the digest of all of it once it was read."""
+    """A handle's content of more than one read, in chunks, and the digest of all of it once it was read."""
 
     def __init__(self, handle: int, first: bytes, name: str) -> None:
         self._handle = handle
@@ -144,9 +153,7 @@ class Content:
 
     def chunks(self) -> Iterator[bytes]:
         """The content once. Raises PermanentError where reading fails."""
-        yield self._first
-        if len(self._first) < CHUNK_BYTES:
-            return
+        yield from _pieces(self._first)
         self._hash = blake3(self._first)
         while True:
             try:
@@ -160,8 +167,6 @@ class Content:
 
     def digest(self) -> bytes:
         """32 bytes of BLAKE3 over the content; what nobody has read yet is read now."""
-        if len(self._first) < CHUNK_BYTES:
-            return blake3(self._first).digest()
         if self._hash is None:
             for _ in self.chunks():
                 pass

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import os
 from collections import Counter
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
+from gossip.connectors.disk.ahead import read_ahead
 from gossip.connectors.disk.presence import DiskHead
 from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.disk.units import batched
@@ -92,17 +94,17 @@ class FileSource:
             prefix, rules = stack.pop()
             folders = []
             entries = self._entries(prefix, losses)
-            in_repository = prefix.endswith(GIT_FOLDER + b"/") or {entry.name for entry in entries} >= GIT_PARTS
             for entry in entries:
                 path = prefix + entry.name
                 try:
-                    is_folder, is_file = entry.is_dir(follow_symlinks=False), entry.is_file(follow_symlinks=False)
-                    if entry.is_symlink():
+                    is_file = entry.is_file(follow_symlinks=False)
+                    is_folder = not is_file and entry.is_dir(follow_symlinks=False)
+                    if not is_file and entry.is_symlink():
                         skipped["symlink"] += 1
                     elif rules.ignored(path, is_folder=is_folder):
                         skipped["ignored"] += 1
                     elif is_folder:
-                        if entry.name in GIT_OBJECTS and in_repository:
+                        if entry.name in GIT_OBJECTS and _is_repository(prefix, entries):
                             skipped["git-objects"] += 1
                             self._inner += entry.name == b"objects"
                         else:
@@ -126,7 +128,7 @@ class FileSource:
     def _entries(self, prefix: bytes, losses: list[Loss]) -> list[os.DirEntry[bytes]]:
         try:
             with os.scandir(os.path.join(self._root, prefix)) as found:
-                return sorted(found, key=lambda entry: entry.name)
+                return sorted(found, key=attrgetter("name"))
         except OSError as err:
             losses.append(Loss("unreadable", display_path(prefix) or ".", err.strerror or str(err)))
             return []
@@ -170,11 +172,16 @@ class FileSource:
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """The files of a unit."""
         assert isinstance(unit.payload, tuple)
-        for path in unit.payload:
-            if path:
-                yield from open_file(os.path.join(self._root, path), path)
-            else:
-                yield from open_file(self._root, os.path.basename(self._root), follow=True)
+        if unit.payload == (b"",):
+            yield from open_file(self._root, os.path.basename(self._root), follow=True)
+            return
+        for full, path in read_ahead(self._root, unit.payload):
+            yield from open_file(full, path)
+
+
+def _is_repository(prefix: bytes, entries: list[os.DirEntry[bytes]]) -> bool:
+    """Whether a folder is a repository's own."""
+    return prefix.endswith(GIT_FOLDER + b"/") or {entry.name for entry in entries} >= GIT_PARTS
 
 
 def _size(path: bytes) -> int:

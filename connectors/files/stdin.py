@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gossip.connectors.disk.reading import open_handle
+from gossip.connectors.disk.reading import document_of
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:
@@ -36,4 +36,4 @@ class StdinSource:
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """The one document."""
-        yield from open_handle(_HANDLE, _PATH)
+        yield document_of(_HANDLE, _PATH)
