@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, cast
 
 from blake3 import blake3
 
+from gossip.connectors.disk.ahead import read_ahead
 from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.git.history.graph import read_graph
 from gossip.connectors.git.history.walk import History, Introduced, Walker, introduce, walk_commits
@@ -189,9 +190,8 @@ class GitSource:
                 yield from open_object(self._store(), blob, path, commit)
         else:
             assert isinstance(unit.payload, tuple)
-            root = self._repository.workdir or b""
-            for path in unit.payload:
-                yield from open_file(os.path.join(root, path), path)
+            for full, path in read_ahead(self._repository.workdir or b"", unit.payload):
+                yield from open_file(full, path)
 
     def ahead(self, history: HistoryUnit) -> HistoryUnit:
         """A history unit that knows already what its commits introduce."""
