@@ -43,7 +43,9 @@ class Prefilter:
         """Whether there is no hit."""
         return all(self._scanned(database, data) is _NO_HITS for database in self._databases)
 
-    def search(self, data: bytes, known: array[int] = _NO_HITS, copies: bytes = b"", size: int = 0) -> array[int] | None:
+    def search(
+        self, data: bytes, known: array[int] = _NO_HITS, copies: bytes = b"", size: int = 0
+    ) -> array[int] | None:
         """All hits, in order; None where there are more than HITS_HELD_MAX. See `search.searched`."""
         hits = searched(self._searcher, data, known, copies if self._near else b"", size)
         return None if hits is None else array("Q", hits)

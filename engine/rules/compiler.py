@@ -15,7 +15,13 @@ from typing import TYPE_CHECKING, Any
 
 import hyperscan
 
-from gossip.engine.limits import KEYWORD_RADIUS_BYTES, LINED_BREAKS_MAX, MATCH_BYTES_MAX, NEAR_BYTES_MAX, SCORED_BYTES_MAX
+from gossip.engine.limits import (
+    KEYWORD_RADIUS_BYTES,
+    LINED_BREAKS_MAX,
+    MATCH_BYTES_MAX,
+    NEAR_BYTES_MAX,
+    SCORED_BYTES_MAX,
+)
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, Probe, encoded_expressions
 from gossip.engine.rules.syntax.forms import (
