@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
@@ -11,11 +11,17 @@ from gossip.schemas.protocols import RememberedSource
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
+if TYPE_CHECKING:
+    from gossip.schemas.memory import LedgerState
+
 Planned = ScanUnit | HistoryUnit | PlanReport
 
 
 def planned(worker: Worker, target: int) -> Iterator[Planned]:
     """The units of one target and its PlanReport. A source that fails half-way ends with a loss, never an exception."""
+    if target in worker.begun:
+        yield from worker.begun.pop(target)
+        return
     units = histories = size = 0
     try:
         for item in _plan(worker, target):
@@ -31,15 +37,26 @@ def planned(worker: Worker, target: int) -> Iterator[Planned]:
 
 
 def _plan(worker: Worker, target: int) -> Iterator[Planned]:
-    source, memory = worker.tools.source(target), worker.memory
-    if memory is None:
+    source = worker.tools.source(target)
+    if worker.memory is None:
         return source.plan()
     from gossip.engine.memory.plan import remembered_plan
+
+    return remembered_plan(cast("RememberedSource", source), worker.tools.records(target), known(worker, target))
+
+
+def known(worker: Worker, target: int) -> LedgerState:
+    """What the ledger says of a target of a remembered scan. Raises errors of the storage."""
     from gossip.engine.memory.records import lane_of
 
-    records = worker.tools.records(target)
-    state = memory.known(records.item.hex(), lane_of(records.item.hex(), memory.lanes))
-    return remembered_plan(cast("RememberedSource", source), records, state)
+    assert worker.memory is not None
+    recalled = worker.recalled.pop(target, None)
+    if isinstance(recalled, Exception):
+        raise recalled
+    if recalled is not None:
+        return recalled
+    item = worker.tools.item(target).hex()
+    return worker.memory.known(item, lane_of(item, worker.memory.lanes))
 
 
 def reason_of(err: Exception) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from gossip.engine.memory.records import Records
     from gossip.operators.rounds import Rounds
     from gossip.operators.spread import Spread, WorkQueue
-    from gossip.schemas.memory import Memory
+    from gossip.schemas.memory import LedgerState, Memory
+    from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 FirstLook = Callable[[frozenset[int]], Detector]
 _PATHS_KNOWN_MAX = 16_384
@@ -68,6 +69,10 @@ class Worker:
         """Gives the fingerprint of such a target, on whatever thread."""
         self.committed = committed
         """Is told the number of a worker, and the seconds that one of its commits took."""
+        self.recalled: dict[int, LedgerState | GossipError | OSError] = {}
+        """By target: what the ledger has answered before the run began. Each is used once, as is each of `begun`."""
+        self.begun: dict[int, Iterator[ScanUnit | HistoryUnit | PlanReport]] = {}
+        """By target: a plan of which a part was made before the run began."""
         self.units: Spread | None = None
         """How units are spread over processes of this machine, and walks."""
         self.walks: Spread | None = None

@@ -15,9 +15,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from multiprocessing.process import BaseProcess
+from typing import TypeVar, cast
 
 from gossip.flows.process.errors import ClusterError, describe, root_cause
 from gossip.schemas.errors import RetryableError
+
+X = TypeVar("X")
 
 _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -58,30 +61,32 @@ def child(name: str, work: Callable[[], object], failed: Callable[[BaseException
         end_child(process)
 
 
-def run_in_child(work: Callable[[], object]) -> None:
-    """Do something in a child, and wait for it. Raises ClusterError with what it raises there.
+def run_in_child(work: Callable[[], X], meanwhile: Callable[[], object] = lambda: None) -> X:
+    """Do something in a child, something else `meanwhile`, and wait for the child's result.
 
-    For work that loads libraries with threads, which a process that forks workers later must not have.
+    For work that starts threads of libraries, which a process that forks workers later must not have. Raises
+    ClusterError with what the work raises.
     """
     ours, theirs = multiprocessing.Pipe(duplex=False)
 
     def succeed() -> None:
-        work()
-        theirs.send(None)
+        theirs.send((work(), None))
 
     def failed(err: BaseException) -> None:
-        theirs.send((describe(err), not isinstance(root_cause(err), RetryableError)))
+        theirs.send((None, (describe(err), not isinstance(root_cause(err), RetryableError))))
 
     with ours, child("gossip-aside", succeed, failed) as process:
         theirs.close()
+        meanwhile()
         try:
-            failure = ours.recv()
+            result, failure = ours.recv()
         except EOFError:
             process.join()
             raise ClusterError(f"a process beside ended with status {process.exitcode}") from None
     if failure is not None:
         text, lasting = failure
         raise ClusterError(text, lasting=lasting)
+    return cast("X", result)
 
 
 @cache

@@ -90,9 +90,13 @@ class Session:
         from gossip.connectors.kafka.events import staged_lanes
         from gossip.flows.process.child import run_in_child
 
+        def send() -> None:
+            for lane in lanes:
+                self.memory.outbox(lane)
+
         lanes = staged_lanes(self.state.folder)
         if lanes:
-            run_in_child(lambda: [self.memory.outbox(lane) for lane in lanes])
+            run_in_child(send)
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
         """Write the run's row; what is pending is over then, unless it is to be kept. Raises errors of the storage."""

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from gossip.flows.process.errors import interruptible
 from gossip.flows.process.stdio import say
 from gossip.flows.process.tuning import settle_heap
 from gossip.flows.run.report import DirectWriter, RunReport
-from gossip.flows.scan.processes import ONE_PROCESS_BYTES_MAX, processes_for
+from gossip.flows.scan.processes import needs_flow, processes_for
 from gossip.operators.content import scan_unit
-from gossip.operators.plans import Planned, planned
+from gossip.operators.plans import planned
 from gossip.operators.worker import Worker
 from gossip.schemas.observer import OUTPUT
 from gossip.schemas.protocols import ResultWriter
@@ -35,39 +35,20 @@ def execute(
 
     Raises Interrupted, ClusterError, and what the outputs raise.
     """
+    if profiles is not None:
+        profiles.started()
     with interruptible():
-        plan = _small_plan(worker) if jobs is None and profiles is None else None
-        if plan is not None:
+        processes = jobs or processes_for(worker)
+        if processes == 1 and jobs is None and profiles is None and not needs_flow(worker):
             started()
-            _run_directly(worker, report, plan)
+            _run_directly(worker, report)
             return
-    _run_flow(worker, report, jobs or processes_for(worker.config), started, profiles)
+    _run_flow(worker, report, processes, started, profiles)
 
 
-def _small_plan(worker: Worker) -> Iterable[Planned] | None:
-    """The plan of a scan that is done before Bytewax has loaded, and has nothing to spread, place or commit; None for
-    any other.
-    """
-    targets = worker.config.targets
-    modes = {target.option("mode") for target in targets}
-    if worker.memory is not None or "history" in modes:
-        return None
-    plan = (item for target in targets for item in planned(worker, target.index))
-    if modes != {"staged"}:
-        return plan if processes_for(worker.config) == 1 else None
-    # The size of a repository says nothing of what is staged in it.
-    items, size = [], 0
-    for item in plan:
-        items.append(item)
-        size += item.bytes if isinstance(item, ScanUnit) else 0
-        if size > ONE_PROCESS_BYTES_MAX:
-            return None
-    return items
-
-
-def _run_directly(worker: Worker, report: RunReport, plan: Iterable[Planned]) -> None:
+def _run_directly(worker: Worker, report: RunReport) -> None:
     settle_heap()
-    for item in plan:
+    for item in (item for target in worker.config.targets for item in planned(worker, target.index)):
         if isinstance(item, ScanUnit):
             report.write(scan_unit(worker.tools, item))
         elif isinstance(item, PlanReport):
@@ -86,8 +67,6 @@ def _run_flow(
         worker.in_cluster(number)
         return build_flow(worker, writer)
 
-    if profiles is not None:
-        profiles.started()
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in worker.config.targets):
         worker.for_cluster(processes)
         write = worker.observer.timed(OUTPUT, report.write)

@@ -59,7 +59,7 @@ print(child.exitcode)
 
 
 def test_the_parent_hears_how_work_ended() -> None:
-    """With the child's own words, and whether another attempt is of use."""
+    """With its result, or with the child's own words, and whether another attempt is of use."""
     code = """
 for work in (int, lambda: fail(RetryableError("later")), lambda: fail(PermanentError("never")), lambda: os._exit(7)):
     try:
@@ -67,7 +67,7 @@ for work in (int, lambda: fail(RetryableError("later")), lambda: fail(PermanentE
     except ClusterError as err:
         print(err, err.lasting)
 """
-    assert run(code) == (0, "None\nlater False\nnever True\na process beside ended with status 7 False\n")
+    assert run(code) == (0, "0\nlater False\nnever True\na process beside ended with status 7 False\n")
 
 
 def test_a_signal_that_waited_for_the_fork_leaves_no_child(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,89 @@
+"""How many processes a scan gets, and that what was planned or recalled to find out is not done again."""
+
+from __future__ import annotations
+
+import os
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from gossip.flows.run.config import scan_config
+from gossip.flows.scan import processes
+from gossip.flows.targets.sources import open_source
+from gossip.operators.plans import planned
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import RetryableError
+from gossip.schemas.memory import LedgerState
+from gossip.schemas.summary import Loss
+from gossip.schemas.units import PlanReport, ScanUnit
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+
+@pytest.fixture(autouse=True)
+def _two_processors(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Whatever this machine has."""
+    monkeypatch.setattr(processes, "usable_cpus", lambda: 2)
+
+
+def fill(folder: Path, mebibytes: int) -> None:
+    """With files of one each."""
+    for number in range(mebibytes):
+        with (folder / f"{number:02d}").open("wb") as file:
+            file.truncate(1 << 20)
+
+
+def worker_of(folder: Path, known: Callable[[], LedgerState] | None = None) -> Worker:
+    """One that scans a folder, with a ledger that says what is `known`."""
+    memory: Any = known and SimpleNamespace(lanes=1, known=lambda _target, _lane: known())
+    return Worker(scan_config([str(folder)]), open_source, pytest.fail, memory)
+
+
+def in_a_child(answer: Callable[[], LedgerState]) -> Callable[[], LedgerState]:
+    """A ledger that this process must not ask."""
+    here = os.getpid()
+    return lambda: pytest.fail("asked again") if os.getpid() == here else answer()
+
+
+@pytest.mark.parametrize(("mebibytes", "expected"), [(0, 1), (23, 1), (30, 2)])
+def test_a_folder_is_listed_once(tmp_path: Path, mebibytes: int, expected: int) -> None:
+    """The plan is the one that was begun, whole: it knows of no later file."""
+    fill(tmp_path, mebibytes)
+    whole, worker = list(planned(worker_of(tmp_path), 0)), worker_of(tmp_path)
+    assert processes.processes_for(worker) == expected
+    (tmp_path / "later").touch()
+    assert list(planned(worker, 0)) == whole
+
+
+@pytest.mark.parametrize(("done", "expected"), [(0, 2), (2, 1), (3, 1)])
+def test_of_a_remembered_scan_only_what_is_left_counts(tmp_path: Path, done: int, expected: int) -> None:
+    """Of three units."""
+    fill(tmp_path, 12)
+    units = [item for item in planned(worker_of(tmp_path, LedgerState), 0) if isinstance(item, ScanUnit)]
+    state = LedgerState(frozenset(unit.id for unit in units[:done]))
+    worker = worker_of(tmp_path, in_a_child(lambda: state))
+    assert processes.processes_for(worker) == expected
+    assert [item for item in planned(worker, 0) if isinstance(item, ScanUnit)] == units[done:]
+
+
+def test_a_store_that_is_away_is_asked_once(tmp_path: Path) -> None:
+    """Its error is the target's loss."""
+
+    def away() -> LedgerState:
+        raise RetryableError("away")
+
+    worker = worker_of(tmp_path, in_a_child(away))
+    assert processes.processes_for(worker) == 1
+    assert list(planned(worker, 0)) == [PlanReport(0, 0, 0, 0, (Loss("unreadable", str(tmp_path), "away"),))]
+
+
+def test_where_the_child_dies_one_process_asks_for_itself(tmp_path: Path) -> None:
+    """Workers would fare no better than the child."""
+    fill(tmp_path, 12)
+    here = os.getpid()
+    worker = worker_of(tmp_path, lambda: LedgerState() if os.getpid() == here else os._exit(1))
+    assert processes.processes_for(worker) == 1
+    assert list(planned(worker, 0)) == list(planned(worker_of(tmp_path, LedgerState), 0))
