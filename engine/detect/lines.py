@@ -27,7 +27,7 @@ the probes that were hit. Whole lines do not end where the document does: what i
 
 
 class Reach(NamedTuple):
-    """The most line breaks that a match of these rules has before the end of a hit, and after it; and the most bytes."""
+    """The most line breaks that a match of these rules has before the end of a hit, and after it; the most bytes."""
 
     before: int
     after: int

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from array import array
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import hyperscan
 
 from gossip.engine.detect.search import Bounds, Searcher, line_memory, searched
-from gossip.engine.detect.windows import HIT_BITS, Hits, ProbeTable
+from gossip.engine.detect.windows import HIT_BITS, Hits
 from gossip.engine.limits import HITS_HELD_MAX
 from gossip.engine.rules.compiler import load_database
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
@@ -32,7 +32,7 @@ class Prefilter:
 
     def __init__(self, program: Program, observer: Observer = UNOBSERVED) -> None:
         self._scanned = observer.timed(MATCH, _scanned)
-        self._table = ProbeTable(program.probes)
+        self._probes = program.probes
         both = [load_database(database) for database in (program.database, program.other)]
         lined, other = (database and partial(_scanned, database) for database in both)
         self._databases = list(filter(None, both))
@@ -52,9 +52,9 @@ class Prefilter:
 
     def streamed(self, data: bytes) -> Hits:
         """What the hits say, however many there are. Every byte is searched."""
-        said = Hits(self._table)
+        said = Hits(self._probes)
         for database in self._databases:
-            held = self._scanned(database, data)
+            held: array[int] | None = self._scanned(database, data)
             if held is None:
                 _stream(database, data, said)
             elif held:
@@ -63,7 +63,7 @@ class Prefilter:
 
     def read(self, hits: Iterable[int]) -> Hits:
         """What hits say."""
-        said = Hits(self._table)
+        said = Hits(self._probes)
         said.add_all(hits)
         return said
 
@@ -77,7 +77,7 @@ def _scanned(database: hyperscan.Database, data: bytes) -> array[int] | None:
     return array("Q", sorted(hits)) if hits else _NO_HITS
 
 
-def _add(number: int, _start: int, end: int, _flags: int, hits: list[int]) -> bool | None:
+def _add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | None:
     hits.append(end << HIT_BITS | number)
     return len(hits) > HITS_HELD_MAX or None
 

@@ -55,7 +55,7 @@ class Searcher(NamedTuple):
 
 
 def line_memory(size: int = LINE_MEMORY_BYTES) -> mmap.mmap:
-    """A memory that knows no line. It begins with the key of its hashes, so that nobody can make two lines look alike."""
+    """A memory that knows no line. It begins with the key of its hashes, so nobody can make two lines look alike."""
     memory = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
     memory.write(os.urandom(_KEY_BYTES))
     return memory

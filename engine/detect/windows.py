@@ -36,16 +36,6 @@ def windows_of(
     return {rule: _merged(windows) for rule, windows in spans.items()}
 
 
-class ProbeTable:
-    """The probes of a program, column by column: what is asked of every hit is asked a million times."""
-
-    def __init__(self, probes: tuple[Probe, ...]) -> None:
-        self.transforms = [probe.transform for probe in probes]
-        self.widths = [probe.back for probe in probes]
-        self.phases = [probe.phase for probe in probes]
-        self.joins = [probe.transform >= 0 and TRANSFORMS[probe.transform].joins for probe in probes]
-
-
 class Hits:
     """What Vectorscan reports of one buffer, without what says nothing new: a flood of hits must not fill the memory.
 
@@ -54,10 +44,10 @@ class Hits:
     same run.
     """
 
-    def __init__(self, table: ProbeTable) -> None:
+    def __init__(self, probes: tuple[Probe, ...]) -> None:
         self.windows: list[tuple[int, int]] = []
         """(probe, end) of rules."""
-        self._table = table
+        self._probes = probes
         self._runs: dict[int, list[Hit]] = {}
         self._stretches: dict[int, list[list[int]]] = {}
         """[first, end] by transform."""
@@ -76,8 +66,9 @@ class Hits:
         for hit in hits:
             number, end = hit & HIT_MASK, hit >> HIT_BITS
             if number != previous:
-                previous, transform, width = number, self._table.transforms[number], self._table.widths[number]
-                stretches = self._stretches.setdefault(transform, []) if self._table.joins[number] else None
+                previous, (_, width, _, transform, _) = number, self._probes[number]
+                joins = transform >= 0 and TRANSFORMS[transform].joins
+                stretches = self._stretches.setdefault(transform, []) if joins else None
             if stretches is not None:
                 start = end - width
                 if stretches:
@@ -98,8 +89,8 @@ class Hits:
         alike = start < seen and end - kept < _ALIKE_BYTES
         self._seen[number, end % 4] = (kept if alike else end, end)
         if not alike:
-            hit = Hit(end, end - start, self._table.phases[number])
-            self._runs.setdefault(self._table.transforms[number], []).append(hit)
+            probe = self._probes[number]
+            self._runs.setdefault(probe.transform, []).append(Hit(end, end - start, probe.phase))
 
 
 def _merged(windows: list[tuple[int, int]]) -> list[tuple[int, int]]:

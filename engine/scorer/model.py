@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from functools import cache, lru_cache
 from hashlib import blake2b
 from pathlib import Path
+from typing import Any
 
 from gossip.engine.scorer.features import Outline, Value, detail_facts, line_facts, name_facts, read_value
 from gossip.engine.scorer.lookalikes import by_form, by_place
@@ -66,9 +67,14 @@ class Scorer:
         return sum(filter(None, map(self.weights.get, facts)))
 
 
+@lru_cache(1)  # the gates and the measure of words both ask for the shipped ones
+def _fields(stored: bytes) -> Any:
+    return json.loads(stored)
+
+
 def read_scorer(stored: bytes) -> Scorer:
     """The model in a file of weights."""
-    fields = json.loads(stored)
+    fields = _fields(stored)
     steps = tuple((int(least), int(confidence)) for least, confidence in fields["steps"])
     return Scorer(fields["bias"], fields["weights"], Lexicon(**fields["lexicon"]), steps, fields["floor"])
 
