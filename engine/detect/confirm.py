@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from gossip.engine.detect.gates.table import Gate
 from gossip.engine.detect.judge import Judge
 from gossip.engine.detect.lines import Block, reach_of, sifted
-from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, more
+from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX
 from gossip.engine.rules.patterns import LoosePattern, Pattern
 
@@ -58,8 +58,9 @@ class Confirmer:
     def matches(self, buffer: Buffer, windows: Windows, top: Buffer) -> Iterator[Kept]:
         """Matches in a whole buffer, rule by rule, then by place; their spans are those of `top`."""
         for rule in self._asked(buffer, windows):
-            for low, high in windows[rule]:
-                yield from self._judged(rule, (low, high), buffer, top)
+            for window in windows[rule]:
+                for found in self.found(rule, buffer.data, window, len(buffer.data)):
+                    yield from self._kept(rule, found, buffer, top, self._suppressed)
 
     def sift(self, data: bytes, hits: array[int]) -> tuple[array[int], list[Block]]:
         """The hits of rules that are not asked line by line, and the blocks of the others but for the quiet ones."""
@@ -117,9 +118,12 @@ class Confirmer:
 
     def _look(self, rule: int, low: int, high: int, root: Buffer) -> Outcome:
         """What one window leads to, its matches relative to `low`."""
-        before = dict(self._suppressed)
-        kept = [one.moved(-low) for one in self._judged(rule, (low, high), root, root)]
-        return Outcome(kept, more(self._suppressed, before))
+        outcome = Outcome([], {})
+        for found in self.found(rule, root.data, (low, high), len(root.data)):
+            for one in self._kept(rule, found, root, root, outcome.suppressed):
+                outcome.kept.append(one.moved(-low))
+        add_counts(self._suppressed, outcome.suppressed)
+        return outcome
 
     def decided_matches(
         self, root: Buffer, windows: Windows, segment: Segment, decided: dict[int, int]
@@ -136,7 +140,7 @@ class Confirmer:
             for low, high in windows[rule]:
                 for found in self.found(rule, root.data, (max(low, floor), high), limit):
                     floor = found.end()
-                    yield from self._kept(rule, found, root, root)
+                    yield from self._kept(rule, found, root, root, self._suppressed)
             decided[rule] = max(decided.get(rule, 0), segment.base + floor)
         if not segment.last:
             for rule, plan in enumerate(self._plans):
@@ -147,10 +151,6 @@ class Confirmer:
         for rule in self._everywhere:
             windows[rule] = [(0, len(buffer.data))]
         return [rule for rule in sorted(windows) if rule not in self._unasked]
-
-    def _judged(self, rule: int, window: tuple[int, int], buffer: Buffer, top: Buffer) -> Iterator[Kept]:
-        for found in self.found(rule, buffer.data, window, len(buffer.data)):
-            yield from self._kept(rule, found, buffer, top)
 
     def found(self, rule: int, data: bytes, window: tuple[int, int], limit: int) -> Iterator[Found]:
         """What RE2 finds in a window of matches that start before `limit`."""
@@ -170,14 +170,16 @@ class Confirmer:
             if found:
                 yield found
 
-    def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer) -> Iterator[Kept]:
+    def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer, rejected: dict[str, int]) -> list[Kept]:
+        kept = []
         for one in self._judge.candidates(rule, found, buffer):
             judged = self._judge.judge(one)
             if isinstance(judged, Gate):
-                self._suppressed[judged.name] += 1
+                rejected[judged.name] = rejected.get(judged.name, 0) + 1
             else:
                 span, full = buffer.outer(*one.span, top), buffer.outer(*one.full, top)
-                yield Kept(rule, span, full, judged, one.secret, buffer.steps, buffer.escaped)
+                kept.append(Kept(rule, span, full, judged, one.secret, buffer.steps, buffer.escaped))
+        return kept
 
 
 def pattern_of(plan: RulePlan) -> Pattern | LoosePattern:

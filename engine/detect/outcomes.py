@@ -74,14 +74,14 @@ class Outcome:
 
 
 def more(counts: Mapping[str, int], before: Mapping[str, int]) -> dict[str, int]:
-    """By how much each count grew. A plain dictionary: this is asked of every window, and a Counter takes longer."""
+    """By how much each count grew. A plain dictionary: a Counter takes longer."""
     if counts == before:
         return {}
     return {name: count - before.get(name, 0) for name, count in counts.items() if count != before.get(name, 0)}
 
 
 def add_counts(counts: Counter[str], grown: Mapping[str, int]) -> None:
-    """Add what `more` said to other counts."""
+    """Add some counts to others."""
     for name, count in grown.items():
         counts[name] += count
 

@@ -201,14 +201,14 @@ def _start(
         return _Child(start_child(f"gossip-{number}", work, PipeWriter(theirs).failed), ours, stderr)
 
 
-def _await_listener(address: str) -> None:
+def _await_listener(address: str, seconds: float) -> None:
     """Wait until a child listens: one that comes too early to its predecessors sleeps a whole second before it retries.
 
     A test connection would be taken for a worker. But an address on which somebody listens cannot be bound, while one
     that is only bound by two sockets that allow it can.
     """
     host, _, port = address.rpartition(":")
-    deadline = time.monotonic() + _LISTEN_SECONDS
+    deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -224,7 +224,7 @@ def _child_main(number: int, addresses: list[str], make_flow: FlowFactory, write
 
     flow = guarded(make_flow(lambda: writer, number), addresses, writer.failed)
     if number:  # it connects to all before it, each of which has waited in the same way
-        _await_listener(addresses[number - 1])
+        _await_listener(addresses[number - 1], number * _LISTEN_SECONDS)
     leave_worker_alone()
     cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
 
