@@ -1,7 +1,8 @@
 # From the root of a checkout:  docker build -f deploy/docker/Dockerfile -t gossip .
 # Run it read-only, with a volume for what it remembers:
 #   docker run --rm --read-only --tmpfs /tmp -v gossip-state:/state -v "$PWD:/scan:ro" gossip scan --state /state/here /scan
-FROM python:3.12-slim AS build
+# The larger image has a C compiler.
+FROM python:3.12 AS build
 WORKDIR /src
 COPY pyproject.toml README.md LICENSE ./
 COPY gossip gossip

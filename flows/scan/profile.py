@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from gossip.engine.native import ENGINE, extension
 from gossip.flows.process.cluster import Farewell
 from gossip.operators.profile import Profile, Spent
 from gossip.schemas.observer import PHASES, START
@@ -46,9 +47,10 @@ class Profiles:
         return Farewell(lambda number: self.own.spent(f"process {number}"), self._children.append)
 
     def table(self) -> str:
-        """What all of them spent."""
+        """What all of them spent; and whether that could be less."""
         children = sorted(self._children, key=lambda spent: spent.process)
-        return table([*children, self.own.spent("parent" if children else "process")])
+        slow = "" if extension(ENGINE) else "Nothing ran in C: it was not built, or GOSSIP_NATIVE is 0.\n"
+        return table([*children, self.own.spent("parent" if children else "process")]) + slow
 
 
 def table(processes: Sequence[Spent]) -> str:

@@ -56,9 +56,9 @@ def in_pieces() -> dict[bytes, bytes]:
     return {b"%d.txt" % at: document(ones[at : at + 40])[0] for at in range(0, len(ones), 40)}
 
 
-def test_every_rule_in_a_history(tmp_path: Path) -> None:
-    """By several processes and by what changed in each blob, or by one and from whole blobs: the same findings."""
-    writer = RepoWriter.create(tmp_path / "repo")
+def every_rule_in_versions(folder: Path) -> str:
+    """A packed repository with three versions of each file."""
+    writer = RepoWriter.create(folder)
     commits: tuple[str, ...] = ()
     for version in range(3):
         files = {name: data + b"version: %d\n" % version for name, data in in_pieces().items()}
@@ -66,7 +66,12 @@ def test_every_rule_in_a_history(tmp_path: Path) -> None:
     ids = writer.loose_ids()
     writer.pack(ids)
     writer.drop_loose(ids)
-    target = str(writer.built().path)
+    return str(writer.built().path)
+
+
+def test_every_rule_in_a_history(tmp_path: Path) -> None:
+    """By several processes and by what changed in each blob, or by one and from whole blobs: the same findings."""
+    target = every_rule_in_versions(tmp_path / "repo")
     ours, wanted = scan(target, "-j", "3"), scan(target, "-j", "1", "--whole-blobs")
     assert len(wanted.findings) >= 3 * len(planted(1))
     assert ours.findings == wanted.findings

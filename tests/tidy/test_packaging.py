@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -9,37 +10,48 @@ import subprocess
 import sys
 import tarfile
 import zipfile
+from collections.abc import Collection
+from operator import itemgetter
 from pathlib import Path
 
 import pytest
 
 import gossip
+from tests.e2e.test_same import every_rule_in_versions
+from tests.support.cli import environment, scan
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("connectors", "engine", "flows", "operators", "schemas")
-SUFFIXES = {".css", ".html", ".js", ".json", ".py", ".toml"}
+SUFFIXES = frozenset({".css", ".html", ".js", ".json", ".py", ".toml"})
 BACKEND = "from setuptools import build_meta as b; print(b.build_sdist('dist')); print(b.build_wheel('dist'))"
 
 
-def expected() -> set[str]:
+def expected(suffixes: Collection[str] = SUFFIXES) -> set[str]:
     """Names, inside the distribution, of all product files of the checkout, and the marker of typed packages."""
-    found = {path for folder in PACKAGES for path in (ROOT / folder).rglob("*") if path.suffix in SUFFIXES}
+    found = {path for folder in PACKAGES for path in (ROOT / folder).rglob("*") if path.suffix in suffixes}
     own = {"gossip/__init__.py", "gossip/__main__.py", "gossip/py.typed"}
     return own | {f"gossip/{path.relative_to(ROOT)}" for path in found}
 
 
-def built(copy: Path) -> Path:
+def built(copy: Path, **variables: str) -> Path:
     """Folder with the sdist and the wheel, built in a copy of the checkout without the network."""
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, copy)
     for name in ("gossip", *PACKAGES):
-        shutil.copytree(ROOT / name, copy / name, symlinks=True, ignore=shutil.ignore_patterns("__pycache__"))
-    environ = {**os.environ, "SOURCE_DATE_EPOCH": "1700000000"}
+        shutil.copytree(ROOT / name, copy / name, symlinks=True, ignore=shutil.ignore_patterns("__pycache__", "*.so"))
+    environ = {**os.environ, "SOURCE_DATE_EPOCH": "1700000000", **variables}
     done = subprocess.run(
         [sys.executable, "-c", BACKEND], cwd=copy, env=environ, capture_output=True, text=True, check=False
     )
     assert done.returncode == 0, done.stderr
     return copy / "dist"
+
+
+def contents(dist: Path) -> set[str]:
+    """What the wheel holds beside its metadata."""
+    (wheel,) = dist.glob("*.whl")
+    with zipfile.ZipFile(wheel) as archive:
+        return {name for name in archive.namelist() if ".dist-info/" not in name}
 
 
 @pytest.fixture(scope="module")
@@ -50,10 +62,25 @@ def dist(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_wheel_holds_exactly_the_product(dist: Path) -> None:
     """Every module and rule file is in the wheel, and nothing else is beside its metadata."""
-    (wheel,) = dist.glob("*.whl")
-    with zipfile.ZipFile(wheel) as archive:
-        names = {name for name in archive.namelist() if ".dist-info/" not in name}
-    assert names == expected()
+    assert contents(dist) == expected({*SUFFIXES, ".so"})
+
+
+def test_without_a_compiler_the_same_is_found(tmp_path: Path) -> None:
+    """The wheel is built all the same, and scans a history of deltas as the checkout does."""
+    (tmp_path / "copy").mkdir()
+    dist = built(tmp_path / "copy", CC="no-such-compiler")
+    assert contents(dist) == expected()
+    shutil.unpack_archive(next(dist.glob("*.whl")), tmp_path / "site", "zip")
+    target = every_rule_in_versions(tmp_path / "repo")
+    command = [sys.executable, "-m", "gossip", "scan", target, "-f", "jsonl", "--profile"]
+    done = subprocess.run(
+        command, cwd=tmp_path / "site", env=environment(), capture_output=True, text=True, check=False
+    )
+    *findings, summary = map(json.loads, done.stdout.splitlines())
+    wanted = scan(target)
+    assert "Nothing ran in C" in done.stderr
+    assert sorted(findings, key=itemgetter("occurrence_id")) == sorted(wanted.findings, key=itemgetter("occurrence_id"))
+    assert (done.returncode, summary["suppressed"]) == (1, wanted.summary["suppressed"])
 
 
 def test_the_wheel_is_the_same_whoever_builds_it(dist: Path, tmp_path: Path) -> None:
@@ -67,7 +94,7 @@ def test_sdist_holds_the_product_as_real_files(dist: Path) -> None:
     (sdist,) = dist.glob("*.tar.gz")
     with tarfile.open(sdist) as archive:
         members = {member.name.partition("/")[2]: member for member in archive.getmembers()}
-    assert expected() <= {name for name, member in members.items() if member.isreg()}
+    assert expected({*SUFFIXES, ".c", ".h"}) <= {name for name, member in members.items() if member.isreg()}
     assert [name for name, member in members.items() if member.issym()] == []
 
 

@@ -23,17 +23,18 @@ def files(*folders: str, suffixes: frozenset[str] = frozenset({".py"})) -> list[
 
 
 PRODUCT = files(*PACKAGES)
+IN_C = files(*PACKAGES, suffixes=frozenset({".c", ".h"}))
 TESTS = files("tests")
 INITS = [path for path in PRODUCT if path.name == "__init__.py"]
 PRODUCT_TEXTS = files(*PACKAGES, suffixes=frozenset(TEXT_SUFFIXES))
 
 CHECKS: list[tuple[Rule, list[Path]]] = [
-    (rules.long_file, PRODUCT + TESTS),
+    (rules.long_file, PRODUCT + IN_C + TESTS),
     (rules.long_functions, PRODUCT + TESTS),
     (rules.missing_docstrings, PRODUCT),
     (rules.logic_in_init, INITS),
     (rules.machine_paths, PRODUCT_TEXTS),
-    (rules.unfinished, PRODUCT),
+    (rules.unfinished, PRODUCT + IN_C),
     (rules.undocumented_tests, TESTS),
     (unsound_patterns, PRODUCT + TESTS),
 ]

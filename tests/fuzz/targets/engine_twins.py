@@ -6,7 +6,7 @@ from tests.fuzz.harness import target
 from tests.native.engine_cases import CHECKS
 
 
-@target("twins-engine", lambda: [("letters", bytes(range(64)) * 2)], 256)
+@target("engine-twins", lambda: [("letters", bytes(range(64)) * 2)], 256)
 def check_twins(data: bytes) -> None:
     """They answer as the functions in Python do."""
     for check in CHECKS.values():

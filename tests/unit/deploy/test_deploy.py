@@ -48,7 +48,7 @@ def test_the_image_runs_as_nobody_in_particular() -> None:
     """Two stages; a numeric user that is not root; the state is a volume; the command is ours."""
     found = steps()
     stages = [rest for name, rest in found if name == "FROM"]
-    assert stages == ["python:3.12-slim AS build", "python:3.12-slim"]
+    assert stages == ["python:3.12 AS build", "python:3.12-slim"]
     last = found[max(at for at, (name, _) in enumerate(found) if name == "FROM") :]
     assert [rest for name, rest in last if name == "USER"] == ["10001:10001"]
     assert [rest for name, rest in last if name == "VOLUME"] == ["/state"]

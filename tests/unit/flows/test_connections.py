@@ -32,7 +32,7 @@ def intruded(number, addresses, *more):
     return start(number, addresses, *more)
 
 def intrude(address):
-    cluster._await_listener(address)
+    cluster._await_listener(address, 2.0)
     host, _, port = address.rpartition(":")
     os.seteuid(65534)
     held.append(socket.socket())
