@@ -43,7 +43,7 @@ INPUTS = (
     Input(HISTORIES, "dubinc/dub"),  # monorepo
     Input(TREES, "honojs/hono", "28a9c128912de19f3fb28b00ae289c9b93f6f392"),
     Input(TREES, "pterodactyl/panel", "706db62c64d180f224f56c62953172c27daa5826"),
-    Input(TREES, "external-secrets/external-secrets", "cc5bfbc2234ace9cb0caff4ea89c435cf517b27b"),
+    Input(TREES, "external-secrets/external-secrets", "cc5bfbc2234ace9cb0caff4ea89c435cf517b27b"),  # gossip:allow
     Input(TREES, "dubinc/dub", "1de955f782a72e1eff7b201ae54a909d5ceb5722"),
     Input(TREES, "trufflesecurity/trufflehog", "3ab759fef4bb5935d4fe9ac68b503d05346b8364"),
     Input(SCANNERS_OWN, "trufflesecurity/trufflehog"),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from gossip.flows.process.tuning import usable_cpus
 from tests.support.cli import environment, scan
 from tests.support.hooks import clone, commit, needs_git, secret, write
 
@@ -47,16 +48,17 @@ def test_a_short_run_loads_nothing_slow(tmp_path: Path, arguments: tuple[str, ..
     assert loaded(local, *arguments) == (0, [])
 
 
+@pytest.mark.skipif(usable_cpus() == 1, reason="one processor has nothing to spread")
 def test_much_that_is_staged_is_a_dataflow(tmp_path: Path, rules: str) -> None:
     """And what was planned to find that out is not counted twice."""
     _, local = clone(tmp_path)
-    for number in range(600):
+    for number in range(2000):
         (local / f"{number}.txt").write_text(secret(number))
     write(local, "last.txt", "nothing\n")
     subprocess.run(["git", "add", "."], cwd=local, check=True)
     code, modules = loaded(local, "scan", "--staged", "--rules", rules)
     ran = scan("--staged", "--rules", rules, cwd=local)
-    assert (code, "bytewax" in modules, len(ran.findings), ran.summary["documents"]) == (1, True, 600, 601)
+    assert (code, "bytewax" in modules, len(ran.findings), ran.summary["documents"]) == (1, True, 2000, 2001)
 
 
 @pytest.mark.parametrize("mode", [("--staged",), ("--no-history",), ("--since", "HEAD~1"), ("--no-git", "."), ("-",)])
