@@ -20,6 +20,9 @@ EXIT_MISUSE = 2
 EXIT_INCOMPLETE = 3
 EXIT_INTERNAL = 4
 
+PARKED = "parked"
+"""Kind of the loss of a parked unit."""
+
 
 @dataclass(frozen=True, slots=True)
 class Loss:

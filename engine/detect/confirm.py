@@ -65,9 +65,12 @@ class Confirmer:
     def sift(self, data: bytes, hits: array[int]) -> tuple[array[int], list[Block]]:
         """The hits of rules that are not asked line by line, and the blocks of the others but for the quiet ones."""
         others, blocks, rejected = sifted(data, hits, self._lined, self._reach, self._quiet)
+        self._count_quiet(rejected)
+        return array("Q", others), blocks
+
+    def _count_quiet(self, rejected: int) -> None:
         if rejected:
             self._suppressed["scorer"] += rejected
-        return array("Q", others), blocks
 
     def known_matches(self, root: Buffer, windows: Windows, blocks: Iterable[Block]) -> Iterator[Kept]:
         """As `matches` in a document, with what equal bytes of earlier ones led to."""
@@ -77,12 +80,13 @@ class Confirmer:
         for low, high, whole, probes in blocks:
             text = root.data[low:high] if whole else b""
             rejected = self._quiet.get(text, _UNKNOWN)
+            if rejected >= 0:  # as earlier in this document
+                self._count_quiet(rejected)
+                continue
             rules = sorted({self._probes[number].rule for number in probes} - self._unasked)
-            if rejected > 0:  # as earlier in this document
-                self._suppressed["scorer"] += rejected
-            elif text and rejected == _UNKNOWN:
+            if text and rejected == _UNKNOWN:
                 yield from self._first_seen(text, rules, low, root)
-            elif rejected:
+            else:
                 for rule in rules:
                     yield from self._known(rule, low, high, root)
 

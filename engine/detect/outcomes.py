@@ -66,7 +66,7 @@ class Outcome:
     @property
     def quiet(self) -> bool:
         """Whether no candidate got past the scorer, so that no gate has looked at what is around it."""
-        return not self.kept and len(self.suppressed) == ("scorer" in self.suppressed)
+        return not self.kept and self.suppressed.keys() <= {"scorer"}
 
     def found(self, at: int) -> list[Kept]:
         """The matches, where these bytes begin at `at`."""

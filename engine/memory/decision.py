@@ -9,10 +9,7 @@ from gossip.engine.identity import unit_id
 from gossip.schemas.ledger import ATTEMPTS_MAX
 from gossip.schemas.memory import LedgerState
 from gossip.schemas.rows import loss_of
-from gossip.schemas.summary import Loss
-
-PARKED = "parked"
-"""Kind of the loss of a parked unit."""
+from gossip.schemas.summary import PARKED, Loss
 
 
 class Decision(Enum):

@@ -22,6 +22,7 @@ from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
 from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.options import options_of
+from gossip.schemas.summary import PARKED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -88,7 +89,7 @@ class Advice:
         if "interrupted" in summary.losses:
             goes_on = "it goes on where it was" if options.state else "with --state DIR a stopped scan goes on"
             yield f"Next: run it again; {goes_on}"
-        elif "parked" in summary.losses:
+        elif PARKED in summary.losses:
             yield "Next: mend what could not be read, and let the next scan try it again:"
             yield f"  {command('unpark', *lake_words(options.state))}"
         elif options.state is not None:

@@ -104,7 +104,7 @@ def plan_pack(
         full = total >= most or len(wanted) >= UNIT_NODES_MAX or end == len(nodes)
         if full or (total >= UNIT_BYTES and bases[nodes[end]] == NONE):
             yield _unit(str(pack.path), headers, [*above, *nodes[first:end]], bytes(wanted)), total
-            # Where a family was cut, the chain of bases is added again, unwanted: inflating it twice is cheap.
+            # Where a family was cut, the chain of bases is added again, unwanted.
             above = _bases_of(nodes[end], bases) if end < len(nodes) else []
             first, total, wanted = end, 0, bytearray(len(above))
 
