@@ -1,4 +1,4 @@
-"""As much of S3 as a lake needs, in memory on loopback, with each of the ways in which stores take `If-None-Match: *`.
+"""As much of S3 as a lake needs, in memory on loopback, with each of the ways in which stores take conditions.
 
 https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
 """
@@ -8,23 +8,29 @@ from __future__ import annotations
 import hashlib
 import re
 import threading
-from dataclasses import replace
+import time
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterator, Mapping
+from datetime import UTC, datetime
 from email.utils import formatdate
-from typing import Literal
+from itertools import islice
+from typing import Literal, NamedTuple
 from urllib.parse import parse_qsl, unquote, urlsplit
+from xml.sax.saxutils import escape, unescape
 
 from tests.support import s3
 from tests.support.proxy import Serving
 from tests.support.stores.s3 import error
-from tests.support.stores.service import Handler, Reply, ranged
+from tests.support.stores.service import SILENCE, Handler, Reply, ranged
 
 BUCKET = "bucket"
 Condition = Literal["honoured", "ignored", "refused"]
 
 
-def storage_options(port: int) -> list[str]:
+def storage_options(port: int, host: str = "127.0.0.1") -> list[str]:
     """What a command is told of the store at a port. It asks twice and no more, so that a failure is soon there."""
     options = s3.environment(port) | {
+        "AWS_ENDPOINT_URL": f"http://{host}:{port}",
         "AWS_ALLOW_HTTP": "true",
         "max_retries": "1",
         "backoff_config.init_backoff": "1ms",
@@ -32,46 +38,123 @@ def storage_options(port: int) -> list[str]:
     return [part for key, value in options.items() for part in ("--storage-option", f"{key}={value}")]
 
 
-class LakeStore(Serving):
-    """One bucket."""
+class _Stamp(NamedTuple):
+    data: bytes
+    tag: str
+    modified: float
 
-    def __init__(self, condition: Condition = "honoured") -> None:
-        super().__init__(type("Handler", (_Handler,), {"store": self}))
+
+class LakeStore(Serving):
+    """One bucket. `condition`: how it takes `If-None-Match: *`, and `If-Match` too unless `if_match` says otherwise."""
+
+    def __init__(
+        self,
+        condition: Condition = "honoured",
+        *,
+        if_match: Condition | None = None,
+        delay: float = 0.0,
+        host: str = "127.0.0.1",
+    ) -> None:
+        super().__init__(type("Handler", (_Handler,), {"store": self}), host)
         self.condition = condition
+        self.if_match = if_match
+        self.delay = delay
+        """Seconds that each request waits, beside the others."""
         self.objects: dict[str, bytes] = {}
         self.requests: list[tuple[str, str]] = []
         """Each with its method, and its key or the prefix that it lists."""
+        self.lost: Callable[[str], Reply | None] = lambda _key: None
+        """What is said in the place of the answer to a put that was carried out. See `drop_answers`."""
+        self.page_keys = 1000
         self.lock = threading.Lock()
+        self._stamps: dict[str, _Stamp] = {}
+        self._sorted: list[str] = []
 
-    def answer(self, method: str, key: str, query: dict[str, str], body: bytes, *, conditional: bool) -> Reply:
-        """What S3 says, but for the headers of an object."""
+    def drop_answers(self, count: int = 1, instead: Reply = SILENCE) -> None:
+        """The next puts that are carried out get no answer, or another one."""
+        left = [instead] * count
+        self.lost = lambda _key: left.pop() if left else None
+
+    def answer(self, method: str, key: str, query: dict[str, str], body: bytes, headers: Mapping[str, str]) -> Reply:
+        """What S3 says."""
         self.requests.append((method, key or query.get("prefix", "")))
         if "delete" in query:
             keys = re.findall(r"<Key>(.*?)</Key>", body.decode())
-            self.objects = {name: data for name, data in self.objects.items() if name not in keys}
+            for name in keys:
+                self._remove(unescape(name))
             gone = "".join(f"<Deleted><Key>{name}</Key></Deleted>" for name in keys)
             return Reply(200, body=f"<DeleteResult>{gone}</DeleteResult>".encode())
         if not key:
-            return Reply(200, body=self._listing(query.get("prefix", ""), query.get("start-after", "")))
+            return Reply(200, body=self._listing(query))
         if method == "PUT":
-            if conditional and self.condition == "refused":
-                return error(501, "NotImplemented")
-            if conditional and self.condition == "honoured" and key in self.objects:
-                return error(412, "PreconditionFailed")
-            self.objects[key] = body
-            return Reply(200)
+            return self._refusal(key, headers) or self._put(key, body)
         if method == "DELETE":
-            self.objects.pop(key, None)
+            self._remove(key)
             return Reply(204)
-        return Reply(200, body=self.objects[key]) if key in self.objects else error(404, "NoSuchKey")
+        return Reply(200, self._headers(key), self.objects[key]) if key in self.objects else error(404, "NoSuchKey")
 
-    def _listing(self, prefix: str, after: str) -> bytes:
-        listed = "".join(
-            f"<Contents><Key>{key}</Key><Size>{len(data)}</Size><LastModified>2099-01-01T00:00:00Z</LastModified></Contents>"
-            for key, data in sorted(self.objects.items())
-            if key.startswith(prefix) and key > after
-        )
-        return f"<ListBucketResult><IsTruncated>false</IsTruncated>{listed}</ListBucketResult>".encode()
+    def _refusal(self, key: str, headers: Mapping[str, str]) -> Reply | None:
+        tag, if_absent = headers.get("If-Match"), headers.get("If-None-Match") == "*"
+        taken = self.condition if if_absent else (self.if_match or self.condition) if tag else "ignored"
+        if taken != "honoured":
+            return error(501, "NotImplemented") if taken == "refused" else None
+        if key not in self.objects:
+            return None if if_absent else error(404, "NoSuchKey")
+        return None if tag == self._stamp(key).tag else error(412, "PreconditionFailed")
+
+    def _put(self, key: str, body: bytes) -> Reply:
+        if key not in self.objects:
+            self._sorted.insert(bisect_left(self._sorted, key), key)
+        self.objects[key] = body
+        self._stamps.pop(key, None)
+        headers = self._headers(key)
+        return self.lost(key) or Reply(200, headers)
+
+    def _remove(self, key: str) -> None:
+        self.objects.pop(key, None)
+        self._stamps.pop(key, None)
+        del self._sorted[bisect_left(self._sorted, key) : bisect_right(self._sorted, key)]
+
+    def _stamp(self, key: str) -> _Stamp:
+        """Made when it is first asked for: a test may write to `objects` itself."""
+        data = self.objects[key]
+        if key not in self._stamps or self._stamps[key].data is not data:
+            self._stamps[key] = _Stamp(data, f'"{hashlib.md5(data).hexdigest()}"', time.time())
+        return self._stamps[key]
+
+    def _headers(self, key: str) -> dict[str, str]:
+        stamp = self._stamp(key)
+        return {"ETag": stamp.tag, "Last-Modified": formatdate(stamp.modified, usegmt=True)}
+
+    def _listing(self, query: dict[str, str]) -> bytes:
+        after = query.get("continuation-token") or query.get("start-after", "")
+        entries = self._entries(query.get("prefix", ""), query.get("delimiter", ""), after)
+        page = list(islice(entries, min(self.page_keys, int(query.get("max-keys", 1000)))))
+        more = "<IsTruncated>false</IsTruncated>"
+        if page and next(entries, None):
+            more = (
+                f"<IsTruncated>true</IsTruncated><NextContinuationToken>{escape(page[-1][0])}</NextContinuationToken>"
+            )
+        # Objects, then folders: clients want the elements of one name together.
+        listed = "".join(sorted((text for _, text in page), key=lambda text: text.startswith("<CommonPrefixes>")))
+        return f"<ListBucketResult>{more}{listed}</ListBucketResult>".encode()
+
+    def _entries(self, prefix: str, delimiter: str, after: str) -> Iterator[tuple[str, str]]:
+        """Of a listing, each after the key behind which it goes on."""
+        if len(self._sorted) != len(self.objects):  # a test has added or removed some itself
+            self._sorted = sorted(self.objects)
+        keys = self._sorted
+        at = max(bisect_left(keys, prefix), bisect_right(keys, after))
+        while at < len(keys) and (key := keys[at]).startswith(prefix):
+            if delimiter and (end := key.find(delimiter, len(prefix))) >= 0:
+                folder = key[: end + len(delimiter)]
+                at = bisect_left(keys, folder + chr(0x10FFFF))
+                yield keys[at - 1], f"<CommonPrefixes><Prefix>{escape(folder)}</Prefix></CommonPrefixes>"
+                continue
+            at, stamp = at + 1, self._stamp(key)
+            modified = datetime.fromtimestamp(int(stamp.modified), UTC).strftime("%Y-%m-%dT%H:%M:%S.000Z")
+            said = f"<Size>{len(stamp.data)}</Size><ETag>{stamp.tag}</ETag><LastModified>{modified}</LastModified>"
+            yield key, f"<Contents><Key>{escape(key)}</Key>{said}</Contents>"
 
 
 class _Handler(Handler):
@@ -81,14 +164,14 @@ class _Handler(Handler):
         url = urlsplit(self.path)
         key = unquote(url.path).removeprefix(f"/{BUCKET}").lstrip("/")
         query = dict(parse_qsl(url.query, keep_blank_values=True))
-        body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        conditional = self.headers.get("If-None-Match") == "*"
+        length = int(self.headers.get("Content-Length") or 0)
+        body = self.rfile.read(length)
+        if len(body) < length:  # its sender was killed: S3 keeps no half of an object
+            self._send(SILENCE)
+            return
+        time.sleep(self.store.delay)
         with self.store.lock:
-            reply = self.store.answer(self.command, key, query, body, conditional=conditional)
-        if reply.status == 200:
-            tag = f'"{hashlib.md5(body or reply.body).hexdigest()}"'
-            headers = {"ETag": tag, "Last-Modified": formatdate(usegmt=True)}
-            reply = ranged(replace(reply, headers=headers), self.headers["Range"])
-        self._send(reply)
+            reply = self.store.answer(self.command, key, query, body, self.headers)
+        self._send(ranged(reply, self.headers["Range"]) if reply.status == 200 else reply)
 
     do_DELETE = do_GET = do_HEAD = do_POST = do_PUT = _serve  # noqa: N815 - names of the base class

@@ -1,0 +1,1 @@
+"""Small records that the machines of one run share beside their lake, changed by conditional puts."""

@@ -1,0 +1,114 @@
+"""Shared records in an object store: S3, Google's or Azure's, through obstore."""
+
+from __future__ import annotations
+
+import os
+import re
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from gossip.connectors.lake.storage import LakeMissingError, Storage, classed
+from gossip.connectors.share.client import client_of
+from gossip.connectors.share.store import Listed, Record, tag_after_failure
+from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
+
+_NO_BUCKET = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
+_NO_RECORD = re.compile(r"NoSuchKey|BlobNotFound")
+"""The store's own words. A bare 404 is what a gateway says of a store that is away."""
+_users: set[int] = set()
+"""The process that has started obstore's threads."""
+
+
+class BucketStore:
+    """A `Store` whose tags are ETags, without the quotes that Azure leaves out in listings alone."""
+
+    def __init__(self, place: Storage) -> None:
+        self.shown = place.shown
+        self._place = place
+        self._made: Any = None
+        self._making = threading.Lock()
+
+    def get(self, name: str) -> Record | None:
+        """See `Store`."""
+        with self._client(f"read {name}") as client:
+            try:
+                found = client.get(name)
+            except FileNotFoundError as err:
+                if _NO_RECORD.search(str(err)):
+                    return None
+                raise
+            tag = self._tag(found.meta)
+            return Record(bytes(found.bytes()), tag)
+
+    def put(self, name: str, data: bytes, tag: str | None) -> str:
+        """See `Store`."""
+        try:
+            with self._client(f"write {name}") as client:
+                mode = "create" if tag is None else self._unchanged(client, name, tag)
+                return self._tag(client.put(name, data, mode=mode, use_multipart=False))
+        except RetryableError as err:
+            # Only the record tells what happened. S3 says 404 to If-Match where there is none, and 409 while another
+            # write is under way that may yet fail, which the client reports as "exists" (apache/arrow-rs-object-store
+            # #852; https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html).
+            return tag_after_failure(self, name, data, tag, err)
+
+    def listed(self, folder: str) -> dict[str, Listed]:
+        """See `Store`."""
+        with self._client(f"list {folder or 'it'}") as client:
+            return {
+                one["path"].rpartition("/")[2]: Listed(self._tag(one), one["last_modified"].timestamp())
+                for one in client.list_with_delimiter(folder or None)["objects"]
+            }
+
+    def delete(self, name: str) -> None:
+        """See `Store`."""
+        with self._client(f"remove {name}") as client, suppress(FileNotFoundError):
+            client.delete(name)
+
+    def _tag(self, said: Any) -> str:
+        if not said["e_tag"]:
+            raise MisuseError(f"{self.shown}: the store gives no ETags, without which machines cannot share work")
+        return said["e_tag"].strip('"')
+
+    def _unchanged(self, client: Any, name: str, tag: str) -> dict[str, str]:
+        """The condition. Google's is the object's generation, which the client's listings lack: so it is asked for,
+        and tags stay comparable (https://cloud.google.com/storage/docs/request-preconditions).
+        """
+        if not self._place.uri.startswith("gs:"):
+            return {"e_tag": f'"{tag}"'}
+        now = client.head(name)
+        if self._tag(now) != tag:
+            raise RetryableError(f"{self.shown}: cannot write {name}: it changed meanwhile; try again")
+        return {"e_tag": now["e_tag"], "version": now["version"]}
+
+    @contextmanager
+    def _client(self, doing: str) -> Iterator[Any]:
+        """The client, made at the first use; what it raises becomes an error of ours."""
+        from obstore.exceptions import BaseError
+
+        if _users - {os.getpid()}:
+            # It would wait for ever for threads that the child lacks (developmentseed/obstore#441).
+            raise PermanentError(f"{self.shown}: cannot {doing} in a fork of a process that has used a shared store")
+        _users.add(os.getpid())
+        with self._making:
+            if self._made is None:
+                self._made = client_of(self._place)
+        try:
+            yield self._made
+        except (BaseError, OSError, ValueError) as err:
+            raise self._ours(err, doing) from err
+
+    def _ours(self, err: Exception, doing: str) -> GossipError:
+        from obstore import exceptions
+
+        if _NO_BUCKET.search(str(err)):
+            return LakeMissingError(f"{self.shown}: no lake there, and no such bucket; check the name")
+        if isinstance(err, exceptions.PermissionDeniedError | exceptions.UnauthenticatedError):
+            return classed(PermissionError(), doing, self.shown)
+        if isinstance(err, exceptions.AlreadyExistsError | exceptions.PreconditionError):
+            return RetryableError(f"{self.shown}: cannot {doing}: another write was under way; try again")
+        # After an empty line comes the same again, as a dump of Rust's structures.
+        said = str(err).partition("\n\nDebug source")[0]
+        return classed(OSError(said) if isinstance(err, OSError) else Exception(said), doing, self.shown)
