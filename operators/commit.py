@@ -1,12 +1,11 @@
 """What a remembered scan adds before the writer: results of a target go through its commit lane.
 
-A finding is reported after it is durable. A lane commits about once a second while there is something to commit, and
-in the end.
+A finding is reported after it is durable. All lanes of a machine lie on one worker and commit together: about once a
+second while there is something to commit, less often where commits are slow, and in the end.
 """
 
 from __future__ import annotations
 
-import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
@@ -23,7 +22,6 @@ from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker, steady_now
-from gossip.schemas.errors import GossipError
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.memory import Lane, Memory, News
 from gossip.schemas.observer import COMMIT, UNOBSERVED, Observer
@@ -31,6 +29,9 @@ from gossip.schemas.protocols import Head
 from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
 
 COMMIT_INTERVAL = timedelta(seconds=1)
+COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX = 10, timedelta(seconds=15)
+"""After a commit, so many times as long as it took go by before the next: where a store is far, or other machines keep
+its tables busy, commits become fewer and larger."""
 
 
 @operator
@@ -43,29 +44,21 @@ def commit(
 
     Exactly once without recovery: what is delivered again, in this run or a later one, is told by the ids in the lake.
     """
-    keyed = op.key_on("to_lane", up, lambda result: _lane_key(worker, memory, result))
+    keyed = op.key_on("to_lane", up, lambda _result: "lanes")
 
     def lane(_state: None) -> PacedLogic[Result | Mark, Result]:
         logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.steady, worker.observer)
         logic.took = partial(worker.committed, worker.number)
+        if worker.turns is not None:
+            logic.tenure = worker.turns.tenure
         return PacedLogic(logic, worker.steady)
 
     committed = op.stateful_batch("lane", keyed, lane)
     return op.map("results", committed, lambda pair: pair[1])
 
 
-def _lane_key(worker: Worker, memory: Memory, result: Result | Mark) -> str:
-    """Leads a result to its target's lane; results of targets that cannot be opened have a lane too."""
-    if isinstance(result, UnitResult | Mark) and result.record is not None:
-        return str(lane_of(result.record.target_id, memory.lanes))
-    try:
-        return str(lane_of(worker.tools.item(result.target).hex(), memory.lanes))
-    except (GossipError, OSError):
-        return str(result.target % memory.lanes)
-
-
 class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
-    """One lane. Commits records and marks in batches, and hands results on once they are durable. `clock` is steady."""
+    """All lanes: commits records and marks in batches, hands results on once they are durable. `clock` is steady."""
 
     def __init__(
         self,
@@ -78,6 +71,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
     ) -> None:
         self.took: Callable[[float], None] = lambda _seconds: None
         """Told how many seconds each commit took."""
+        self.tenure: Callable[[int], int] = lambda _lane: 0
+        """Differs for a lane once another machine may have had it."""
         self._observer = observer
         self._memory = memory
         self._heads = heads
@@ -85,12 +80,14 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         self._failed = failed
         self._rounds = rounds
         self._clock = clock
-        self._lane: Lane | None = None
+        self._lanes: dict[int, tuple[int, Lane]] = {}
+        """By number: the tenure for which a lane was opened, and the lane."""
         self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
         self._waiting: list[Result] = []
         self._added: list[str] = []
         """Ids of the records since the last commit. What is pending of them is dropped once they are durable."""
         self._due: datetime | None = None
+        self._rested = clock()
 
     def on_batch(self, values: list[Result | Mark]) -> tuple[Iterable[Result], bool]:
         """Take results. Raises what the lane does, on every path: the run ends then."""
@@ -98,7 +95,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             for value in values:
                 self._take(value)
         if self._due is None and (self._waiting or self._added):
-            self._due = self._clock() + COMMIT_INTERVAL
+            self._due = max(self._clock() + COMMIT_INTERVAL, self._rested)
         if self._due is not None and self._clock() >= self._due:
             return self._commit(), StatefulBatchLogic.RETAIN
         return (), StatefulBatchLogic.RETAIN
@@ -130,11 +127,13 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
                 news = self._add(item.record, progress)
                 item.findings, item.record = news.findings, None
                 item.totals.notes += Counter(settled=news.settled)
+            if isinstance(item, TargetEnd) and self._rounds is not None:
+                self._rounds.scanned(item.target)
             self._waiting.append(item)
 
     def _add(self, record: UnitRecord, progress: TargetProgress) -> News:
         progress.target_id = record.target_id
-        news = self._lane_of(record).add(record)
+        news = self._lane_of(record.target_id).add(record)
         self._added.append(record.unit_id)
         if news is None:
             return News([])
@@ -145,28 +144,37 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         """Give the mark that ends a scan its events: what has come to the target's head, or gone."""
         head, record = self._heads(mark.target), mark.record
         if head is not None:
-            lane = self._lane_of(record)
-            lane.commit()  # only what is durable is seen
-            record.events, whole = presence(head, lane.seen(record.target_id))
+            record.events, whole = presence(head, self._lane_of(record.target_id).seen(record.target_id))
             if not whole:
                 record.version = ""  # the state of no target, so the next scan looks again
             if losses := unanswered(head):
                 self._progress[mark.target].lost = True
                 self._waiting.append(Result(mark.target, losses=losses))
 
-    def _lane_of(self, record: UnitRecord) -> Lane:
-        if self._lane is None:  # most lanes have nothing to commit
-            self._lane = self._memory.lane(lane_of(record.target_id, self._memory.lanes))
-        return self._lane
+    def _lane_of(self, target_id: str) -> Lane:
+        number = lane_of(target_id, self._memory.lanes)
+        self._close_if_given(number)
+        if number not in self._lanes:  # most lanes have nothing to commit
+            self._lanes[number] = self.tenure(number), self._memory.lane(number)
+        return self._lanes[number][1]
+
+    def _close_if_given(self, number: int) -> None:
+        """Forget a lane that this machine has given back. It does that only when all of its rounds have ended."""
+        if number in self._lanes and self._lanes[number][0] != self.tenure(number):
+            self._lanes.pop(number)[1].close()
 
     def _commit(self) -> list[Result]:
         self._due = None
-        if self._lane is not None:
-            started = time.perf_counter()
+        for number in list(self._lanes):
+            self._close_if_given(number)
+        if self._lanes:
+            started = self._clock()
             with reported(self._failed), self._observer.phase(COMMIT):
-                self._lane.commit()
+                self._memory.commit(lane for _, lane in self._lanes.values())
+            took = self._clock() - started
+            self._rested = started + took + min(took * COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX)
             if self._waiting or self._added:
-                self.took(time.perf_counter() - started)
+                self.took(took.total_seconds())
         for name in self._added:
             self._memory.pending.drop(name)
         self._added.clear()
@@ -180,6 +188,6 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         progress = self._progress.pop(target)
         if self._rounds is None:
             return
-        if self._lane is not None and target not in self._rounds.twins:
-            self._lane.forget(progress.target_id)
+        if progress.target_id and target not in self._rounds.twins:
+            self._lane_of(progress.target_id).forget(progress.target_id)
         self._rounds.end(target, lost=progress.lost)

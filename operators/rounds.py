@@ -18,12 +18,20 @@ class Rounds:
 
     def __init__(self, targets: int, twins: frozenset[int] = frozenset()) -> None:
         self.twins = twins
-        self._begun, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(4))
+        self._begun, self._scanned, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(5))
         self._stop = shared_counters(1)
 
     def begin(self, target: int) -> None:
         """A target is planned anew: what its open sources know is out of date."""
         self._begun[target] += 1
+
+    def scanned(self, target: int) -> None:
+        """All that the round gave waits for its commit."""
+        self._scanned[target] = self.current(target)
+
+    def scanning(self, target: int) -> bool:
+        """Whether the target's last round has more to give."""
+        return self._scanned[target] != self.current(target)
 
     def end(self, target: int, *, lost: bool = False) -> None:
         """All that the round gave was committed. `lost`: another round may be able to read more."""

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from gossip.engine.memory.records import Records
     from gossip.operators.rounds import Rounds
     from gossip.operators.spread import Spread, WorkQueue
+    from gossip.operators.turns import Turns
     from gossip.schemas.memory import LedgerState, Memory
     from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -65,6 +66,8 @@ class Worker:
         """What earlier runs did; None for a scan that remembers nothing."""
         self.rounds = rounds
         """Of targets that are scanned again and again; None where each is scanned once."""
+        self.turns: Turns | None = None
+        """Which of these targets are this machine's, where machines share them."""
         self.look = look
         """Gives the fingerprint of such a target, on whatever thread."""
         self.committed = committed
@@ -93,6 +96,12 @@ class Worker:
         from gossip.operators.spread import WorkQueue  # and with it the dataflow, which not every scan needs
 
         self._queues = (WorkQueue(processes), WorkQueue(processes))
+
+    @property
+    def waiting_units(self) -> WorkQueue:
+        """The units of a cluster that no worker has taken yet."""
+        assert self._queues is not None, "shared before the fork"
+        return self._queues[0]
 
     def in_cluster(self, number: int) -> None:
         """Say which process of the cluster this one is."""

@@ -64,14 +64,14 @@ class Lane(Protocol):
     def add(self, record: UnitRecord) -> News | None:
         """Take a unit: what nobody was told of and nobody has decided on. None where the unit is done already."""
 
-    def commit(self) -> None:
-        """Make everything that was added durable."""
+    def close(self) -> None:
+        """Nothing more comes. To be called after a commit."""
 
     def forget(self, target_id: str) -> None:
         """Nothing more of the target comes until it is planned again. To be called after a commit."""
 
     def seen(self, target_id: str) -> Iterator[Seen]:
-        """Each occurrence of a target once, of all policies; what was added and not committed is left out."""
+        """Each occurrence of a target once, of all policies; with what was added and is not committed yet."""
 
 
 class Outbox(Protocol):
@@ -82,6 +82,9 @@ class Outbox(Protocol):
 
     def publish(self) -> None:
         """That commit is durable."""
+
+    def close(self) -> None:
+        """Let go of the connection."""
 
 
 class PendingResults(Protocol):
@@ -109,6 +112,12 @@ class Memory(Protocol):
 
     def known(self, target_id: str, lane: int) -> LedgerState:
         """What is known of a target. Raises errors of ours."""
+
+    def look_again(self) -> None:
+        """Others have committed what the next questions are about."""
+
+    def commit(self, lanes: Iterable[Lane]) -> None:
+        """Make everything that was added to some lanes durable, in one commit."""
 
     def lane(self, number: int) -> Lane:
         """A lane to commit by; one process at a time may hold it."""

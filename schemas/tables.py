@@ -26,6 +26,8 @@ FORMER_ID = "former_id"
 
 META_TABLE = "gossip.table"
 META_VERSION = "gossip.version"
+META_LANES = "gossip.lanes"
+"""Of a lake that a share has begun: among how many lanes targets are divided."""
 
 ColumnType = Literal["string", "int64", "bool", "timestamp", "strings"]
 """`timestamp` is microseconds, UTC; `strings` is a list of strings."""

@@ -6,7 +6,7 @@ this one stops. Of two that commit in one instant, one goes on.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +17,7 @@ from gossip.schemas.rows import Columns
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.location import Location
+    from gossip.connectors.lake.opened import Tables
 
 
 class FencedError(PermanentError):
@@ -27,62 +27,62 @@ class FencedError(PermanentError):
 class FencedTables:
     """`occurrences` and `ledger` as one execution writes to them on one lane. Made where they are not there."""
 
-    def __init__(self, location: Location, lane: str) -> None:
+    def __init__(self, location: Tables, lane: str) -> None:
         self.lane = lane
         self.occurrences = location.table(OCCURRENCES, create=True)
         self.ledger = location.table(LEDGER, create=True)
-        self._seen = (self.occurrences.lane_version(lane), self.ledger.lane_version(lane))
+        self.seen = {table.name: table.lane_version(lane) for table in (self.occurrences, self.ledger)}
         """The lane's last commit in either table, as far as this execution knows."""
 
     def keep_promises(self) -> None:
         """End the commit of an execution that died between its two writes."""
         for seq, rows in _unkept(self.occurrences, self.ledger, self.lane):
-            self.write(self.ledger, rows, seq)
+            write({self: seq}, self.ledger, rows)
 
     @property
     def seq(self) -> int:
         """Number of the next commit."""
-        return max(self._seen) + 1
+        return max(self.seen.values()) + 1
 
-    def write(self, table: LakeTable, rows: Columns, seq: int, promise: Columns | None = None) -> None:
-        """Append to one of the two tables. Raises FencedError, and errors of the storage."""
-        from deltalake.exceptions import CommitFailedError
-
-        occurrences, ledger = self._seen
-        first = table is self.occurrences
-        try:
-            table.write(rows, self.lane, seq, promise)
-        except CommitFailedError as err:
-            table.refresh()
-            last = table.lane_version(self.lane)
-            if last == (occurrences if first else ledger):
-                raise RetryableError(
-                    f"{table.shown}: lane {self.lane} lost its turn to other writers; try again"
-                ) from err
-            raise self._fenced(seq, f"a commit to {table.shown} lost against commit {last}") from err
-        self._seen = (seq, ledger) if first else (occurrences, seq)
-
-    def check(self) -> None:
-        """See whether anybody else has committed on this lane. The appends conflict with whoever does after this."""
-        for table, seen in ((self.occurrences, self._seen[0]), (self.ledger, self._seen[1])):
-            table.refresh()
-            found = table.lane_version(self.lane)
-            if found != seen:
-                raise self.fenced(f"{table.shown} is at commit {found}, not {seen}")
+    def moved(self, table: LakeTable) -> str:
+        """What says that somebody else has committed on this lane, in a table as it was last seen; else empty."""
+        found, seen = table.lane_version(self.lane), self.seen[table.name]
+        return "" if found == seen else f"{table.shown} is at commit {found}, not {seen}"
 
     def fenced(self, why: str) -> FencedError:
         """The error to raise where another execution was noticed."""
-        return self._fenced(self.seq, why)
-
-    def _fenced(self, seq: int, why: str) -> FencedError:
         return FencedError(
-            f"lane {self.lane}: another execution writes to it ({why}; ours was {seq}); end all executions on this "
-            "state folder, then start one; nothing is lost"
+            f"lane {self.lane}: another execution writes to it ({why}; ours was {self.seq}); end all executions on "
+            "this state folder, then start one; nothing is lost"
         )
 
 
+def check(lanes: Sequence[FencedTables], table: LakeTable) -> None:
+    """Raise FencedError if anybody else has committed on one of some lanes. Whoever does after this meets our write."""
+    table.refresh()
+    for lane in lanes:
+        if why := lane.moved(table):
+            raise lane.fenced(why)
+
+
+def write(seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, promise: Columns | None = None) -> None:
+    """Append to one of the two tables for some lanes, each under a number: for all of them, or for none.
+
+    Raises FencedError, and errors of the storage.
+    """
+    from deltalake.exceptions import CommitFailedError
+
+    try:
+        table.write(rows, {lane.lane: seq for lane, seq in seqs.items()}, promise)
+    except CommitFailedError as err:
+        check(list(seqs), table)
+        raise RetryableError(f"{table.shown}: a commit lost its turn to other writers; try again") from err
+    for lane, seq in seqs.items():
+        lane.seen[table.name] = seq
+
+
 def ledger_rows(
-    location: Location, columns: tuple[str, ...], lane: str, where: Mapping[str, str | int]
+    location: Tables, columns: tuple[str, ...], lane: str, where: Mapping[str, str | int]
 ) -> Iterator[tuple[Any, ...]]:
     """Values of some columns in the ledger's rows of a lane that have what `where` says, those included that it was
     promised and has not got. Raises LakeMissingError and errors of the storage.
@@ -96,7 +96,7 @@ def ledger_rows(
                 yield row
 
 
-def half_committed(location: Location, lanes: Iterable[str]) -> list[str]:
+def half_committed(location: Tables, lanes: Iterable[str]) -> list[str]:
     """Those of some lanes whose last commit has not come to the ledger. To build such a lane is to end the commit."""
     with suppress(LakeMissingError):
         found, told = location.table(OCCURRENCES), location.table(LEDGER)

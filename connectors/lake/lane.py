@@ -2,7 +2,8 @@
 
 A commit is a write to the occurrences, then one to the ledger, each waited for. The first decides: it promises what
 the second will write. Where a process ended between the two, the promise is read as if it were kept (`ledger_rows`),
-and the next execution keeps it. So of a commit all rows hold, or none.
+and the next execution keeps it. So of a commit all rows hold, or none. Lanes that have opened the same tables
+commit together: a table takes a few commits a second, however many machines write.
 
 Fault model: the process may end at any instruction, units may be delivered again in any batching (`written.py`), and
 another execution may hold the same lane (`fence.py`).
@@ -10,17 +11,17 @@ another execution may hold the same lane (`fence.py`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from gossip.connectors.lake.fence import FencedTables
+from gossip.connectors.lake.fence import FencedTables, check, write
 from gossip.connectors.lake.written import Written
 from gossip.schemas.ledger import LaneContext, UnitRecord
-from gossip.schemas.rows import Accepted, Stamp, ledger_columns, occurrence_columns
+from gossip.schemas.rows import Accepted, Columns, Stamp, ledger_columns, occurrence_columns
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.location import Location
+    from gossip.connectors.lake.opened import Tables
     from gossip.schemas.memory import Outbox
 
 BUFFER_ROWS_MAX = 50_000
@@ -38,7 +39,7 @@ class CommitLane:
 
     def __init__(  # noqa: PLR0913 - one more than usual, each with a default
         self,
-        location: Location,
+        location: Tables,
         lane: str,
         context: LaneContext,
         *,
@@ -48,15 +49,16 @@ class CommitLane:
         outbox: Outbox | None = None,
     ) -> None:
         self.lane = lane
-        self._outbox = outbox
+        self.outbox = outbox
         self._known: set[str] = set()
         """Ids of buffered occurrences that are no news."""
         self._context = context
         self._buffer_rows = buffer_rows
         self._clock = clock
-        self._hook = hook
+        self.hook = hook
         self._buffer: list[Accepted] = []
-        self._buffered = 0
+        self.waiting = 0
+        """Rows that the next commit will write."""
         self.tables = FencedTables(location, lane)
         self.tables.keep_promises()
         self.written = Written(self.tables, context)
@@ -70,36 +72,60 @@ class CommitLane:
         if unit is None:
             return False
         self._buffer.append(unit)
-        self._buffered += len(unit.findings) + len(unit.events) + 1
+        self.waiting += len(unit.findings) + len(unit.events) + 1
         self._known.update({finding.occurrence_id for finding in unit.findings}.intersection(known))
-        if self._buffered >= self._buffer_rows:
+        if self.waiting >= self._buffer_rows:
             self.commit()
         return True
+
+    def buffered(self, target_id: str) -> Columns:
+        """The occurrences and events of a target that the next commit will write."""
+        units = [unit for unit in self._buffer if unit.record.target_id == target_id]
+        return occurrence_columns(units, Stamp(self._context, self.lane, self.tables.seq, self._clock()))
 
     def commit(self) -> int:
         """Make all that was added durable and return the number it has; 0 where there was nothing to write.
 
-        Raises FencedError; RetryableError and PermanentError of the storage. After any error the lane is of no more
-        use: build it again, and it finds out what had been written.
+        Raises what `commit_together` does.
         """
-        if not self._buffer:
-            return 0
-        units, self._buffer, self._buffered = self._buffer, [], 0
-        seq = self.tables.seq
-        stamp = Stamp(self._context, self.lane, seq, self._clock())
-        occurrences = occurrence_columns(units, stamp)
-        rows = ledger_columns(units, stamp)
+        return commit_together([self]).get(self.lane, 0)
+
+    def take(self) -> tuple[Columns, Columns]:
+        """What waits, as the rows of both tables, for the commit that follows at once; its news is staged."""
+        units, self._buffer, self.waiting = self._buffer, [], 0
         known, self._known = self._known, set()
-        self.tables.check()
-        if self._outbox is not None:
-            news = (f for unit in units for f in unit.findings if f.occurrence_id not in known)
-            self._outbox.stage(seq, news)
-        self._hook("before-occurrences")
-        self.tables.write(self.tables.occurrences, occurrences, seq, promise=rows)
-        self._hook("after-occurrences")
-        self._hook("before-ledger")
-        self.tables.write(self.tables.ledger, rows, seq)
-        self._hook("after-ledger")
-        if self._outbox is not None:
-            self._outbox.publish()
-        return seq
+        stamp = Stamp(self._context, self.lane, self.tables.seq, self._clock())
+        if self.outbox is not None:
+            self.outbox.stage(stamp.seq, (f for unit in units for f in unit.findings if f.occurrence_id not in known))
+        return occurrence_columns(units, stamp), ledger_columns(units, stamp)
+
+
+def commit_together(lanes: Iterable[CommitLane]) -> dict[str, int]:
+    """Make all that was added to some lanes durable, in one commit. Returns the numbers of those that had anything.
+
+    Raises FencedError; RetryableError and PermanentError of the storage. After any error the lanes are of no more
+    use: build them again, and they find out what had been written.
+    """
+    due = [lane for lane in lanes if lane.waiting]
+    if not due:
+        return {}
+    tables, hook = due[0].tables, due[0].hook
+    assert all(lane.tables.ledger is tables.ledger for lane in due), "they have opened the same tables"
+    for table in (tables.occurrences, tables.ledger):
+        check([lane.tables for lane in due], table)
+    seqs = {lane.tables: lane.tables.seq for lane in due}
+    occurrences, rows = map(_joined, zip(*(lane.take() for lane in due), strict=True))
+    hook("before-occurrences")
+    write(seqs, tables.occurrences, occurrences, promise=rows)
+    hook("after-occurrences")
+    hook("before-ledger")
+    write(seqs, tables.ledger, rows)
+    hook("after-ledger")
+    for lane in due:
+        if lane.outbox is not None:
+            lane.outbox.publish()
+    return {each.lane: seq for each, seq in seqs.items()}
+
+
+def _joined(parts: tuple[Mapping[str, list[object]], ...]) -> Columns:
+    return {name: [value for part in parts for value in part[name]] for name in parts[0]}

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import threading
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING
+from itertools import chain
+from typing import TYPE_CHECKING, cast
 
 from gossip.connectors.lake.fence import half_committed, ledger_rows
-from gossip.connectors.lake.lane import CommitLane
+from gossip.connectors.lake.lane import CommitLane, commit_together
+from gossip.connectors.lake.opened import OpenedTables
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.verdicts import Verdicts
 from gossip.engine.identity import match_id, tenant_id
@@ -17,8 +21,9 @@ from gossip.engine.memory.ledger import ledger_state
 from gossip.engine.memory.policies import LedgerRow, Running, Standing, standing
 from gossip.engine.memory.records import Records
 from gossip.engine.memory.target import TargetMemory
+from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, LaneContext, UnitRecord
-from gossip.schemas.memory import LedgerState, News, PendingResults
+from gossip.schemas.memory import Lane, LedgerState, News, PendingResults
 from gossip.schemas.protocols import Seen
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
 
@@ -27,6 +32,10 @@ if TYPE_CHECKING:
 
     from gossip.connectors.lake.location import Location
     from gossip.schemas.memory import Outbox
+    from gossip.schemas.rows import Columns
+
+_VERDICTS_PAUSE = timedelta(seconds=15)
+"""At most: they are looked at once for all targets of a commit."""
 
 
 class LakeMemory:
@@ -54,10 +63,26 @@ class LakeMemory:
         self.pending = pending
         self._unparked = dict(unparked or {})
         self._running = running
-        self.verdicts = Verdicts(location, context.tenant)
+        self.verdicts = Verdicts(location, context.tenant, _VERDICTS_PAUSE)
+        self._tables: dict[int, OpenedTables] = {}
+        """By thread."""
+        self._asked: set[str] = set()
+        """Targets that were planned here."""
+
+    @property
+    def tables(self) -> OpenedTables:
+        """The lake as this thread sees it."""
+        return self._tables.setdefault(threading.get_ident(), OpenedTables(self.location))
+
+    def look_again(self) -> None:
+        """Others have committed what the next questions are about."""
+        self.tables.look_again()
 
     def known(self, target_id: str, lane: int) -> LedgerState:
         """What the ledger says of a target under this run's rules; nothing where there is no lake yet."""
+        if target_id in self._asked:  # its last round was committed by whatever process
+            self.look_again()
+        self._asked.add(target_id)
         stands, rows = self.stands(target_id, lane)
         return ledger_state(rows, stands, self._unparked)
 
@@ -70,7 +95,7 @@ class LakeMemory:
         named = ("policy_hash", "unit_id", "kind", "status", "attempts", "version", "loss_names", "findings")
         columns = ("seq", "ordinal", *named)
         with suppress(LakeMissingError):
-            rows = ledger_rows(self.location, columns, lane_name(lane), self._of_target(target_id))
+            rows = ledger_rows(self.tables, columns, lane_name(lane), self._of_target(target_id))
             for seq, ordinal, *rest in rows:
                 row = LedgerRow((seq, ordinal), *rest)
                 yield row._replace(losses=row.losses or [])
@@ -81,16 +106,17 @@ class LakeMemory:
     def found(self, target_id: str, lane: int, columns: tuple[str, ...]) -> Iterator[tuple[Any, ...]]:
         """Values of some columns of a target's occurrences and events, of all policies, in no order."""
         with suppress(LakeMissingError):
-            yield from self.location.table(OCCURRENCES).rows(columns, lane_name(lane), self._of_target(target_id))
+            yield from self.tables.table(OCCURRENCES).rows(columns, lane_name(lane), self._of_target(target_id))
 
-    def seen(self, target_id: str, lane: int) -> Iterator[Seen]:
+    def seen(self, target_id: str, lane: int, buffered: Columns) -> Iterator[Seen]:
         """Each occurrence of a target once, whatever the policy, with what was last said about it."""
         named = ("occurrence_id", "finding_id", "path", "object_id", "start", "end", "container_path")
         columns = (*named, "rule_fingerprint", "secret_hash", "kind", "seq", "ordinal")
         tenant, item = tenant_id(self.context.tenant.encode()), bytes.fromhex(target_id)
+        later = zip(*(buffered[name] for name in columns), strict=True)
         told: dict[str, tuple[tuple[int, int], bool]] = {}
         found: dict[str, tuple[Any, ...]] = {}
-        for *where, kind, seq, ordinal in self.found(target_id, lane, columns):
+        for *where, kind, seq, ordinal in chain(self.found(target_id, lane, columns), later):
             if kind == KIND_FOUND:
                 found[where[0]] = tuple(where)
             elif kind in (KIND_PRESENT, KIND_ABSENT):
@@ -105,10 +131,18 @@ class LakeMemory:
         """The lane of a number. Creates the lake where there is none."""
         return RememberedLane(self, number)
 
-    def settle(self) -> None:
-        """End the commits that a killed run began on lanes to which this one did not come. When no lane is open."""
-        for name in half_committed(self.location, map(lane_name, range(self.lanes))):
-            CommitLane(self.location, name, self.context)
+    def commit(self, lanes: Iterable[Lane]) -> None:
+        """Make all that was added to some of its lanes durable. Raises FencedError and errors of the storage."""
+        commit_together(cast("RememberedLane", lane).commits for lane in lanes)
+        self.verdicts.end_pause()
+
+    def settle(self, lanes: Iterable[int] | None = None) -> None:
+        """End the commits that a killed run began on some lanes (default: all). Nobody else may have them open: who is
+        between its two writes is fenced by this.
+        """
+        self.look_again()
+        for name in half_committed(self.tables, map(lane_name, range(self.lanes) if lanes is None else lanes)):
+            CommitLane(self.tables, name, self.context)
 
     def outbox(self, number: int) -> Outbox | None:
         """Where what a lane commits is sent to; None for nowhere. What is left of earlier runs is sent first."""
@@ -117,7 +151,7 @@ class LakeMemory:
     def written(self, number: int, seq: int) -> set[str]:
         """Ids of the occurrences of a lane's commit; none where it is not there."""
         with suppress(LakeMissingError):
-            found = self.location.table(OCCURRENCES)
+            found = self.location.table(OCCURRENCES)  # opened anew: a lane may be between its look and its write
             where: dict[str, str | int] = {"seq": seq, "kind": KIND_FOUND}
             return {name for (name,) in found.rows(("occurrence_id",), lane_name(number), where)}
         return set()
@@ -135,7 +169,12 @@ class RememberedLane:
         self._memory = memory
         self._number = number
         outbox = memory.outbox(number)  # first: what it has to send is of the lake as earlier runs left it
-        self._lane = CommitLane(memory.location, lane_name(number), memory.context, outbox=outbox)
+        self.commits = CommitLane(memory.tables, lane_name(number), memory.context, outbox=outbox)
+        if (lanes := self.commits.tables.occurrences.lanes) not in (None, memory.lanes):
+            raise MisuseError(
+                f"{memory.location.shown}: machines share this lake, in {lanes} lanes; write to it with a share, as "
+                "docs/run/machines.md shows"
+            )
         self._targets: dict[str, TargetMemory] = {}
         """By target id."""
         self._units: defaultdict[str, list[tuple[str, str]]] = defaultdict(list)
@@ -145,12 +184,12 @@ class RememberedLane:
         """Take a record; None where it is done already. Raises FencedError and errors of the storage."""
         target = self._targets.get(record.target_id) or self._load(record)
         if record.policy not in ("", target.policy):
-            raise self._lane.tables.fenced(f"{record.target} was scanned by other rules since it was planned")
+            raise self.commits.tables.fenced(f"{record.target} was scanned by other rules since it was planned")
         for mark in target.marks_before(record):
-            self._lane.add(mark)
+            self.commits.add(mark)
         record.policy = target.policy
         # A plan's `rules` mark only asks for the marks above, which say more.
-        if record.kind == KIND_RULES or self._lane.written.is_done(record.unit_id, record.policy):
+        if record.kind == KIND_RULES or self.commits.written.is_done(record.unit_id, record.policy):
             return None
         record.findings = target.news.named(target.claim(record))
         if any(finding.former_id for finding in record.findings):
@@ -158,28 +197,29 @@ class RememberedLane:
         news = target.news.take(record.findings)
         self._units[record.target_id].append((record.policy, record.unit_id))
         new = {finding.occurrence_id for finding in news.findings}
-        self._lane.add(record, (f.occurrence_id for f in record.findings if f.occurrence_id not in new))
+        self.commits.add(record, (f.occurrence_id for f in record.findings if f.occurrence_id not in new))
         return news
 
-    def commit(self) -> None:
-        """Make everything that was added durable. Raises FencedError and errors of the storage."""
-        self._lane.commit()
+    def close(self) -> None:
+        """Nothing more comes. To be called after a commit."""
+        if self.commits.outbox is not None:
+            self.commits.outbox.close()
 
     def forget(self, target_id: str) -> None:
         """Let go of what is held of a target: the next round reads anew what it needs."""
         self._targets.pop(target_id, None)
-        self._lane.written.forget(self._units.pop(target_id, []))
+        self.commits.written.forget(self._units.pop(target_id, []))
 
     def seen(self, target_id: str) -> Iterator[Seen]:
-        """Each occurrence of a target once, as the lake has it."""
-        return self._memory.seen(target_id, self._number)
+        """Each occurrence of a target once, as the lake has it after the next commit."""
+        return self._memory.seen(target_id, self._number, self.commits.buffered(target_id))
 
     def _load(self, record: UnitRecord) -> TargetMemory:
         memory, target_id = self._memory, record.target_id
         stands, rows = memory.stands(target_id, self._number)
         # No plan drops a history that is done: it comes again as long as something else was not read.
         done = ((row.policy, row.unit) for row in rows if STATUS_OF_LABEL[row.status].done)
-        self._units[target_id] += self._lane.written.recall(done)
+        self._units[target_id] += self.commits.written.recall(done)
         records, occurrences = (
             Records(record.target, bytes.fromhex(target_id)),
             partial(memory.found, target_id, self._number),

@@ -1,11 +1,14 @@
-"""Writing the row of a run."""
+"""The row of a run."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import json
+from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.storage import LakeMissingError
+from gossip.schemas.ledger import STATUS_OF_LABEL, UNITS_WITHOUT_CONTENT
 from gossip.schemas.rows import run_columns
-from gossip.schemas.tables import RUNS
+from gossip.schemas.tables import LEDGER, RUNS
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -21,11 +24,57 @@ def write_run(location: Location, run: RunRecord, summary: Summary) -> bool:
     from deltalake.exceptions import CommitFailedError
 
     table = location.table(RUNS, create=True)
-    app_id = f"run:{run.run_id}"
+    app_id = _app_id(run.run_id)
     if table.lane_version(app_id):
         return False
     try:
-        table.write(run_columns(run, summary), app_id, 1)
+        table.write(run_columns(run, summary), {app_id: 1})
     except CommitFailedError:
         return False
     return True
+
+
+def has_run(location: Location, run_id: str) -> bool:
+    """Whether the row of a run is there. Raises errors of ours."""
+    try:
+        return bool(location.table(RUNS).lane_version(_app_id(run_id)))
+    except LakeMissingError:
+        return False
+
+
+def add_ledger_totals(location: Location, run_id: str, summary: Summary) -> None:
+    """Add to a summary what the ledger has of a run; of a unit, its last attempt. Raises errors of ours."""
+    columns = (
+        "seq",
+        "ordinal",
+        "unit_id",
+        "kind",
+        "documents",
+        "bytes",
+        "findings",
+        "skipped",
+        "suppressed",
+        "loss_counts",
+    )
+    retried: dict[str, tuple[Any, ...]] = {}
+    ledger = location.table(LEDGER)
+    for status, attempts, *row in ledger.rows(("status", "attempts", *columns), None, {"run_id": run_id}):
+        if attempts == 1 and STATUS_OF_LABEL[status].done:
+            _add(summary, *row[3:])
+        else:
+            retried[row[2]] = max(retried.get(row[2], ()), tuple(row))
+    for last in retried.values():
+        _add(summary, *last[3:])
+
+
+def _add(summary: Summary, kind: str, documents: int, size: int, findings: int, *counts: str) -> None:
+    summary.units += kind not in UNITS_WITHOUT_CONTENT
+    summary.documents += documents
+    summary.bytes += size
+    summary.findings += findings
+    for counter, text in zip((summary.skipped, summary.suppressed, summary.losses), counts, strict=True):
+        counter.update(json.loads(text or "{}"))
+
+
+def _app_id(run_id: str) -> str:
+    return f"run:{run_id}"

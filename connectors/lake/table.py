@@ -5,12 +5,14 @@ from __future__ import annotations
 import contextlib
 import os
 import shlex
-from base64 import b64decode, b64encode
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import unquote
 
-from gossip.connectors.lake.conditional import require_conditional_writes
+from gossip.connectors.lake.held import HeldRows
+from gossip.connectors.lake.log import LaneNumbers
+from gossip.connectors.lake.making import make_table
+from gossip.connectors.lake.promises import number_in, promised, promising
 from gossip.connectors.lake.renaming import NAMING, renamed
 from gossip.connectors.lake.storage import NewerFormatError, Storage, classed, guarded
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
@@ -18,7 +20,7 @@ from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import (
     FORMER_ID,
     KIND_FOUND,
-    LEDGER,
+    META_LANES,
     META_TABLE,
     META_VERSION,
     TABLE_VERSION,
@@ -29,16 +31,18 @@ from gossip.schemas.tables import (
 if TYPE_CHECKING:
     from deltalake import DeltaTable
 
+X = TypeVar("X")
+
 BATCH_ROWS = 65_536
 _APPEND_ONLY = "delta.appendOnly"
 _UPGRADES_MAX = 10
 """Steps of an upgrade, those included that others forestalled."""
 COMMIT_RETRIES_MAX = 100
 """Other lanes may take the log's next number; each of them takes a few milliseconds."""
-_LANE, _SEQ, _PROMISE = "gossip.lane", "gossip.seq", "gossip.promise"
-"""What the log says of a commit that promises the ledger something."""
-_RECENT_COMMITS = 1000
-"""Where a promise that was not kept lies nearly always, for the next run keeps it: the whole log may be long."""
+_RECENT_COMMITS = (8, 64, 1000, None)
+"""How far back a promise that was not kept is looked for: mostly it is among the last, and the log may be long."""
+_CLEANUP_COMMITS = 100
+"""One of so many removes entries that have expired; to find them, it lists the whole log."""
 
 
 class LakeTable:
@@ -52,6 +56,8 @@ class LakeTable:
         self.location = location
         self.name = name
         self.delta = delta
+        self._numbers = LaneNumbers(location, name)
+        self._held: HeldRows | None = None
 
     @property
     def shown(self) -> str:
@@ -103,6 +109,12 @@ class LakeTable:
         """Format of the table as it lies there."""
         return int(self.delta.metadata().configuration[META_VERSION])
 
+    @property
+    def lanes(self) -> int | None:
+        """Among how many lanes targets are divided, where the table was made for a share."""
+        said = self.delta.metadata().configuration.get(META_LANES)
+        return None if said is None else int(said)
+
     def upgrade(self) -> None:
         """Take one step to the present format: what it adds to the rows, then the number.
 
@@ -134,38 +146,38 @@ class LakeTable:
     def lane_version(self, lane: str) -> int:
         """Number of the last commit of a lane, 0 where there is none."""
         with guarded("read its log", self.shown):
-            return self.delta.transaction_version(lane) or 0
+            return self._numbers.of(self.delta, lane)
 
-    def write(self, columns: Columns, lane: str, seq: int, promise: Columns | None = None) -> None:
-        """As `append`, from columns of Python values. `promise`: rows that the ledger is to get under the same number;
+    def write(self, columns: Columns, numbers: Mapping[str, int], promise: Columns | None = None) -> None:
+        """As `append`, from columns of Python values. `promise`: rows that the ledger is to get under the same numbers;
         the commit holds them too.
         """
-        said = {} if promise is None else {_LANE: lane, _SEQ: str(seq), _PROMISE: _packed(arrow_table(LEDGER, promise))}
-        self.append(arrow_table(self.name, columns), lane, seq, said)
+        self.append(arrow_table(self.name, columns), numbers, {} if promise is None else promising(promise, numbers))
 
     def promises(self, lane: str, after: int) -> list[tuple[int, Columns]]:
         """What commits of a lane with numbers above `after` promised the ledger, oldest first, each with its number."""
-        wanted = self.lane_version(lane) - after
-        found: dict[int, str] = {}
+        wanted = range(after + 1, self.lane_version(lane) + 1)
+        found: dict[int, Mapping[str, Any]] = {}
         with guarded("read its log", self.shown):
-            for limit in (_RECENT_COMMITS, None):
-                if len(found) < wanted:
-                    said = [commit for commit in self.delta.history(limit) if commit.get(_LANE) == lane]
-                    found = {int(commit[_SEQ]): commit[_PROMISE] for commit in said if int(commit[_SEQ]) > after}
-        return [(seq, _unpacked(text)) for seq, text in sorted(found.items())]
+            for limit in _RECENT_COMMITS:
+                if len(found) < len(wanted):
+                    log = self.delta.history(limit)
+                    found = {seq: said for said in log if (seq := number_in(said, lane)) in wanted}
+        return [(seq, promised(found[seq], lane)) for seq in sorted(found)]
 
-    def append(self, rows: Any, app_id: str, version: int, said: Mapping[str, str] | None = None) -> None:
-        """Commit a `pyarrow.Table`, durably when this returns, together with (app_id, version), and with what is `said`
-        in the table's log.
+    def append(self, rows: Any, numbers: Mapping[str, int], said: Mapping[str, str] | None = None) -> None:
+        """Commit a `pyarrow.Table`, durably when this returns, together with a number for each of some lanes, and with
+        what is `said` in the table's log.
 
-        Raises CommitFailedError where another commit of the same `app_id` came after the last refresh.
+        Raises CommitFailedError where another commit of one of these lanes came after the last refresh.
         """
         import pyarrow as pa
-        from deltalake import CommitProperties, Transaction, WriterProperties, write_deltalake
+        from deltalake import CommitProperties, PostCommitHookProperties, Transaction, WriterProperties, write_deltalake
 
         # The library refuses columns that say something else of themselves than those of the table, which may be older.
         # No cast: that would load Arrow's functions, which takes longer than the write.
         bare = pa.table(rows.columns, schema=pa.schema([column.remove_metadata() for column in rows.schema]))
+        cleanup = (self.delta.version() + 1) % _CLEANUP_COMMITS == 0
         with guarded("write to it", self.shown):
             write_deltalake(
                 self.delta,
@@ -174,10 +186,13 @@ class LakeTable:
                 writer_properties=WriterProperties(compression="ZSTD"),
                 commit_properties=CommitProperties(
                     custom_metadata=dict(said or {}),
-                    app_transactions=[Transaction(app_id, version)],
+                    app_transactions=[Transaction(lane, seq) for lane, seq in numbers.items()],
                     max_commit_retries=COMMIT_RETRIES_MAX,
                 ),
+                # None: as the table's own settings say.
+                post_commithook_properties=PostCommitHookProperties(cleanup_expired_logs=None if cleanup else False),
             )
+        self._numbers.written(self.delta.version(), numbers)
 
     def replace(self, rows: Any) -> None:
         """Put these in the place of all rows that were there when the table was opened, and their columns in the place
@@ -201,13 +216,14 @@ class LakeTable:
                 commit_properties=CommitProperties(max_commit_retries=0),
             )
 
-    def sizes(self) -> dict[str, int]:
-        """Bytes of the Parquet files, by their paths in the table's folder: other writers may use subfolders."""
+    def sizes(self, *, lane: str | None = None) -> dict[str, int]:
+        """Bytes of the `files`, by their paths in the table's folder: other writers may use subfolders."""
         import pyarrow as pa
 
         with guarded("list its files", self.shown):
             added = pa.table(self.delta.get_add_actions())
-        return dict(zip(map(unquote, added["path"].to_pylist()), added["size_bytes"].to_pylist(), strict=True))
+        sizes = dict(zip(map(unquote, added["path"].to_pylist()), added["size_bytes"].to_pylist(), strict=True))
+        return sizes if lane is None else {name: sizes[name] for name in self.files(lane=lane)}
 
     def files(self, *, lane: str | None = None) -> list[str]:
         """Paths of the Parquet files in the table's folder; those that cannot hold rows of `lane` are left out."""
@@ -234,6 +250,24 @@ class LakeTable:
             return ds.FileSystemDataset.from_paths(
                 paths, schema=schema, format=ds.ParquetFileFormat(), filesystem=system
             )
+
+    def hold_rows(self) -> None:
+        """From now on, read the rows of a lane once."""
+        self._held = HeldRows(self)
+
+    def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
+        """The rows of some files, given with their bytes, as `pyarrow.RecordBatch`es, each after its file's name."""
+        import pyarrow.dataset as ds
+
+        if not sizes:
+            return
+        system, root = self.location.filesystem()
+        folder, parquet = f"{root}/{self.name}/", ds.ParquetFileFormat()
+        # With its size, a store is not asked for it.
+        files = [parquet.make_fragment(folder + name, system, file_size=size) for name, size in sizes.items()]
+        dataset = ds.FileSystemDataset(files, arrow_schema(self.name), parquet, system)
+        for read in self._guarded(dataset.scanner(filter=condition, batch_size=BATCH_ROWS).scan_batches()):
+            yield read.fragment.path.removeprefix(folder), read.record_batch
 
     def rows(
         self,
@@ -262,18 +296,22 @@ class LakeTable:
         self, columns: Sequence[str] | None = None, lane: str | None = None, condition: Any = None
     ) -> Iterator[Any]:
         """The rows that meet a condition (default: all) as `pyarrow.RecordBatch`es of some columns (default: all)."""
+        held = None if lane is None or self._held is None else self._held.of(lane, self.lane_version(lane))
+        if held is None:
+            found = self._guarded(
+                self.dataset(lane=lane).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS)
+            )
+        else:
+            found = (batch.filter(condition).select(columns) for batch in held)
+        return (batch for batch in found if batch.num_rows)
+
+    def _guarded(self, read: Iterable[X]) -> Iterator[X]:
         import pyarrow as pa
 
-        reader = iter(self.dataset(lane=lane).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS))
-        while True:
-            try:
-                batch = next(reader, None)
-            except (OSError, pa.ArrowException) as err:
-                raise self._lost(err) from err
-            if batch is None:
-                return
-            if batch.num_rows:
-                yield batch
+        try:
+            yield from read
+        except (OSError, pa.ArrowException) as err:
+            raise self._lost(err) from err
 
     def _lost(self, err: Exception) -> GossipError:
         if isinstance(err, FileNotFoundError):
@@ -294,51 +332,6 @@ class LakeTable:
         missing = [name for name in self._missing() if version == TABLE_VERSION or name in required]
         if missing:
             raise PermanentError(f"{self.shown}: it lacks the columns {', '.join(missing)}; choose another folder")
-
-
-def make_table(location: Storage, name: str) -> None:
-    """Make a table that is not there. The first of a lake at a URI raises UnfitStoreError where the store is."""
-    from deltalake import CommitProperties, DeltaTable
-    from deltalake.exceptions import CommitFailedError
-
-    def there(table: str) -> bool:
-        return DeltaTable.is_deltatable(location.table_uri(table), dict(location.options))
-
-    # Where somebody else is first, opening it says whether what they made is a table of ours.
-    with contextlib.suppress(CommitFailedError), guarded("create it", f"{location.shown}/{name}"):
-        if location.local is not None:
-            os.makedirs(os.path.join(location.local, name), exist_ok=True)
-        if there(name):
-            return
-        if location.local is None and not any(there(other) for other in TABLES if other != name):
-            require_conditional_writes(location)
-        DeltaTable.create(
-            location.table_uri(name),
-            arrow_schema(name),
-            mode="ignore",
-            configuration={META_TABLE: name, META_VERSION: str(TABLE_VERSION)},
-            storage_options=dict(location.options),
-            # The library would try again, and make the table anew on top of the other one's.
-            commit_properties=CommitProperties(max_commit_retries=0),
-            raise_if_key_not_exists=False,
-        )
-
-
-def _packed(rows: Any) -> str:
-    """A `pyarrow.Table` as text."""
-    import pyarrow as pa
-
-    sink = pa.BufferOutputStream()
-    with pa.ipc.new_stream(sink, rows.schema, options=pa.ipc.IpcWriteOptions(compression="zstd")) as writer:
-        writer.write_table(rows)
-    return b64encode(sink.getvalue()).decode()
-
-
-def _unpacked(text: str) -> Columns:
-    import pyarrow as pa
-
-    columns: Columns = pa.ipc.open_stream(b64decode(text)).read_all().to_pydict()
-    return columns
 
 
 def _check_readable(folder: str, shown: str) -> None:

@@ -47,7 +47,7 @@ def record_verdicts(
         columns = triage_columns(verdicts, tenant, seq)
         hook("before")
         try:
-            table.write(columns, TRIAGE, seq)
+            table.write(columns, {TRIAGE: seq})
         except CommitFailedError:
             time.sleep(random.uniform(0, _PAUSE_SECONDS_MAX) * min(turn + 1, 10))  # noqa: S311 - no secret is drawn
             table.refresh()

@@ -45,6 +45,10 @@ class Verdicts:
         settled, now = self._settled.get(target_id, {}), datetime.now(UTC)
         return frozenset(secret for secret, until in settled.items() if until is None or until > now)
 
+    def end_pause(self) -> None:
+        """Let the next question see what was decided until then."""
+        self._due = self._clock()
+
     def look_again(self) -> None:
         """Forget what was read: a secret that was decided on has another form now."""
         self._read = -1

@@ -42,6 +42,7 @@ class Session:
 
     def __init__(self, state: State, to: EventTopic | None = None) -> None:
         self.state = state
+        self._run_id = secrets.token_hex(_RUN_ID_BYTES)
         self._to = to
         self._started = datetime.now(UTC)
 
@@ -58,8 +59,7 @@ class Session:
         options = scan_policy(_NO_KEY, config.policy_text()).hex()
         wordless = detector.wordless if config.decode == "anchors" else frozenset[int]()
         running = Running(rules, sheet_of(rules, wordless), options)
-        run_id = secrets.token_hex(_RUN_ID_BYTES)
-        self.context = LaneContext(config.tenant, policy, rules.digest.hex(), run_id)
+        self.context = LaneContext(config.tenant, policy, rules.digest.hex(), self._run_id)
         state = self.state
         self.pending = Pending(state.folder, policy)
         self.memory = LakeMemory(
@@ -100,6 +100,13 @@ class Session:
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
         """Write the run's row; what is pending is over then, unless it is to be kept. Raises errors of the storage."""
+        self.memory.settle()
+        self.write_run(summary)
+        if not keep_pending and "interrupted" not in summary.losses:
+            self.pending.clear()
+
+    def write_run(self, summary: Summary) -> None:
+        """Write the run's row, unless it is there. Raises errors of the storage."""
         from gossip.connectors.lake.runs import write_run
 
         config = replace(self._config, tenant_key=_NO_KEY, cache_folder=None)
@@ -112,10 +119,7 @@ class Session:
             started_at=self._started,
             finished_at=datetime.now(UTC),
         )
-        self.memory.settle()
         write_run(self.state.lake, run, summary)
-        if not keep_pending and "interrupted" not in summary.losses:
-            self.pending.clear()
 
 
 def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
@@ -127,10 +131,13 @@ def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
 
 
 @contextmanager
-def held_state(folder: str, key: bytes | None, lake: str | None, storage: Iterable[str]) -> Iterator[State]:
+def held_state(
+    folder: str, key: bytes | None, lake: str | None, storage: Iterable[str], lanes: int | None = None
+) -> Iterator[State]:
     """Hold a state folder, made if it is not there, with its lake. Raises MisuseError.
 
-    `key`: of the file that the user named; `storage`: `--storage-option` as typed.
+    `key`: of the file that the user named; `storage`: `--storage-option` as typed; `lanes`: of a new lake,
+    if it is for a share.
     """
     from gossip.connectors.lake.location import location
     from gossip.connectors.state.folder import held, is_state, open_state
@@ -139,20 +146,20 @@ def held_state(folder: str, key: bytes | None, lake: str | None, storage: Iterab
     key, options = given_key(key), storage_options(storage)
     with held(folder):
         if lake is not None and not is_state(folder):
-            _refuse_unfit_store(location(lake, options))
+            _refuse_unfit_store(location(lake, options), lanes)
         yield open_state(folder, key=key, lake=lake, options=options)
 
 
-def _refuse_unfit_store(lake: Location) -> None:
+def _refuse_unfit_store(lake: Location, lanes: int | None) -> None:
     """Begin a lake at a URI before a new state is bound to it. Raises MisuseError for a store that cannot hold one."""
     from gossip.connectors.lake.conditional import UnfitStoreError
-    from gossip.connectors.lake.table import make_table
+    from gossip.connectors.lake.making import make_table
     from gossip.flows.process.child import run_in_child
     from gossip.flows.process.errors import ClusterError
 
     def begin() -> None:
         try:
-            make_table(lake, OCCURRENCES)
+            make_table(lake, OCCURRENCES, lanes)
         except GossipError as err:  # the run meets any other again, and a service has patience with it
             if isinstance(err, UnfitStoreError):
                 raise

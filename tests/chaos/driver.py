@@ -88,7 +88,7 @@ if __name__ == "__main__":
     GitSource.open = opening  # type: ignore[method-assign]
     source.open_file = unreadable
     CommitLane.__init__ = hooked  # type: ignore[method-assign]
-    commit.COMMIT_INTERVAL = timedelta(0)
+    commit.COMMIT_INTERVAL = commit.COMMIT_PAUSE_MAX = timedelta(0)
     follow.RETRY_SECONDS = float(os.environ.get("GOSSIP_TEST_RETRY", follow.RETRY_SECONDS))
     sys.argv[0] = "gossip"
     main()

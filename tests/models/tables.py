@@ -19,6 +19,7 @@ from deltalake.exceptions import CommitFailedError
 
 from gossip.connectors.lake import lane
 from gossip.connectors.lake.location import Location
+from gossip.connectors.lake.log import LaneNumbers
 from gossip.connectors.lake.table import LakeTable
 from gossip.connectors.lake.verdicts import Verdicts
 from gossip.schemas.tables import LEDGER, META_TABLE, META_VERSION, OCCURRENCES, TABLE_VERSION, arrow_schema
@@ -148,6 +149,8 @@ def in_memory() -> Iterator[None]:
         mock.patch("deltalake.DeltaTable", _open),
         mock.patch("deltalake.write_deltalake", _write),
         mock.patch.object(LakeTable, "dataset", lambda self, **_: self.delta),
+        mock.patch.object(LakeTable, "hold_rows"),
+        mock.patch.object(LaneNumbers, "of", lambda _self, delta, name: delta.transaction_version(name) or 0),
         mock.patch.object(Verdicts, "on", return_value=frozenset()),  # nobody decides anything
         mock.patch.object(lane, "datetime", SimpleNamespace(now=lambda _zone: START)),
     ):
@@ -163,6 +166,9 @@ class _Delta:
 
     def update_incremental(self) -> None:
         self.log = self.library.ask(Question("look", self.name))
+
+    def version(self) -> int:
+        return len(self.log)
 
     def transaction_version(self, app: str) -> int | None:
         return max((commit.seq for commit in self._commits() if commit.lane == app), default=None)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
 from itertools import product
 from typing import TYPE_CHECKING, Any
@@ -10,10 +11,10 @@ from unittest import mock
 import pytest
 from deltalake.exceptions import CommitFailedError
 
-from gossip.connectors.lake import written
+from gossip.connectors.lake import lane, written
 from gossip.connectors.lake.fence import FencedTables
+from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.memory import RememberedLane
 from gossip.connectors.lake.table import LakeTable
 from gossip.engine.memory.order import TargetProgress
 from gossip.engine.memory.target import TargetMemory
@@ -38,21 +39,21 @@ BACK = Model((Scan("a"), Scan("a", "xy", long=True), Scan("a")))
 RACE = Model((Scan("a"), Scan("a")), together=2)
 DAMAGE = Model((Scan("A", damaged=True), Scan("a")), together=2, overlap=False)
 MODELS = {
-    "again": (AGAIN, 341),
-    "partly": (PARTLY, 303),
-    "rules": (RULES, 302),
-    "back": (BACK, 567),
-    "damage": (DAMAGE, 701),
+    "again": (AGAIN, 229),
+    "partly": (PARTLY, 273),
+    "rules": (RULES, 150),
+    "back": (BACK, 360),
+    "damage": (DAMAGE, 563),
 }
 LARGE = {"race": (RACE, 103_453)}
 """Each with the number of its states: a search that sees fewer has lost some."""
 
 
-def ledger_first(write: Any, tables: Any, table: Any, rows: Any, seq: int, promise: Any = None) -> None:
+def ledger_first(write: Any, seqs: Any, table: Any, rows: Any, promise: Any = None) -> None:
     """Tables that take the two writes of a commit in the wrong order."""
     if promise is not None:
-        write(tables, tables.ledger, promise, seq)
-        write(tables, table, rows, seq, promise)
+        write(seqs, next(iter(seqs)).ledger, promise)
+        write(seqs, table, rows, promise)
 
 
 def without_earlier_rows(rows: Any, table: LakeTable, columns: tuple[str, ...], *rest: Any) -> Any:
@@ -66,8 +67,8 @@ def without_attempts(rows: Any, table: LakeTable, columns: tuple[str, ...], *res
 
 
 def uncommitted(compare: Any, *given: Any) -> None:
-    """A lane that does not commit when the head is compared."""
-    with mock.patch.object(RememberedLane, "commit"):
+    """A lane that leaves out what waits for its commit when the head is compared."""
+    with mock.patch.object(CommitLane, "buffered", return_value=defaultdict(list)):
         compare(*given)
 
 
@@ -77,8 +78,8 @@ def never_refused(perform: Any, commits: Commits, lake: Lake, question: Question
 
 
 FAULTS = (
-    (Fault("occurrences before the ledger", FencedTables, "write", ledger_first), ONCE),
-    (Fault("a commit promises its ledger rows", FencedTables, "write", lambda write, *given, **_: write(*given)), ONCE),
+    (Fault("occurrences before the ledger", lane, "write", ledger_first), ONCE),
+    (Fault("a commit promises its ledger rows", lane, "write", lambda write, *given, **_: write(*given)), ONCE),
     (Fault("the next execution keeps the promise", FencedTables, "keep_promises", lambda *_: None), ONCE),
     (Fault("a place has one unit", TargetMemory, "claim", lambda _claim, _target, record: record.findings), ONCE),
     (Fault("the end waits for all units", TargetProgress, "is_due", lambda *_: True), ONCE),
@@ -103,7 +104,7 @@ FAULTS = (
         ),
         BACK,
     ),
-    (Fault("the head is compared with what is durable", CommitLogic, "compare_head", uncommitted), RULES),
+    (Fault("the head is compared with all that was found", CommitLogic, "compare_head", uncommitted), RULES),
     (Fault("a unit is done once", written.Written, "is_done", lambda *_: False), DAMAGE),
     (Fault("Delta refuses the second of two", Commits, "perform", never_refused), RACE),
 )
@@ -152,13 +153,13 @@ def _told(steps: tuple[str, ...], place: Location) -> list[object]:
     told: list[object] = []
     for number, step in enumerate(steps, 1):
         who, _, what = step.partition(" ")
-        table, lane = (one, "lane") if who == "one" else (two, "other" if who == "other" else "lane")
+        table, name = (one, "lane") if who == "one" else (two, "other" if who == "other" else "lane")
         try:
             if what == "looks":
                 table.refresh()
             else:
-                table.append(arrow_schema(LEDGER).empty_table(), lane, number)
+                table.append(arrow_schema(LEDGER).empty_table(), {name: number})
         except CommitFailedError:
             told.append("refused")
-        told.append([table.lane_version(name) for name in ("lane", "other")])
+        told.append([table.lane_version(each) for each in ("lane", "other")])
     return told

@@ -64,6 +64,7 @@ class Seat:
         seat = cls.free[shape].pop() if cls.free[shape] else cls(shape, workers, me, execution.targets)
         seat.execution = execution
         vars(seat.memory).update(vars(execution.session.memory))
+        seat.memory._tables, seat.memory._asked = {}, set()  # as after a fork
         number = execution.rules
         seat.worker.__init__(  # type: ignore[misc]
             execution.config,

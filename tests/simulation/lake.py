@@ -36,7 +36,7 @@ class Trouble:
 
 @dataclass
 class Commit:
-    """One commit of a table's log."""
+    """What one commit of a table's log holds of one lane."""
 
     columns: Columns
     app_id: str
@@ -83,8 +83,12 @@ class MemoryTable:
         self._log = lake.logs[name]
         self.name = name
         self.shown = f"table {name}"
+        self.lanes = None
         self.seen = len(self._log)
         """How much of the log this sees."""
+
+    def hold_rows(self) -> None:
+        """All are in memory."""
 
     def refresh(self) -> None:
         """See the commits of others."""
@@ -95,17 +99,17 @@ class MemoryTable:
         """Number of the last commit of a lane, 0 where there is none."""
         return next((c.version for c in reversed(self._log[: self.seen]) if c.app_id == lane), 0)
 
-    def write(self, columns: Columns, app_id: str, version: int, promise: Columns | None = None) -> None:
-        """Commit rows."""
+    def write(self, columns: Columns, numbers: Mapping[str, int], promise: Columns | None = None) -> None:
+        """Commit rows, for all lanes or none."""
         pause()
         lake = self._lake
         lake.may_fail(lake.trouble.refused, self.name)
-        if any(commit.app_id == app_id for commit in self._log[self.seen :]):
-            raise CommitFailedError(f"a commit of {app_id} came first")
-        commit = Commit(columns, app_id, version, promise)
-        self._log.append(commit)
+        if any(commit.app_id in numbers for commit in self._log[self.seen :]):
+            raise CommitFailedError("a commit of one of the lanes came first")
+        for lane, seq in numbers.items():
+            self._log.append(Commit(_of_lane(columns, lane), lane, seq, promise and _of_lane(promise, lane)))
+            lake.told(self.name, self._log[-1])
         self.seen = len(self._log)
-        lake.told(self.name, commit)
         lake.may_fail(lake.trouble.unheard, self.name)
         pause()
 
@@ -132,6 +136,13 @@ class MemoryTable:
             wanted = [held[name] for name in columns]
             for at in chosen:
                 yield tuple(values[at] for values in wanted)
+
+
+def _of_lane(columns: Columns, lane: str) -> Columns:
+    if set(columns.get("lane", ())) <= {lane}:
+        return columns
+    own = [at for at, name in enumerate(columns["lane"]) if name == lane]
+    return {name: [values[at] for at in own] for name, values in columns.items()}
 
 
 def by_lane(log: list[Commit]) -> dict[str, list[Commit]]:

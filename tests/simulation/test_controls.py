@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+from datetime import timedelta
 from inspect import getsource
 from typing import TYPE_CHECKING, Any
 
@@ -12,7 +13,6 @@ import pytest
 from gossip.connectors.kafka.events import Outbox
 from gossip.connectors.lake import lane, written
 from gossip.connectors.lake.fence import FencedTables
-from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.memory import LakeMemory
 from gossip.connectors.lake.written import Written
 from gossip.engine.memory import plan, retractions
@@ -35,7 +35,7 @@ Patch = pytest.MonkeyPatch
 CONTENT = (Put(words=(0, 2)), Put(key=1, words=(1,)), Put(key=2, words=(3,)))
 NEW = tuple(Put(key=key, words=(5, 1)) for key in range(4))
 CUT_OFF = [
-    (Scan(), *NEW, Scan(seed=3, kill=pauses, zombie=True), *CONTENT, Scan(seed=4), Scan(seed=5))
+    (Scan(), *NEW, Scan(seed=7, kill=pauses, zombie=True), *CONTENT, Scan(seed=4), Scan(seed=5))
     for pauses in range(10, 30)
 ]
 CLEAN = tuple(Put(key=key, words=(5,)) for key in range(3))
@@ -44,37 +44,31 @@ UNREAD = tuple(Scan(seed=seed, unread=400_000) for seed in range(4))
 
 def numbers(patch: Patch) -> None:
     """Lanes that leave out a number."""
-    patch.setattr(FencedTables, "seq", property(lambda self: max(self._seen) + 2))
+    patch.setattr(FencedTables, "seq", property(lambda self: max(self.seen.values()) + 2))
 
 
 def promise(patch: Patch) -> None:
     """A ledger that gets other rows than were promised."""
-    write = FencedTables.write
+    write = lane.write
 
-    def worse(self: FencedTables, table: Any, rows: Any, *rest: Any, **more: Any) -> None:
+    def worse(seqs: Any, table: Any, rows: Any, *rest: Any, **more: Any) -> None:
         if table.name == LEDGER:
             rows = rows | {"findings": [count + 1 for count in rows["findings"]]}
-        write(self, table, rows, *rest, **more)
+        write(seqs, table, rows, *rest, **more)
 
-    patch.setattr(FencedTables, "write", worse)
+    patch.setattr(lane, "write", worse)
 
 
 def zombie(patch: Patch) -> None:
     """A lane that, where another execution has committed, takes the next number and goes on."""
 
-    def worse(self: FencedTables) -> None:
-        for table in (self.occurrences, self.ledger):
-            table.refresh()
-        self._seen = self.occurrences.lane_version(self.lane), self.ledger.lane_version(self.lane)
+    def worse(self: FencedTables, table: Any) -> str:
+        self.seen[table.name] = table.lane_version(self.lane)
+        return ""
 
-    patch.setattr(FencedTables, "check", worse)
-    commits = CommitLane.commit
-
-    def again(self: CommitLane) -> int:
-        worse(self.tables)
-        return commits(self)
-
-    patch.setattr(CommitLane, "commit", again)
+    patch.setattr(FencedTables, "moved", worse)
+    for name in ("COMMIT_INTERVAL", "COMMIT_PAUSE_MAX"):  # so that two executions take turns
+        patch.setattr(commit, name, timedelta(0))
 
 
 def replay(patch: Patch) -> None:
@@ -107,7 +101,7 @@ def order(patch: Patch) -> None:
 
 def early(patch: Patch) -> None:
     """A lane that says it has committed, and has not."""
-    patch.setattr(CommitLane, "commit", lambda _self: 0)
+    patch.setattr(LakeMemory, "commit", lambda _self, _lanes: None)
 
 
 def again(patch: Patch) -> None:
@@ -123,11 +117,7 @@ def orphan(patch: Patch) -> None:
 
 def error(patch: Patch) -> None:
     """A lane that sees others where there are none."""
-
-    def worse(self: FencedTables) -> None:
-        raise self.fenced("so it seems")
-
-    patch.setattr(FencedTables, "check", worse)
+    patch.setattr(FencedTables, "moved", lambda _self, _table: "so it seems")
 
 
 def hang(patch: Patch) -> None:

@@ -45,17 +45,31 @@ def test_promises(lake: Any) -> None:
         lake.table(LEDGER)
     first, second = lake.table(LEDGER, create=True), lake.table(LEDGER, create=True)
     assert (first.lane_version("a"), seen(first, "a")) == (0, [])
-    first.write(columns("a", 1, 1, 2), "a", 1)
+    first.write(columns("a", 1, 1, 2), {"a": 1})
     assert (first.lane_version("a"), second.lane_version("a")) == (1, 0)
     assert seen(first, "a") == [("unit-1", 1, 1, []), ("unit-2", 1, 2, [])]
     assert (seen(second, "a"), seen(first, "b")) == ([], [])
     with pytest.raises(CommitFailedError):
-        second.write(columns("a", 1, 3), "a", 1)
+        second.write(columns("a", 1, 3), {"a": 1})
     third = lake.table(LEDGER)
     second.refresh()
-    second.write(columns("a", 2, 3), "a", 2)
-    third.write(columns("b", 1, 4), "b", 1)  # has not seen the last commit, which is of another lane
+    second.write(columns("a", 2, 3), {"a": 2})
+    third.write(columns("b", 1, 4), {"b": 1})  # has not seen the last commit, which is of another lane
     assert (third.lane_version("a"), third.lane_version("b")) == (2, 1)
     assert seen(third, "a", seq=2) == [("unit-3", 2, 0, [])]
     assert seen(third, "a", status="scanned_clean", tenant="default") == [("unit-3", 2, 0, [])]
     assert sorted(third.rows(("unit_id",), "a", {}, {"unit-1", "unit-3"})) == [("unit-2",)]
+
+
+def test_several_lanes_in_one_commit(lake: Any) -> None:
+    """All of them are written, or none; each is promised its own rows."""
+    first, second = lake.table(LEDGER, create=True), lake.table(LEDGER, create=True)
+    of_a, of_b = columns("a", 1, 1), columns("b", 4, 2)
+    both = {name: of_a[name] + of_b[name] for name in of_a}
+    first.write(both, {"a": 1, "b": 4}, promise=both)
+    with pytest.raises(CommitFailedError):
+        second.write(both, {"b": 4, "c": 1})
+    second.refresh()
+    assert [second.lane_version(lane) for lane in "abc"] == [1, 4, 0]
+    assert (seen(second, "a"), seen(second, "b")) == ([("unit-1", 1, 1, [])], [("unit-2", 4, 2, [])])
+    assert [(seq, rows["unit_id"]) for seq, rows in second.promises("b", 3)] == [(4, ["unit-2"])]

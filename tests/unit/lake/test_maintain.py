@@ -99,7 +99,7 @@ def add_rows(place: Location, table: str, number: int, **changes: object) -> Non
     columns: Columns = ledger_columns(accepted, stamp) if table == LEDGER else occurrence_columns(accepted, stamp)
     columns |= {name: [value] for name, value in changes.items()}
     opened = LakeTable.open(place, table)
-    opened.append(arrow_table(table, columns), "lane-00", number)
+    opened.append(arrow_table(table, columns), {"lane-00": number})
 
 
 BROKEN: list[tuple[str, list[tuple[str, dict[str, object]]], dict[str, tuple[str, ...]]]] = [
@@ -325,8 +325,8 @@ def test_an_older_format_is_read_and_then_upgraded(tmp_path: Path) -> None:
     stamp = Stamp(context(), "lane-00", 1, START)
     accepted = Accepted(unit(1), [finding(1)], (), 1, Status.SCANNED_WITH_FINDINGS, 1)
     rows = arrow_table(OCCURRENCES, occurrence_columns([accepted], stamp))
-    LakeTable.open(where, OCCURRENCES).append(rows.drop_columns("unreachable"), "lane-00", 1)
-    LakeTable.open(where, LEDGER).append(arrow_table(LEDGER, ledger_columns([accepted], stamp)), "lane-00", 1)
+    LakeTable.open(where, OCCURRENCES).append(rows.drop_columns("unreachable"), {"lane-00": 1})
+    LakeTable.open(where, LEDGER).append(arrow_table(LEDGER, ledger_columns([accepted], stamp)), {"lane-00": 1})
     assert list(query(where, "SELECT unreachable FROM occurrences").rows()) == [(None,)]
     writer = lane(tmp_path)
     writer.add(unit(2, [finding(2, unreachable=True)]))

@@ -83,7 +83,7 @@ def test_what_others_write_meanwhile_is_upgraded_too(old: Location, monkeypatch:
 
     def replaced(table: LakeTable, rows: Any) -> None:
         while late:
-            old.table(OCCURRENCES).append(late.pop(), "lane-01", 1)
+            old.table(OCCURRENCES).append(late.pop(), {"lane-01": 1})
         write(table, rows)
 
     monkeypatch.setattr(LakeTable, "replace", replaced)
@@ -97,7 +97,7 @@ def test_an_earlier_gossip_that_never_rests(old: Location, monkeypatch: pytest.M
     upgrade = LakeTable.upgrade
 
     def upgraded(table: LakeTable) -> None:
-        old.table(OCCURRENCES).append(late, "lane-01", table.delta.version())
+        old.table(OCCURRENCES).append(late, {"lane-01": table.delta.version()})
         upgrade(table)
 
     monkeypatch.setattr(LakeTable, "upgrade", upgraded)

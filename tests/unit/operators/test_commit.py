@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
@@ -32,8 +33,8 @@ class _Lane:
         self._said.append(f"add {record.kind}")
         return News(record.findings)
 
-    def commit(self) -> None:
-        self._said.append("commit")
+    def close(self) -> None:
+        self._said.append("close")
 
     def forget(self, target_id: str) -> None:
         self._said.append("forget")
@@ -50,6 +51,9 @@ class _Memory:
 
     def drop(self, unit_id: str) -> None:
         self.said.append("drop")
+
+    def commit(self, lanes: Iterable[_Lane]) -> None:
+        self.said.append("commit")
 
     def lane(self, number: int) -> _Lane:
         self.said.append("open")

@@ -1,0 +1,88 @@
+"""The numbers of a table's lanes, read from its log once for all of them.
+
+The Delta library tells the number of one lane by reading the log since its last checkpoint, anew for each question.
+https://github.com/delta-io/delta/blob/master/PROTOCOL.md#transaction-identifiers
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from deltalake import DeltaTable
+
+    from gossip.connectors.lake.storage import Storage
+
+CHECKPOINT_COMMITS = 20
+"""Of a new table, so many lie between two checkpoints: whoever opens it reads those after the last one."""
+_READS_AT_ONCE = 16
+
+
+class LaneNumbers:
+    """The last commit of each lane in one table. Where the log is not as our writers leave it, the library is asked."""
+
+    def __init__(self, location: Storage, table: str) -> None:
+        self._location = location
+        self._table = table
+        self._version = -1
+        self._numbers: dict[str, int] | None = {}
+        """At that version of the table; None where they could not be read."""
+
+    def of(self, delta: DeltaTable, lane: str) -> int:
+        """The number of a lane in the table as `delta` sees it, 0 for none. Raises what the library does."""
+        version = delta.version()
+        if version != self._version:
+            self._numbers, self._version = self._at(version), version
+        return (delta.transaction_version(lane) or 0) if self._numbers is None else self._numbers.get(lane, 0)
+
+    def written(self, version: int, numbers: Mapping[str, int]) -> None:
+        """A commit of ours has brought the table to a version: if none came between, it need not be read."""
+        if self._numbers is not None and version == self._version + 1:
+            self._numbers, self._version = {**self._numbers, **numbers}, version
+
+    def _at(self, version: int) -> dict[str, int] | None:
+        import pyarrow as pa
+
+        known, numbers = (-1, {}) if self._numbers is None else (self._version, dict(self._numbers))
+        try:
+            if version - known > CHECKPOINT_COMMITS and (last := self._last_checkpoint()) > known:
+                if last > version:
+                    return None
+                known, numbers = last, self._checkpoint(last)
+            later = range(known + 1, version + 1)
+            with ThreadPoolExecutor(_READS_AT_ONCE) as pool:
+                for entry in (map if self._location.local else pool.map)(self._entry, later):
+                    numbers |= entry
+        except (OSError, ValueError, KeyError, pa.ArrowException):
+            return None  # the library reads checkpoints in parts, and says why a store does not answer
+        return numbers
+
+    def _last_checkpoint(self) -> int:
+        with suppress(FileNotFoundError), self._open("_last_checkpoint") as file:
+            return int(json.loads(file.read())["version"])
+        return -1
+
+    def _checkpoint(self, version: int) -> dict[str, int]:
+        import pyarrow.parquet as pq
+
+        with self._open(f"{version:020d}.checkpoint.parquet") as file:
+            actions = pq.ParquetFile(file, pre_buffer=True).read(["txn"])["txn"].drop_null()
+        return {action["appId"]: action["version"] for action in actions.to_pylist()}
+
+    def _entry(self, version: int) -> dict[str, int]:
+        with self._open(f"{version:020d}.json") as file:
+            actions = [json.loads(line).get("txn") for line in file.read().splitlines() if b'"txn"' in line]
+        return {action["appId"]: action["version"] for action in actions if action}
+
+    def _open(self, name: str) -> Any:
+        system, root = self._filesystem
+        return system.open_input_file(f"{root}/{self._table}/_delta_log/{name}")
+
+    @cached_property
+    def _filesystem(self) -> tuple[Any, str]:
+        return self._location.filesystem()
