@@ -13,17 +13,17 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import islice
 
 from bytewax.inputs import FixedPartitionedSource
 
 from gossip.operators.pace import NAP_SECONDS, PacedPartition
 from gossip.operators.planners import BATCH_UNITS, PLANNERS_MAX
-from gossip.operators.plans import Planned, planned, reason_of
+from gossip.operators.plans import Planned, planned, unreadable
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
-from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, Target
 
 LOOKS_AT_ONCE = 8
@@ -43,7 +43,7 @@ _QUIET_NAP_SECONDS = 0.05
 
 
 @dataclass(slots=True)
-class _Followed:
+class Followed:
     """What a planner knows of one of its targets."""
 
     index: int
@@ -64,16 +64,18 @@ class FollowSource(FixedPartitionedSource[Planned, None]):
     def __init__(self, worker: Worker, rounds: Rounds) -> None:
         self._worker = worker
         self._rounds = rounds
-        self._pool: ThreadPoolExecutor | None = None
+
+    @cached_property
+    def _pool(self) -> ThreadPoolExecutor:
+        """The threads that the planners of a process share. They begin after the fork."""
+        return ThreadPoolExecutor(LOOKS_AT_ONCE, thread_name_prefix="look")
 
     def list_parts(self) -> list[str]:
         """As many planners as targets, up to PLANNERS_MAX."""
         return [f"planner-{n:02d}" for n in range(min(PLANNERS_MAX, len(self._worker.config.targets)))]
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> FollowPartition:
-        """The planner of one partition. Those of a process share its threads, which begin here, after the fork."""
-        if self._pool is None:
-            self._pool = ThreadPoolExecutor(LOOKS_AT_ONCE, thread_name_prefix="look")
+        """The planner of one partition."""
         targets = self._worker.config.targets
         planner = int(for_part.removeprefix("planner-"))
         own = targets[planner :: min(PLANNERS_MAX, len(targets))]
@@ -97,15 +99,14 @@ class FollowPartition(PacedPartition[Planned]):
         self._submit = submit
         self._clock = clock
         self._jitter = jitter
-        now = clock()
-        self._targets = [_Followed(t.index, float(t.option("interval", str(INTERVAL_SECONDS))), now) for t in targets]
+        self._targets = {target.index: self._followed(target) for target in targets}
         self._plans: deque[Iterator[Planned]] = deque()
 
     def batch(self) -> list[Planned]:
         """A few units of a target that is being planned. Raises StopIteration once the rounds are stopped."""
         if self._rounds.stopping:
             raise StopIteration
-        for followed in self._targets:
+        for followed in list(self._targets.values()):
             self._advance(followed)
         if not self._plans:
             return []
@@ -119,9 +120,9 @@ class FollowPartition(PacedPartition[Planned]):
         """No pause while there is something to plan."""
         if self._plans:
             return 0.0
-        if any(followed.look for followed in self._targets):
+        if any(followed.look for followed in self._targets.values()):
             return _LOOKING_SECONDS
-        idle = [followed.due for followed in self._targets if not followed.running]
+        idle = [followed.due for followed in self._targets.values() if not followed.running]
         wait = max(0.0, min(idle) - self._clock()) if idle else _RUNNING_SECONDS
         return min(wait, _IDLE_SECONDS if len(idle) == len(self._targets) else _RUNNING_SECONDS)
 
@@ -132,7 +133,10 @@ class FollowPartition(PacedPartition[Planned]):
     def snapshot(self) -> None:
         """Nothing to resume from: the ledger says what is done."""
 
-    def _advance(self, followed: _Followed) -> None:
+    def _followed(self, target: Target) -> Followed:
+        return Followed(target.index, float(target.option("interval", str(INTERVAL_SECONDS))), self._clock())
+
+    def _advance(self, followed: Followed) -> None:
         if followed.running:
             if not self._rounds.running(followed.index):
                 self._ended(followed)
@@ -145,27 +149,29 @@ class FollowPartition(PacedPartition[Planned]):
             assert look is not None, "who follows targets has a way to look at them"
             followed.look = self._submit(lambda: look(target))
 
-    def _looked(self, followed: _Followed, look: Future[bytes]) -> None:
+    def _looked(self, followed: Followed, look: Future[bytes]) -> None:
         followed.look = None
-        index = followed.index
         try:
             found = look.result()
         except (GossipError, OSError) as err:
-            loss = Loss("unreadable", self._worker.config.targets[index].name, reason_of(err))
-            self._begin(followed, iter([PlanReport(index, 0, 0, 0, (loss,))]))
+            self._unreachable(followed, err)
             return
         if found == followed.fingerprint:
             followed.due = self._clock() + followed.interval * self._jitter()
             return
         followed.fingerprint = found
-        self._begin(followed, planned(self._worker, index))
+        self._begin(followed, planned(self._worker, followed.index))
 
-    def _begin(self, followed: _Followed, plan: Iterator[Planned]) -> None:
+    def _unreachable(self, followed: Followed, err: GossipError | OSError) -> None:
+        loss = unreadable(self._worker.config.targets[followed.index].name, err)
+        self._begin(followed, iter([PlanReport(followed.index, 0, 0, 0, (loss,))]))
+
+    def _begin(self, followed: Followed, plan: Iterator[Planned]) -> None:
         followed.running = True
         self._rounds.begin(followed.index)
         self._plans.append(plan)
 
-    def _ended(self, followed: _Followed) -> None:
+    def _ended(self, followed: Followed) -> None:
         followed.running = False
         wait = followed.interval
         if self._rounds.lost(followed.index):

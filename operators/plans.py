@@ -31,9 +31,7 @@ def planned(worker: Worker, target: int) -> Iterator[Planned]:
                 histories += 1
             yield item
     except (GossipError, OSError) as err:
-        name = worker.tools.name(target)
-        loss = Loss("unreadable", name, reason_of(err).removeprefix(f"{name}: "))
-        yield PlanReport(target, units, histories, size, (loss,))
+        yield PlanReport(target, units, histories, size, (unreadable(worker.tools.name(target), err),))
 
 
 def _plan(worker: Worker, target: int) -> Iterator[Planned]:
@@ -57,6 +55,11 @@ def known(worker: Worker, target: int) -> LedgerState:
         return recalled
     item = worker.tools.item(target).hex()
     return worker.memory.known(item, lane_of(item, worker.memory.lanes))
+
+
+def unreadable(name: str, err: Exception) -> Loss:
+    """The loss of a whole target."""
+    return Loss("unreadable", name, reason_of(err).removeprefix(f"{name}: "))
 
 
 def reason_of(err: Exception) -> str:

@@ -125,8 +125,69 @@ class EventReporter:
         self._waiting = []
 
 
+Staged = tuple[str, str, str]
+"""An event that waits for its commit: the id of its occurrence, its key and its value."""
+
+
+def staged(findings: Iterable[Finding]) -> list[Staged]:
+    """The events of findings, as JSON can hold them."""
+    events = ((finding.occurrence_id, event_of(finding)) for finding in findings)
+    return [(name, (event.key or b"").decode(), (event.value or b"").decode()) for name, event in events]
+
+
+class LaneSender:
+    """Sends the events of one lane, each commit's in a transaction with a token. Making one fences the last one of
+    the same name. Raises errors of ours.
+    """
+
+    def __init__(self, to: EventTopic, name: str, hook: Callable[[str], None] = lambda _point: None) -> None:
+        self._to = to
+        self._name = name
+        self._hook = hook
+        with to.kafka_errors():
+            self._producer: Any = to.producer(name)
+
+    def send(self, token: str, events: Iterable[Staged]) -> None:
+        """Send all of the events and store the token, or do neither."""
+        from kafka.structs import OffsetAndMetadata
+
+        address = self._to.topic.address
+        outgoing = [Outgoing(key.encode(), value.encode(), EVENT_HEADERS, -1) for _, key, value in events]
+        # The offset is no place in the topic: the token beside it is what counts. A group of its own for each lane.
+        position = {self._place(): OffsetAndMetadata(0, token, -1)}
+        with self._to.kafka_errors():
+            self._hook("before-send")
+            self._producer.begin_transaction()
+            self._to.send(self._producer, outgoing)
+            within(lambda: self._producer.send_offsets_to_transaction(position, self._name), address)
+            self._hook("before-end")
+            within(self._producer.commit_transaction, address)
+            self._hook("after-end")
+
+    def last_token(self) -> str:
+        """That of the last transaction; empty for none."""
+        with self._to.kafka_errors():
+            consumer = self._to.client.consumer(self._name)
+            try:
+                found = consumer.committed(self._place(), metadata=True, timeout_ms=BLOCK_MS)
+            finally:
+                consumer.close(autocommit=False)
+        return found.metadata if found is not None else ""
+
+    def close(self) -> None:
+        """Let go of the connection."""
+        if self._producer is not None:
+            let_go(self._producer)
+            self._producer = None
+
+    def _place(self) -> Any:
+        from kafka import TopicPartition
+
+        return TopicPartition(self._to.topic.address.topic, 0)
+
+
 class Outbox:
-    """What one lane sends. `written` says what the lake has of a commit.
+    """What one lane of a state folder sends. `written` says what the lake has of a commit.
 
     Opening it sends what an earlier execution had committed and not sent. One execution at a time may hold a lane's;
     the next one fences it. Fault model: the process may end at any instruction.
@@ -141,17 +202,14 @@ class Outbox:
         hook: Callable[[str], None] = lambda _point: None,
     ) -> None:
         self._to = to
-        self._folder = os.path.join(folder, FOLDER)
         self._lane = lane
-        self._hook = hook
-        os.makedirs(self._folder, exist_ok=True)
-        self._name = f"gossip-{_own_id(self._folder)}-{lane:04d}"
-        self._producer: Any = None
-        self._staged: tuple[str, list[Outgoing]] | None = None
+        folder = os.path.join(folder, FOLDER)
+        os.makedirs(folder, exist_ok=True)
+        self._path = os.path.join(folder, f"lane-{lane:04d}.json")
+        self._staged: tuple[str, list[Staged]] | None = None
+        self._sender = LaneSender(to, f"gossip-{_own_id(folder)}-{lane:04d}", hook)
         try:
-            with to.kafka_errors():
-                self._producer = to.producer(self._name)
-                self._recover(written)
+            self._recover(written)
         except BaseException:
             self.close()
             raise
@@ -159,83 +217,40 @@ class Outbox:
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
         """What the lake's next commit, of this number, will add. Durable when this returns."""
         assert self._staged is None, "what was staged before was sent"
-        wanted = self._to.wanted(findings)
-        if not wanted:
+        events = staged(self._to.wanted(findings))
+        if not events:
             return
         token = secrets.token_hex(_ID_BYTES)
-        events = [event_of(finding) for finding in wanted]
-        lines = [
-            [finding.occurrence_id, (event.key or b"").decode(), (event.value or b"").decode()]
-            for finding, event in zip(wanted, events, strict=True)
-        ]
-        path = self._path()
-        with open(f"{path}.new", "w", encoding="utf-8") as file:
-            json.dump({"token": token, "seq": seq, "events": lines}, file)
+        with open(f"{self._path}.new", "w", encoding="utf-8") as file:
+            json.dump({"token": token, "seq": seq, "events": events}, file)
             file.flush()
             os.fsync(file.fileno())
-        os.replace(f"{path}.new", path)
+        os.replace(f"{self._path}.new", self._path)
         self._staged = token, events
 
     def publish(self) -> None:
         """Send what was staged: its commit is in the lake. Raises errors of ours; what is not sent is sent later."""
         if self._staged is not None:
-            with self._to.kafka_errors():
-                self._send(*self._staged)
+            self._sender.send(*self._staged)
+            os.unlink(self._path)
             self._staged = None
 
     def close(self) -> None:
         """Let go of the connection."""
-        if self._producer is not None:
-            let_go(self._producer)
-            self._producer = None
-
-    def _send(self, token: str, events: Sequence[Outgoing]) -> None:
-        from kafka import TopicPartition
-        from kafka.structs import OffsetAndMetadata
-
-        self._hook("before-send")
-        self._producer.begin_transaction()
-        self._to.send(self._producer, events)
-        # The offset is no place in the topic: the token beside it is what counts. A group of its own for each lane.
-        place = TopicPartition(self._to.topic.address.topic, 0)
-        position = {place: OffsetAndMetadata(0, token, -1)}
-        within(lambda: self._producer.send_offsets_to_transaction(position, self._name), self._to.topic.address)
-        self._hook("before-end")
-        within(self._producer.commit_transaction, self._to.topic.address)
-        self._hook("after-end")
-        os.unlink(self._path())
+        self._sender.close()
 
     def _recover(self, written: Callable[[int, int], set[str]]) -> None:
         """Send what was staged if the lake has it and the topic has not."""
         try:
-            with open(self._path(), encoding="utf-8") as file:
+            with open(self._path, encoding="utf-8") as file:
                 said = json.load(file)
         except FileNotFoundError:
             return
         there = written(self._lane, said["seq"])
-        events = [
-            Outgoing(key.encode(), value.encode(), EVENT_HEADERS, -1)
-            for name, key, value in said["events"]
-            if name in there
-        ]
-        if events and self._last_token() != said["token"]:
-            self._send(said["token"], events)
-        else:
-            os.unlink(self._path())
-
-    def _last_token(self) -> str:
-        from kafka import TopicPartition
-
-        consumer = self._to.client.consumer(self._name)
-        try:
-            place = TopicPartition(self._to.topic.address.topic, 0)
-            found = consumer.committed(place, metadata=True, timeout_ms=BLOCK_MS)
-        finally:
-            consumer.close(autocommit=False)
-        return found.metadata if found is not None else ""
-
-    def _path(self) -> str:
-        return os.path.join(self._folder, f"lane-{self._lane:04d}.json")
+        events = [event for event in said["events"] if event[0] in there]
+        if events and self._sender.last_token() != said["token"]:
+            self._sender.send(said["token"], events)
+        os.unlink(self._path)
 
 
 def staged_lanes(folder: str) -> list[int]:

@@ -86,6 +86,11 @@ def is_state(folder: str) -> bool:
     return os.path.exists(os.path.join(folder, _FORMAT))
 
 
+def has_key(folder: str) -> bool:
+    """Whether a tenant key lies in a folder."""
+    return os.path.exists(os.path.join(folder, _KEY))
+
+
 def lake_of(folder: str, options: Mapping[str, str] | None = None) -> Location:
     """The lake of a state folder; nothing is made. Raises MisuseError."""
     with _explained(folder):

@@ -43,6 +43,7 @@ class EventKind(Enum):
     RUN_CANCELLED = "run-cancelled"
     ACQUIRED = "acquired"
     RENEWED = "renewed"
+    RELEASED = "released"
     CHECKPOINTED = "checkpointed"
     COMPLETED = "completed"
     FAILED = "failed"

@@ -79,6 +79,15 @@ def renew(shard: Shard, lease: Lease, now: int, duration: int) -> tuple[Outcome,
     return Outcome(new, events=(_event(EventKind.RENEWED, new, now),)), replace(lease, deadline=deadline)
 
 
+def release(shard: Shard, lease: Lease, now: int) -> Outcome:
+    """Give the shard back before its deadline: anybody may acquire it at once. Raises what `renew` does."""
+    check_time(now)
+    _check_tenant(shard, lease.tenant)
+    _check_lease(shard, lease, now)
+    new = replace(shard, hold=None)
+    return Outcome(new, events=(_event(EventKind.RELEASED, new, now),))
+
+
 def checkpoint(shard: Shard, lease: Lease, now: int, op: int, cursor: Cursor) -> Outcome:
     """Store how far the work got, and forget earlier failures. Raises what `check_advance` does, OpIdConflictError, and
     what `renew` does.

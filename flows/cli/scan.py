@@ -20,11 +20,12 @@ from gossip.schemas.options import options_of
 
 @click.command()
 @click.argument("targets", nargs=-1, metavar="TARGET...")
+@click.option("--targets", "lists", multiple=True, metavar="FILE", help="More targets, one a line of FILE.")
 @click.option("-v", "--verbose", is_flag=True, help="All detail, a block for each secret of a file: -f text.")
 @click.option("--json", "as_json", is_flag=True, help="One JSON object a line: -f jsonl.")
 @declared({name: one for name, one in options_of(ScanOptions).items() if name not in DETECTION_OPTIONS})
 @detection_options("scan")
-def scan(*, verbose: bool, as_json: bool, **values: object) -> None:
+def scan(*, lists: tuple[str, ...], verbose: bool, as_json: bool, **values: object) -> None:
     """Scan each TARGET once: a file, a folder, a Git repository (also by URL), or - for standard input.
 
     A Git worktree's target is its whole history (every blob reachable from any ref) and the files that no commit
@@ -33,17 +34,41 @@ def scan(*, verbose: bool, as_json: bool, **values: object) -> None:
 
     With --state a scan can be stopped in any way and goes on when it is started again. It reports what this run found;
     `gossip findings --state DIR` shows what all runs found.
+
+    With --share, any number of machines run the same line and fill one lake; it ends on each when all is done.
     """
     settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
-    from gossip.flows.scan.command import run_scan
-
     options = ScanOptions(**values)  # type: ignore[arg-type]
+    if lists:
+        options = replace(options, targets=(*options.targets, *(name for path in lists for name in _listed(path))))
     if not options.targets:
         if not (options.staged or options.since is not None or not options.history):
             raise click.UsageError("Missing argument 'TARGET...': a path (. is here), a URL or - for standard input.")
         options = replace(options, targets=(os.curdir,))  # the repository that one stands in
     options = replace(options, fmt=_format(options, verbose=verbose, as_json=as_json))
-    sys.exit(run_scan(_with_state(options)))
+    sys.exit(_run(_with_state(options)))
+
+
+def _run(options: ScanOptions) -> int:
+    if options.share is not None:
+        from gossip.flows.share.scan import run_shared_scan
+
+        return run_shared_scan(options)
+    if options.lease is not None or options.same_paths:
+        raise MisuseError("--lease and --same-paths are for a scan on several machines: give --share NAME too")
+    from gossip.flows.scan.command import run_scan
+
+    return run_scan(options)
+
+
+def _listed(path: str) -> list[str]:
+    """The targets in a file of `--targets`. Raises MisuseError."""
+    from gossip.flows.targets.naming import names_in
+
+    names = names_in("/dev/stdin" if path == "-" else path)
+    if not names:
+        raise MisuseError(f"--targets {path}: names no target; write one a line")
+    return [os.path.expanduser(name) for name in names]
 
 
 def _format(options: ScanOptions, *, verbose: bool, as_json: bool) -> str | None:

@@ -17,8 +17,7 @@ from functools import cache
 from multiprocessing.process import BaseProcess
 from typing import TypeVar, cast
 
-from gossip.flows.process.errors import ClusterError, describe, root_cause
-from gossip.schemas.errors import RetryableError
+from gossip.flows.process.errors import ClusterError, error_of
 
 X = TypeVar("X")
 
@@ -73,7 +72,7 @@ def run_in_child(work: Callable[[], X], meanwhile: Callable[[], object] = lambda
         theirs.send((work(), None))
 
     def failed(err: BaseException) -> None:
-        theirs.send((None, (describe(err), not isinstance(root_cause(err), RetryableError))))
+        theirs.send((None, error_of(err)))
 
     with ours, child("gossip-aside", succeed, failed) as process:
         theirs.close()
@@ -84,8 +83,7 @@ def run_in_child(work: Callable[[], X], meanwhile: Callable[[], object] = lambda
             process.join()
             raise ClusterError(f"a process beside ended with status {process.exitcode}") from None
     if failure is not None:
-        text, lasting = failure
-        raise ClusterError(text, lasting=lasting)
+        raise failure
     return cast("X", result)
 
 

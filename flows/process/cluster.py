@@ -25,7 +25,7 @@ from bytewax.dataflow import Dataflow
 
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.connections import guarded
-from gossip.flows.process.errors import ClusterError, Interrupted, describe, interruptible, root_cause
+from gossip.flows.process.errors import ClusterError, Interrupted, describe, interruptible, kind_of, root_cause
 from gossip.flows.process.tuning import leave_worker_alone, settle_heap
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError
 from gossip.schemas.protocols import ResultWriter
@@ -229,9 +229,9 @@ def _child_main(number: int, addresses: list[str], make_flow: FlowFactory, write
     cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
 
 
-def _error_message(err: BaseException) -> tuple[str, bool]:
-    """What a child says of its error: one line, and whether it would happen again."""
-    return describe(err), isinstance(root_cause(err), PermanentError | MisuseError)
+def _error_message(err: BaseException) -> tuple[str, bool, str]:
+    """What a child says of its error: one line, whether it would happen again, and its kind."""
+    return describe(err), isinstance(root_cause(err), PermanentError | MisuseError), kind_of(err)
 
 
 def _follow(
@@ -262,8 +262,8 @@ def _follow(
                 if farewell is not None:
                     farewell.hear(value)
             else:
-                text, lasting = value
-                raise ClusterError(_first_error(text, child, children), lasting=lasting)
+                text, lasting, of_kind = value
+                raise ClusterError(_first_error(text, child, children), lasting=lasting, kind=of_kind)
 
 
 def _first_error(text: str, child: _Child, children: list[_Child]) -> str:

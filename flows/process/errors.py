@@ -7,18 +7,20 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from gossip.schemas.errors import GossipError, Interruption
+from gossip.schemas.errors import GossipError, Interruption, RetryableError
 
 
 class ClusterError(GossipError):
     """A process of the cluster failed. The text is that process's own error.
 
-    `lasting`: it says of itself that the same would happen again.
+    `lasting`: it says of itself that the same would happen again. `kind`: the class of its error, if that was one of
+    ours; a process that was killed or ran into a bug has none.
     """
 
-    def __init__(self, text: str, *, lasting: bool = False) -> None:
+    def __init__(self, text: str, *, lasting: bool = False, kind: str = "") -> None:
         super().__init__(text)
         self.lasting = lasting
+        self.kind = kind
 
 
 class Interrupted(Interruption):
@@ -34,6 +36,20 @@ def describe(err: BaseException) -> str:
     err = root_cause(err)
     text = str(err) if isinstance(err, GossipError) else f"{type(err).__name__}: {err}"
     return " ".join(text.split())
+
+
+def error_of(err: BaseException) -> ClusterError:
+    """What a child tells its parent of an exception. All but a RetryableError would happen again."""
+    cause = root_cause(err)
+    if isinstance(cause, ClusterError):
+        return cause
+    return ClusterError(describe(err), lasting=not isinstance(cause, RetryableError), kind=kind_of(err))
+
+
+def kind_of(err: BaseException) -> str:
+    """The `kind` of a ClusterError for an exception."""
+    cause = root_cause(err)
+    return type(cause).__name__ if isinstance(cause, GossipError) else ""
 
 
 def root_cause(err: BaseException) -> BaseException:

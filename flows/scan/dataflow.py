@@ -81,12 +81,21 @@ def build_flow(worker: Worker, writer: Callable[[], ResultWriter]) -> Dataflow:
     return flow
 
 
+def cluster_flow(worker: Worker, writer: Callable[[], ResultWriter], number: int) -> Dataflow:
+    """The flow of one process of a local cluster."""
+    worker.in_cluster(number)
+    return build_flow(worker, writer)
+
+
 def _planners(worker: Worker) -> Source[Planned]:
     if worker.rounds is None:
         return PlannerSource(worker)
     from gossip.operators.follow import FollowSource
+    from gossip.operators.taking_turns import TurnSource
 
-    return FollowSource(worker, worker.rounds)
+    if worker.turns is None:
+        return FollowSource(worker, worker.rounds)
+    return TurnSource(worker, worker.rounds, worker.turns)
 
 
 def flow(*paths: str, format: str | None = None, output: str | None = None, **options: Any) -> Dataflow:  # noqa: A002

@@ -59,13 +59,12 @@ def _run_flow(
     worker: Worker, report: RunReport, processes: int, started: Callable[[], None], profiles: Profiles | None
 ) -> None:
     from gossip.flows.process.cluster import run_cluster, run_single, supported
-    from gossip.flows.scan.dataflow import build_flow
+    from gossip.flows.scan.dataflow import build_flow, cluster_flow
 
     def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
         if profiles is not None:
             profiles.own.restart()
-        worker.in_cluster(number)
-        return build_flow(worker, writer)
+        return cluster_flow(worker, writer, number)
 
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in worker.config.targets):
         worker.for_cluster(processes)

@@ -58,9 +58,19 @@ class ScanOptions(Detection):
     )
     no_state: bool = option(False, "--no-state", f"Scan everything and remember nothing, whatever ${VARIABLE} says.")
     lake: str | None = option(
-        None, "--lake", "With --state: where findings are kept; default: DIR/lake.", metavar="URI"
+        None, "--lake", "With --state or --share: where findings are kept; default: DIR/lake.", metavar="URI"
     )
     storage_options: tuple[str, ...] = option((), "--storage-option", STORAGE_HELP, metavar="KEY=VALUE")
+    share: str | None = option(
+        None, "--share", "Divide the targets among all machines that run this line; with --lake.", metavar="NAME"
+    )
+    lease: str | None = option(
+        None,
+        "--lease",
+        "With --share: after how long a silent machine's work is taken over; default: 60s.",
+        metavar="TIME",
+    )
+    same_paths: bool = option(False, "--same-paths", "With --share: all machines see the same at the targets' paths.")
     exit_zero: bool = option(False, "--exit-zero", "Exit with 0, not 1, when there are findings.")
     quiet: bool = option(False, "-q --quiet", "No progress bar and no summary.")
     no_progress: bool = option(False, "--no-progress", "No progress bar.")

@@ -96,9 +96,21 @@ def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None 
             raise MisuseError("--lake is for a remembered scan: give --state DIR too")
         yield None
         return
+    check_remembered(options, config)
+    from gossip.flows.run.session import Session, held_state
+
+    key = config.tenant_key if options.tenant_key_file is not None else None
+    with held_state(options.state, key, options.lake, options.storage_options) as state:
+        yield Session(state, to)
+
+
+def check_remembered(options: ScanOptions, config: ScanConfig) -> None:
+    """Raise MisuseError for what a state cannot remember."""
+    assert options.state is not None
+    flag = "--state" if options.share is None else "--share"
     for wrong, name in ((options.staged, "--staged"), (options.since is not None, "--since")):
         if wrong:
-            raise MisuseError(f"--state and {name} exclude each other: a remembered scan knows itself what is new")
+            raise MisuseError(f"{flag} and {name} exclude each other: a remembered scan knows itself what is new")
     for target in config.targets:
         if target.kind == "stdin":
             raise MisuseError(
@@ -108,11 +120,6 @@ def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None 
             raise MisuseError(
                 f"--state {options.state}: lies in the target {target.name}; choose a folder elsewhere, or --no-state"
             )
-    from gossip.flows.run.session import Session, held_state
-
-    key = config.tenant_key if options.tenant_key_file is not None else None
-    with held_state(options.state, key, options.lake, options.storage_options) as state:
-        yield Session(state, to)
 
 
 def _within(folder: str, target: str) -> bool:

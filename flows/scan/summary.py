@@ -26,8 +26,11 @@ def say_summary(
     options: ScanOptions,
     known: KnownSecrets | None,
     listing: ListReporter | None,
+    next_steps: list[str] | None = None,
 ) -> None:
-    """Say what was scanned, found, left out and lost; to somebody at a terminal also what to do next."""
+    """Say what was scanned, found, left out and lost; to somebody at a terminal also what to do next. `next_steps` are
+    said in the place of that, to everybody.
+    """
     summary, rows = report.summary, listing.rows if listing is not None else []
     brief = listing is not None and not options.everything
     shown = Shown(
@@ -45,7 +48,9 @@ def say_summary(
         complete = _sees_all(options) and not known.unseen(options.targets, summary)
         tell(known.said(advice.baseline_check(), complete=complete))
     lines = [*advice.unused(), *advice.state()]
-    if is_terminal(sys.stdout):
+    if next_steps is not None:
+        lines += next_steps
+    elif is_terminal(sys.stdout):
         lines += advice.next_step(summary, cut=brief and len(rows) > ROWS_SHOWN)
     tell("".join(f"{line}\n" for line in lines))
 

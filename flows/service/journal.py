@@ -52,11 +52,13 @@ class _Round:
     losses: set[tuple[str, str]] = field(default_factory=set)
 
 
-def _say_losses(name: str, losses: list[Loss]) -> None:
+def say_losses(name: str, losses: list[Loss]) -> None:
+    """Log what was lost of a target."""
     for loss in losses[:LOSSES_SAID_MAX]:
         detail = f": {loss.detail}" if loss.detail else ""
         what = "not forwarded" if loss.kind in REFUSALS else "not scanned"
-        log(f"{name}: {what}: {loss.kind} {loss.where}{detail}", "warning", target=name, kind=loss.kind)
+        where = "" if loss.where == name else f" {loss.where}"
+        log(f"{name}: {what}: {loss.kind}{where}{detail}", "warning", target=name, kind=loss.kind)
     for kind, more in Counter(loss.kind for loss in losses[LOSSES_SAID_MAX:]).items():
         log(f"{name}: and {more:,} more: {kind}", "warning", target=name, kind=kind)
 
@@ -90,7 +92,7 @@ class Journal:
         if len(current.losses) < LOSSES_REMEMBERED_MAX:
             current.losses.update((loss.kind, loss.where) for loss in result.losses)
         result.losses = [loss for loss in result.losses if (loss.kind, loss.where) not in lasting]
-        _say_losses(self._names[target], result.losses)
+        say_losses(self._names[target], result.losses)
         self._metrics.take(result)
         current.totals.add(result.totals)
         before = self._report.levels.copy()

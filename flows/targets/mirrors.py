@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import threading
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -46,6 +46,14 @@ def is_waiting(target: Target) -> bool:
     return bool(target.option(REMOTE))
 
 
+def remotes_of(config: ScanConfig, typed: Iterable[str]) -> dict[int, Remote]:
+    """By index: the targets that are to be fetched, with the logins of their URLs as they were `typed`."""
+    named: dict[str, Remote] = {}
+    for remote in map(parse_remote, filter(is_remote, typed)):
+        named.setdefault(remote.identity, remote)
+    return {t.index: named[parse_remote(t.location).identity] for t in config.targets if is_waiting(t)}
+
+
 @contextmanager
 def fetched(
     config: ScanConfig,
@@ -62,17 +70,14 @@ def fetched(
     if not waiting:
         yield config
         return
-    named: dict[str, Remote] = {}
-    for remote in map(parse_remote, filter(is_remote, typed)):
-        named.setdefault(remote.identity, remote)
-    with _folder(state) as folder:
-        done = _fetch_all(waiting, named, folder, show)
+    with temporary_folder() if state is None else nullcontext(os.path.join(state, MIRRORS_FOLDER)) as folder:
+        done = _fetch_all(waiting, remotes_of(config, typed), folder, show)
         yield replace(config, targets=tuple(done.get(target.index, target) for target in config.targets))
 
 
 def _fetch_all(
     targets: list[Target],
-    remotes: dict[str, Remote],
+    remotes: dict[int, Remote],
     folder: str,
     show: Callable[[str, Progress | None], None],
 ) -> dict[int, Target]:
@@ -90,8 +95,7 @@ def _fetch_all(
             while not stop.is_set():
                 target = todo.get_nowait()
                 try:
-                    remote = remotes[parse_remote(target.location).identity]
-                    done.put((target.index, _fetch(target, remote, folder, show, stop)))
+                    done.put((target.index, _fetch(target, remotes[target.index], folder, show, stop)))
                 except BaseException as err:
                     done.put((target.index, err))
 
@@ -142,11 +146,8 @@ def _fetch(
 
 
 @contextmanager
-def _folder(state: str | None) -> Iterator[str]:
-    """Where mirrors are kept: in the state, or for this process alone."""
-    if state is not None:
-        yield os.path.join(state, MIRRORS_FOLDER)
-        return
+def temporary_folder() -> Iterator[str]:
+    """Where mirrors are kept without a state: for this run alone."""
     import shutil
     import tempfile
 

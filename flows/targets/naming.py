@@ -14,6 +14,15 @@ if TYPE_CHECKING:
 
 STDIN = "-"
 _WANTS = {"since": "--since", "staged": "--staged", "checkout": "--no-history"}
+LIST_BYTES_MAX = 64 << 20
+
+
+def names_in(path: str) -> list[str]:
+    """The targets in a file that has one a line, and perhaps comments. Raises MisuseError."""
+    from gossip.engine.usertext import read_text
+
+    lines = (line.strip() for line in read_text(path, most=LIST_BYTES_MAX, names=True).split("\n"))
+    return [line for line in lines if line and not line.startswith("#")]
 
 
 def distinct(paths: Iterable[str]) -> list[str]:

@@ -69,6 +69,10 @@ class WatchFile(_DetectionKeys):
     events: str | None = None
     to: str | None = None
     kafka: dict[str, str] = Field(default_factory=dict)
+    lake: str | None = Field(None, min_length=1)
+    share: str | None = Field(None, coerce_numbers_to_str=True)
+    lease: Duration | None = None
+    same_paths: bool = False
 
     def detection(self, **changed: Any) -> dict[str, Any]:
         """The values of the keys that say how to detect."""

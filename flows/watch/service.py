@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import signal
 import time
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -21,35 +21,35 @@ from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.detector import build_detector, build_first_look
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
-from gossip.flows.scan.dataflow import build_flow
+from gossip.flows.scan.dataflow import cluster_flow
+from gossip.flows.service.background import UPKEEP_SECONDS, Background, measure_lake, tidy_lake
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log, log_failure
 from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
+from gossip.flows.share.machine import Machine
+from gossip.flows.share.session import WATCH, SharedSession
+from gossip.flows.targets.looks import Looks, twins
 from gossip.flows.targets.sources import open_source
-from gossip.flows.watch.background import Background, measure_lake, tidy_lake
-from gossip.flows.watch.looks import Looks, twins
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.push_events import follow_pushes
 from gossip.flows.watch.settings import WatchSettings, load_settings
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
-from gossip.schemas.errors import GossipError, RetryableError
+from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from bytewax.dataflow import Dataflow
+    from collections.abc import Sequence
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
     from gossip.engine.detect.detector import Detector
     from gossip.flows.service.endpoint import MetricsPage
-    from gossip.schemas.protocols import Reporter, ResultWriter
+    from gossip.schemas.protocols import Reporter
+    from gossip.schemas.results import Result
 
 LOOK_SECONDS = 30.0
 """Between two lookups of what the settings' globs name; changes of the settings' own files are seen within a second."""
-UPKEEP_SECONDS = 300.0
 GAUGES_SECONDS = 60.0
 """Between two looks at the lake for metrics; each takes a process and a query."""
 FIRST_GAUGES_SECONDS = 2.0
@@ -71,6 +71,8 @@ class Watch(Service):
         self._processes = options.jobs or usable_cpus()
         self._settings = load_settings(self._path, tenant_key=state.tenant_key)
         """Of the cluster that runs; while it drains, of the next one."""
+        share = self._settings.share
+        self._machine = None if share is None else Machine(share, state, self.say)
         self._signature: tuple[object, ...] = ()
         self._bad: object = None
         """Signature of settings that could not be loaded, so that it is said once."""
@@ -105,7 +107,7 @@ class Watch(Service):
         looks = Looks(settings.config, settings.remotes, self._state.folder)
         config = looks.config
         detector = build_detector(config)
-        session = Session(self._state, self._topic(settings))
+        session = self._session(settings)
         session.begin(config, detector)
         session.send_rest()
         session.pending.clear_others()
@@ -129,22 +131,38 @@ class Watch(Service):
         self.show()
         self._signature = settings.signature()
         self._announce(settings, detector)
-
-        def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
-            worker.in_cluster(number)
-            return build_flow(worker, writer)
-
         journal = Journal(report, names, quiet=self.quiet, metrics=self.metrics)
         pushes = partial(follow_pushes, settings, config.targets, rounds)
         try:
-            with child("gossip-events", pushes, log_failure("read events")) if settings.events else nullcontext():
-                self.supervise(self._processes, rounds, make_flow, journal.write)
+            with (
+                child("gossip-events", pushes, log_failure("read events")) if settings.events else nullcontext(),
+                self._sharing(worker, looks, session),
+            ):
+                self.supervise(self._processes, rounds, partial(cluster_flow, worker), partial(self._write, journal))
         finally:
             report.close()
             self._upkeep.wait(_END_SECONDS)
             self._upkeep.start("write the run's row", lambda: session.end(report.summary, keep_pending=True))
             self._upkeep.wait(_END_SECONDS)
         return True
+
+    def _session(self, settings: WatchSettings) -> Session:
+        if self._machine is None:
+            return Session(self._state, self._topic(settings))
+        session = self._machine.join(self._topic(settings), WATCH)
+        self._state = session.state
+        return session
+
+    def _sharing(self, worker: Worker, looks: Looks, session: Session) -> AbstractContextManager[None]:
+        if self._machine is None:
+            return nullcontext()
+        assert isinstance(session, SharedSession)
+        return self._machine.keeping(worker, looks, session, once=False, last=lambda: self.stopped is not None)
+
+    def _write(self, journal: Journal, result: Result) -> None:
+        if self._machine is not None:
+            self._machine.count(result)
+        journal.write(result)
 
     def _topic(self, settings: WatchSettings) -> EventTopic | None:
         """Where findings are sent to. Raises ClusterError: a cluster that does not answer now may do so later."""
@@ -165,31 +183,41 @@ class Watch(Service):
 
     def tick(self, now: float) -> None:
         """Measure and tidy the lake, and look at the settings, each when it is due."""
-        if self.page is not None and now >= self._gauges_due:
+        if self._machine is not None:
+            self._machine.tick()
+        keeps_lake = self._machine is None or self._machine.standing.first
+        if keeps_lake and self.page is not None and now >= self._gauges_due:
             measured = self.metrics.gauges.get()[0]
             self._gauges_due = now + (GAUGES_SECONDS if measured else FIRST_GAUGES_SECONDS)
             self._gauges.start("measure the lake", lambda: measure_lake(self._state, self.metrics.gauges))
         if self.draining:
             return
-        unparked = unparked_of(self._state.folder)
-        if unparked != self._state.unparked:
-            self._state = replace(self._state, unparked=unparked)
+        if self._unparked():
             self.drain()
             return
         if now >= self._look_due or self._settings.signature() != self._signature:
             self._look_due = now + LOOK_SECONDS
             self._look()
-        if now >= self._upkeep_due:
+        if keeps_lake and now >= self._upkeep_due:
             self._upkeep_due = now + UPKEEP_SECONDS
             vacuum = now >= self._vacuum_due
             if self._upkeep.start("keep the lake tidy", lambda: tidy_lake(self._state, vacuum=vacuum)) and vacuum:
                 self._vacuum_due = now + VACUUM_SECONDS
+
+    def _unparked(self) -> bool:
+        """Whether somebody has forgiven units their attempts since the cluster began."""
+        if self._machine is not None:
+            return self._machine.standing.unparked
+        before, self._state = self._state, replace(self._state, unparked=unparked_of(self._state.folder))
+        return self._state.unparked != before.unparked
 
     def _look(self) -> None:
         """Load the settings again; if they differ and can be used, let the cluster end for them."""
         signature = self._settings.signature()
         try:
             found = load_settings(self._path, tenant_key=self._state.tenant_key)
+            if (found.lake, found.share) != (self._settings.lake, self._settings.share):
+                raise MisuseError("lake, share, lease and same_paths change only when the watch is started anew")
             rules_changed = signature != self._signature and found.config.rules is not None
             same = found.plan() == self._settings.plan()
             if same and not rules_changed:

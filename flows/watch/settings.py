@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
-from gossip.engine.usertext import read_text
 from gossip.flows.run.baseline import known_secrets
 from gossip.flows.run.config import scan_config
+from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.naming import STDIN, distinct
+from gossip.flows.targets.naming import STDIN, distinct, names_in
 from gossip.flows.watch.file import Entry, WatchFile, read_watch_file
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import MisuseError
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
     from gossip.connectors.git.remote.urls import Remote
     from gossip.flows.run.baseline import KnownSecrets
+    from gossip.schemas.units import Target
 
-LIST_BYTES_MAX = 64 << 20
 _GLOB = re.compile(r"[*?\[]")
 
 
@@ -49,6 +49,9 @@ class WatchSettings:
     """Address of a topic that findings are sent to."""
     known: KnownSecrets | None = field(default=None, repr=False)
     """What is not reported: the baseline."""
+    lake: str | None = None
+    share: ShareSettings | None = None
+    """These two hold from the start of a watch to its end."""
 
     def plan(self) -> tuple[object, ...]:
         """Differs when a cluster that runs by it has to end for another one."""
@@ -110,7 +113,22 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
         tuple(sorted(said.kafka.items())),
         said.to,
         known,
+        said.lake if said.lake is None or "://" in said.lake else os.path.join(base, os.path.expanduser(said.lake)),
+        _share(path, said, targets),
     )
+
+
+def _share(path: str, said: WatchFile, targets: list[Target]) -> ShareSettings | None:
+    if said.share is None:
+        if said.lease is not None or said.same_paths:
+            raise MisuseError(f"{path}: lease and same_paths are for a watch on several machines: give share too")
+        return None
+    try:
+        share = ShareSettings(said.share, said.lease or LEASE_SECONDS, said.same_paths)
+        share.check(targets, "same_paths: true")
+    except MisuseError as err:
+        raise MisuseError(f"{path}: {err}") from err
+    return share
 
 
 def _known(said: WatchFile, base: str, files: list[str], tenant_key: bytes | None) -> KnownSecrets | None:
@@ -141,10 +159,8 @@ def _names(entry: Entry, base: str, files: list[str]) -> Iterator[str]:
         return
     listed = os.path.join(base, os.path.expanduser(entry.file or ""))
     files.append(listed)
-    for line in read_text(listed, most=LIST_BYTES_MAX, names=True).split("\n"):
-        name = line.strip()
-        if name and not name.startswith("#"):
-            yield from _expanded(name, base)
+    for name in names_in(listed):
+        yield from _expanded(name, base)
 
 
 def _expanded(name: str, base: str) -> Iterator[str]:

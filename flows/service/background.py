@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gossip.connectors.state.folder import State, unparked_of
+from gossip.connectors.state.folder import State
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.service.log import log_failure
 from gossip.flows.service.metrics import LakeGauges
@@ -12,6 +12,9 @@ from gossip.flows.service.metrics import LakeGauges
 if TYPE_CHECKING:
     from collections.abc import Callable
     from multiprocessing.process import BaseProcess
+
+UPKEEP_SECONDS = 300.0
+"""Between two looks whether the lake needs tidying."""
 
 
 class Background:
@@ -45,7 +48,7 @@ def measure_lake(state: State, gauges: LakeGauges) -> None:
 
     try:
         files, size = sizes(state.lake)
-        gauges.put(parked=len(parked_units(state.lake, unparked_of(state.folder))), files=files, size=size)
+        gauges.put(parked=len(parked_units(state.lake, state.unparked)), files=files, size=size)
     except LakeMissingError:
         return  # nothing was committed yet
 

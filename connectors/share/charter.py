@@ -1,0 +1,78 @@
+"""What the machines of a share must agree on. The first one writes it down, and each later one compares."""
+
+from __future__ import annotations
+
+import json
+import re
+import secrets
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field
+from datetime import UTC, datetime
+
+from gossip.connectors.share.records import decoded
+from gossip.connectors.share.store import OvertakenError, Store, require_conditions
+from gossip.schemas.errors import MisuseError
+
+FORMAT = 1
+LANES = 256
+"""Of a lake that a share begins. No more machines than lanes have work."""
+_FILE = "share.json"
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+_DIFFERENCES = {
+    "kind": "is that of a {kind}; choose another name",
+    "tenant_key_id": "has another tenant key; give all machines the same one (--tenant-key-file, GOSSIP_TENANT_KEY)",
+    "policy": "was begun with other rules, options or another version of Gossip; use the same, or choose another name",
+    "targets": "was begun with other targets; give all machines the same list, or choose another name",
+    "to": "sends findings to another place; give all machines the same --to, or choose another name",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Charter:
+    """The terms of a share. Those of a watch have no policy, targets and topic: each machine keeps to its own file."""
+
+    kind: str
+    """`scan` or `watch`."""
+    lanes: int
+    tenant_key_id: str
+    policy: str = ""
+    targets: str = ""
+    """A digest."""
+    to: str = ""
+    id: str = field(default_factory=lambda: secrets.token_hex(16))
+    """Of a scan's run too."""
+    begun: str = field(default_factory=lambda: datetime.now(UTC).isoformat())
+    format: int = FORMAT
+
+
+def folder_of(name: str) -> str:
+    """Where in the lake a share lies. Raises MisuseError for what is no name."""
+    if not _NAME.fullmatch(name):
+        raise MisuseError(f"share {name!r}: a name has 1 to 64 letters, digits, dots, dashes and underscores")
+    return f"_share/{name}"
+
+
+def read_charter(store: Store) -> Charter | None:
+    """The terms of a share; None where there is no share. Raises errors of ours."""
+    found = store.get(_FILE)
+    if found is None:
+        return None
+    with decoded(store, _FILE, found.data) as said:
+        if said["format"] > FORMAT:
+            raise MisuseError(f"{store.shown}: format {said['format']} is newer than this Gossip knows; update Gossip")
+        return Charter(**said)
+
+
+def agreed(store: Store, own: Charter) -> Charter:
+    """The terms of a share, which are `own` if it is new. Raises MisuseError where they differ, and errors of ours."""
+    found = read_charter(store)
+    if found is None:
+        require_conditions(store)
+        with suppress(OvertakenError):
+            store.put(_FILE, json.dumps(asdict(own), indent=1).encode(), None)
+            return own
+        return agreed(store, own)
+    for name, what in _DIFFERENCES.items():
+        if getattr(found, name) != getattr(own, name):
+            raise MisuseError(f"{store.shown}: this share {what.format(kind=found.kind)}")
+    return found

@@ -1,0 +1,93 @@
+"""The machines of a share: each writes a record of its own, as a sign of life and for `gossip status`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import asdict, dataclass
+
+from gossip.connectors.share.records import decoded, encoded, machine_id
+from gossip.connectors.share.store import OvertakenError, Store
+
+FOLDER = "machines"
+FORGOTTEN_SECONDS = 86400.0
+"""The record of a watch's machine that has been silent for so long is removed."""
+STAMP_SECONDS = 1.5
+"""By so much a store's time of writing may be off though its clock is ours: some tell whole seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class MachineRecord:
+    """What a machine says of itself."""
+
+    name: str
+    lease: float
+    """Seconds after which it counts as gone, unless it has written again."""
+    lanes: int
+    targets: int
+    """These two of the whole share, by its list; the next three are its own work."""
+    rounds: int = 0
+    bytes: int = 0
+    findings: int = 0
+    seconds: float = 0.0
+    """Since it was started."""
+    left: bool = False
+
+
+class Presence:
+    """One machine among the others, and the store's clock. `steady` never steps. Methods raise errors of ours."""
+
+    def __init__(self, store: Store, owner: int, steady: Callable[[], float] = time.monotonic) -> None:
+        self._store = store
+        self.id = machine_id(owner)
+        self._steady = steady
+        self._offset = time.time() - steady()
+        self._tag: str | None = None
+        self._written: dict[str, float] = {}
+        """By machine: when it last wrote."""
+
+    def now(self) -> float:
+        """Seconds since the epoch, by the store's clock: that is the one which all machines have."""
+        return self._steady() + self._offset
+
+    def write(self, record: MachineRecord) -> None:
+        """Give a sign of life, and learn of the others and of the time."""
+        before = time.time()
+        self._put(encoded(asdict(record)))
+        after, steady = time.time(), self._steady()
+        self._written = {name: listed.modified for name, listed in self._store.listed(FOLDER).items()}
+        stamp = self._written.get(self.id, after)
+        self._offset = (after if before - STAMP_SECONDS <= stamp <= after + STAMP_SECONDS else stamp) - steady
+
+    def living(self, lease: float) -> list[str]:
+        """Ids of the machines that gave a sign of life within a lease before this one's last, sorted."""
+        since = self._written.get(self.id, 0) - lease - STAMP_SECONDS
+        return sorted({self.id, *(name for name, written in self._written.items() if written >= since)})
+
+    def forget_the_dead(self) -> None:
+        """Remove the records of machines that are long gone."""
+        for name, written in self._written.items():
+            if written < self.now() - FORGOTTEN_SECONDS:
+                self._store.delete(f"{FOLDER}/{name}")
+
+    def leave(self) -> None:
+        """Let the others know at once that there is one fewer."""
+        self._store.delete(f"{FOLDER}/{self.id}")
+
+    def _put(self, data: bytes) -> None:
+        name = f"{FOLDER}/{self.id}"
+        try:
+            self._tag = self._store.put(name, data, self._tag)
+        except OvertakenError:  # by this machine's last cluster
+            found = self._store.get(name)
+            self._tag = self._store.put(name, data, found.tag if found else None)
+
+
+def read_machine(store: Store, machine: str) -> MachineRecord | None:
+    """The record of a machine, by its id; None where it is gone. Raises errors of ours."""
+    name = f"{FOLDER}/{machine}"
+    found = store.get(name)
+    if found is None:
+        return None
+    with decoded(store, name, found.data) as said:
+        return MachineRecord(**said)

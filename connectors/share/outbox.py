@@ -1,0 +1,82 @@
+"""The outbox of a lane that machines share: what is staged lies in the share, so that any of them can send it.
+
+A machine that was taken for dead may go on at any moment. So no staging replaces another, none is removed before its
+commit is decided, and the topic's group holds the number of the last commit that was sent, whoever sent it.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from contextlib import closing
+
+from gossip.connectors.kafka.events import EventTopic, LaneSender, Staged, staged
+from gossip.connectors.share.records import decoded, encoded, name_of
+from gossip.connectors.share.store import Store
+from gossip.schemas.finding import Finding
+
+
+class SharedOutbox:
+    """An `Outbox`. `share`: its id; `written` says what the lake has of a commit. Methods raise errors of ours.
+
+    It is connected only while it sends: a machine may hold hundreds of lanes.
+    """
+
+    def __init__(
+        self, to: EventTopic, store: Store, share: str, lane: int, written: Callable[[int, int], set[str]]
+    ) -> None:
+        self._to = to
+        self._store = store
+        self._lane = lane
+        self._written = written
+        self._name = f"gossip-{share}-{name_of(lane)}"
+        self._folder = f"outbox/{name_of(lane)}"
+        self._resumed = False
+        self._staged: tuple[LaneSender, int, str, list[Staged]] | None = None
+
+    def stage(self, seq: int, findings: Iterable[Finding]) -> None:
+        """What the lake's next commit, of this number, will add. What earlier holders left is sent first."""
+        if not self._resumed:
+            self.send_rest(seq)
+            self._resumed = True
+        if events := staged(self._to.wanted(findings)):
+            name = f"{self._folder}/{seq}-{secrets.token_hex(8)}"
+            # Connected before the commit: whoever finds that in the lake and sends its events fences this sender.
+            self._staged = LaneSender(self._to, self._name), seq, name, events
+            self._store.put(name, encoded({"events": events}), None)
+
+    def publish(self) -> None:
+        """Send what was staged: its commit is in the lake."""
+        if self._staged is not None:
+            sender, seq, name, events = self._staged
+            sender.send(str(seq), events)
+            self.close()
+            self._store.delete(name)
+
+    def close(self) -> None:
+        """Let go of the connection."""
+        if self._staged is not None:
+            self._staged[0].close()
+            self._staged = None
+
+    def send_rest(self, decided_below: int = 0) -> None:
+        """Send what was staged and committed, and not sent. Commits below a number are known to be in the lake."""
+        stagings = defaultdict(list)
+        for name in self._store.listed(self._folder):
+            stagings[int(name.partition("-")[0])].append(f"{self._folder}/{name}")
+        for seq, names in sorted(stagings.items()):
+            there = self._written(self._lane, seq)
+            if events := {event[0]: event for name in names for event in self._read(name) if event[0] in there}:
+                with closing(LaneSender(self._to, self._name)) as sender:
+                    if int(sender.last_token() or 0) < seq:
+                        sender.send(str(seq), list(events.values()))
+            for name in names if there or seq < decided_below else ():
+                self._store.delete(name)
+
+    def _read(self, name: str) -> list[Staged]:
+        found = self._store.get(name)
+        if found is None:
+            return []  # its holder has sent it meanwhile
+        with decoded(self._store, name, found.data) as said:
+            return [(occurrence, key, value) for occurrence, key, value in said["events"]]

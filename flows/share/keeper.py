@@ -1,0 +1,236 @@
+"""The keeper of a machine's leases: it claims lanes as the machine gets through them, gives their targets to the
+planners, renews, and completes or releases.
+
+It has a process of its own, which lives as long as one cluster: no slow output holds up a renewal, and the libraries
+of the stores stay out of the process that forks.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from gossip.connectors.share.leases import Leases
+from gossip.connectors.share.records import LaneRecord
+from gossip.flows.process.errors import error_of
+from gossip.flows.share.holding import Holding
+from gossip.operators.turns import Turn
+from gossip.schemas.errors import GossipError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+    from gossip.operators.rounds import Rounds
+    from gossip.operators.turns import Turns
+    from gossip.schemas.units import Target
+
+RENEWALS = 3
+"""In the time of one lease."""
+LOOK_SECONDS = 2.0
+"""Between two looks for a free lane, of a machine that could do more."""
+_REQUESTS_AT_ONCE = 16
+_WITHDRAWAL_SECONDS = 0.2
+"""A planner that saw a target's turn just before it was withdrawn has begun its round by then."""
+
+
+@dataclass(frozen=True, slots=True)
+class Work:
+    """What a keeper hands out, and what it asks of its machine."""
+
+    lanes: Mapping[int, Sequence[Target]]
+    rounds: Rounds
+    turns: Turns
+    window: int
+    """Targets that are fetched and scanned at once."""
+    lease: float
+    hungry: Callable[[], bool] = lambda: True
+    """Whether so few units wait that the machine is not better left without another lane."""
+    near: Callable[[Target], bool] = lambda _target: False
+    """Whether a target's mirror is here."""
+    settle: Callable[[int], None] = lambda _lane: None
+    """Ends what a lane's earlier holders have left: a half-written commit, events that were not sent."""
+    scanned: Callable[[Target], None] = lambda _target: None
+    """Is told of a scan's target that has ended."""
+    say: Callable[[str], None] = lambda _text: None
+
+
+class Keeper:
+    """`step` is called again and again. It raises errors of ours; after a RetryableError it may go on."""
+
+    def __init__(self, machine: str, leases: Leases, work: Work, clock: Callable[[], float] = time.monotonic) -> None:
+        self.held: dict[int, Holding] = {}
+        self.living: Sequence[str] = [machine]
+        self.quota = len(work.lanes)
+        """Lanes that this machine is to hold at most."""
+        self.finished = False
+        """All lanes of a scan have ended, on whatever machine."""
+        self.completed = 0
+        self._machine, self._leases, self._work, self._clock = machine, leases, work, clock
+        self._requests = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
+        self._settler = ThreadPoolExecutor(1)
+        self._settling: dict[int, Future[None]] = {}
+        self._alone: tuple[Holding, int] | None = None
+        self._free: Iterator[int] = iter(())
+        self._look_due = 0.0
+
+    @property
+    def busy(self) -> bool:
+        """Whether the next step should come soon."""
+        return self._work.turns.once or not all(each.done and each.leaving is None for each in self.held.values())
+
+    def renew(self) -> None:
+        """Move the deadlines of all lanes."""
+        self._for_each(self._write, self.held)
+
+    def step(self) -> None:
+        """Do what has become possible."""
+        now = self._clock()
+        for lane, holding in list(self.held.items()):
+            for target in holding.follow(now):
+                self._work.scanned(target)
+            if lane in self._settling and self._settling[lane].done():
+                self._settled(lane)
+            if lane not in self._settling:
+                self._let_go(lane, holding, now)
+        if self._work.rounds.stopping or not self._suspect_has_ended():
+            return
+        staying = [holding for holding in self.held.values() if holding.leaving is None]
+        for holding in staying[self.quota :]:
+            holding.withdraw(now)
+        # One claim in a step: renewals must not wait for many.
+        if self._give_turns() and len(self.held) < self.quota and self._work.hungry():
+            self._claim(now)
+
+    def close(self, *, crashed: bool) -> None:
+        """Give all lanes back, as far as the store lets: the cluster has ended. `crashed`: a worker of it has died."""
+
+        def release(lane: int) -> None:
+            holding = self.held[lane]
+            holding.follow(self._clock())
+
+            def change(record: LaneRecord) -> LaneRecord:
+                noted = holding.noted(record)
+                return noted.after_death() if crashed else replace(noted, under_way=())
+
+            with suppress(GossipError):  # its lease will end
+                self._leases.release(lane, change, holding.cursor())
+
+        self._for_each(release, self.held)
+
+    def _for_each(self, do: Callable[[int], None], lanes: Iterable[int]) -> None:
+        begun = [self._requests.submit(do, lane) for lane in lanes]
+        for error in [each.exception() for each in begun]:
+            if error is not None:
+                raise error
+
+    def _settled(self, lane: int) -> None:
+        """The lane is of no use where settling has failed: that ends the cluster."""
+        if (error := self._settling.pop(lane).exception()) is not None:
+            raise error_of(error) from error
+
+    def _settle(self, lane: int) -> None:
+        self._settling[lane] = self._settler.submit(self._work.settle, lane)
+
+    def _write(self, lane: int) -> None:
+        holding = self.held[lane]
+        holding.stored(self._leases.renew(lane, holding.noted, holding.cursor()))
+
+    def _let_go(self, lane: int, holding: Holding, now: float) -> None:
+        """Complete a scan's lane whose targets have ended; release a watch's that was withdrawn, once it is quiet."""
+        work = self._work
+        if work.turns.once and holding.done:
+            if holding.turn is Turn.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
+                holding.turn = Turn.NONE
+                self._settle(lane)
+                return
+            self._leases.complete(lane, holding.noted, holding.cursor())
+            self.completed += 1
+        elif holding.leaving is not None and now > holding.leaving + _WITHDRAWAL_SECONDS and holding.quiet:
+            self._leases.release(lane, lambda record: replace(holding.noted(record), under_way=()))
+        else:
+            return
+        del self.held[lane]
+        work.turns.change_hands(lane)
+        if not self.held:
+            self._look_due = 0.0
+
+    def _give_turns(self) -> bool:
+        """Give waiting targets to the planners; whether there is room for more."""
+        room = self._work.window - sum(holding.load for holding in self.held.values())
+        for lane, holding in self.held.items():
+            if lane in self._settling:
+                room -= 1
+                continue
+            while room > 0 and (name := holding.next_name) is not None:
+                assert holding.record is not None
+                if holding.record.suspects(name):
+                    self._try_alone(holding, name)
+                    return False
+                if name not in holding.record.under_way:
+                    self._write(lane)
+                holding.give_turn(holding.take_next())
+                room -= 1
+        self._work.turns.let_all_begin()
+        return room > 0
+
+    def _try_alone(self, holding: Holding, name: str) -> None:
+        """Scan a target beside which two machines have died, and nothing else: a third death is then its own."""
+        turns = self._work.turns
+        if any(other.runs() for other in self.held.values()):
+            return
+        turns.hold_back()
+        if self._work.rounds.quiet:
+            holding.accused = name
+            self.renew()
+            self._work.say(f"{name}: two machines died while it was under way; it is scanned alone")
+            self._alone = holding, holding.take_next()
+            turns.hold_back(but=self._alone[1])
+            holding.give_turn(self._alone[1])
+
+    def _suspect_has_ended(self) -> bool:
+        if self._alone is not None and not self._alone[0].runs(self._alone[1]):
+            self._alone = None
+        return self._alone is None
+
+    def _claim(self, now: float) -> None:
+        lane = next(self._free, None)
+        if lane is None and now >= self._look_due:
+            self._look_due = now + min(LOOK_SECONDS, self._work.lease / RENEWALS)
+            self._leases.look()
+            self._free = self._candidates()
+            lane = next(self._free, None)
+        if lane is None:
+            return
+        work = self._work
+        holding = Holding(self._machine, work.lanes[lane], work.rounds, work.turns, work.lease / RENEWALS)
+        claim = self._leases.claim(lane, holding.begin)
+        if claim is None:  # another machine is working its way through these
+            self._free = self._candidates()
+            return
+        holding.stored(claim.record)
+        self.held[lane] = holding
+        if claim.had:
+            holding.turn = Turn.TAKEN_OVER
+            self._settle(lane)
+        if claim.expired:
+            work.say(f"lane {lane} is taken over from a machine that fell silent")
+
+    def _candidates(self) -> Iterator[int]:
+        """Free lanes: first those whose mirrors are here, then those that cost no request to ask about.
+
+        Each machine goes on from a lane of its own choice: they seldom meet, and a commit's file holds few lanes'
+        ranges.
+        """
+        leases, work = self._leases, self._work
+        lanes = sorted(work.lanes.keys() - self.held.keys())
+        first = random.choice([at for at, lane in enumerate(lanes) if leases.untouched(lane)] or [0])  # noqa: S311
+        lanes = lanes[first:] + lanes[:first]
+        lanes.sort(key=lambda lane: (not work.near(work.lanes[lane][0]), not leases.untouched(lane)))
+        for lane in lanes:
+            if leases.free(lane) and not leases.record(lane).leaves_to_others(self._machine, self.living):
+                yield lane
+        self.finished = work.turns.once and not self.held and all(leases.record(n).shard.terminal for n in work.lanes)

@@ -1,0 +1,179 @@
+"""This machine as a member of a share: it joins before each cluster, and has a keeper beside it.
+
+This process forks, so it never asks the store itself.
+"""
+
+from __future__ import annotations
+
+import multiprocessing
+import secrets
+import socket
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from gossip.connectors.lake.fence import FencedError
+from gossip.connectors.lake.making import make_table
+from gossip.connectors.share.charter import LANES, Charter, agreed, folder_of
+from gossip.connectors.share.leases import LostLaneError
+from gossip.connectors.share.machines import MachineRecord
+from gossip.connectors.share.opening import store_of
+from gossip.connectors.share.parked import read_unparked
+from gossip.connectors.state import folder
+from gossip.engine.identity import tenant_key_id
+from gossip.flows.process.child import end_child, run_in_child, start_child
+from gossip.flows.process.errors import ClusterError, error_of
+from gossip.flows.run.keys import open_tenant_key
+from gossip.flows.share.keeper import Work
+from gossip.flows.share.keeping import Closing, Keeping, Member, Standing
+from gossip.flows.share.session import SCAN, SharedSession
+from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_lane
+from gossip.operators.shared import shared_counters
+from gossip.operators.turns import Turns
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.results import TargetEnd
+from gossip.schemas.tables import OCCURRENCES
+
+if TYPE_CHECKING:
+    from multiprocessing.connection import Connection
+
+    from gossip.connectors.kafka.events import EventTopic
+    from gossip.connectors.state.folder import State
+    from gossip.flows.targets.looks import Looks
+    from gossip.operators.worker import Worker
+    from gossip.schemas.results import Result
+
+_CLOSING_SECONDS = 5.0
+"""For giving the lanes back. What is not given back by then is taken when its lease has ended."""
+_UNITS_WAITING = 4
+"""For each process: with so many, a machine takes no other lane."""
+_OVERTAKEN = (FencedError.__name__, LostLaneError.__name__)
+
+
+class Machine:
+    """`say` logs a line that is no problem."""
+
+    def __init__(self, settings: ShareSettings, state: State, say: Callable[[str], None]) -> None:
+        self.settings = settings
+        self.standing = Standing()
+        """In the cluster that runs, or the last one."""
+        self._state = state
+        self._say = say
+        self._store = store_of(state.lake, folder_of(settings.name))
+        self._id = secrets.randbits(64)
+        """Of this process alone: a state folder may have been copied with a machine's image."""
+        self._started = time.monotonic()
+        self._tally = shared_counters(3)
+        """Rounds, bytes and findings."""
+        self._unparked: str | None = None
+        self._joined = False
+        self._pipe: Connection | None = None
+
+    def join(self, to: EventTopic | None, kind: str, policy: str = "", targets: str = "") -> SharedSession:
+        """A session under the share's terms: of a scan, its `policy` and the digest of its `targets` are among them.
+
+        Raises MisuseError where the share has others, and ClusterError.
+        """
+        state, store = self._state, self._store
+        topic = to.topic.address.topic if to is not None and kind == SCAN else ""
+
+        def ask() -> tuple[Charter, dict[str, int], str | None]:
+            make_table(state.lake, OCCURRENCES, LANES)
+            lanes = state.lake.table(OCCURRENCES).lanes or folder.LANES
+            own = Charter(kind, lanes, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
+            return agreed(store, own), *read_unparked(store)
+
+        try:
+            charter, unparked, self._unparked = run_in_child(ask, _load_libraries)
+        except ClusterError as err:
+            raise MisuseError(str(err)) if err.lasting else err from None
+        if not self._joined:
+            self._joined = True
+            self._say(
+                f"joined the share {self.settings.name} as {socket.gethostname()}; its lake has {charter.lanes} lanes"
+            )
+            if state.tenant_key == open_tenant_key():
+                self._say(OPEN_KEY)
+        return SharedSession(replace(state, lanes=charter.lanes, unparked=unparked), to, store, charter)
+
+    @contextmanager
+    def keeping(
+        self, worker: Worker, looks: Looks, session: SharedSession, *, once: bool, last: Callable[[], bool]
+    ) -> Iterator[None]:
+        """Give a worker turns, and hold leases while its cluster runs in the block. `last`: whether none will follow.
+
+        To be overtaken by another machine is a failure of that cluster alone.
+        """
+        worker.turns = Turns(len(worker.config.targets), session.state.lanes, once=once)
+        ours, theirs = multiprocessing.Pipe()
+
+        def failed(err: BaseException) -> None:
+            theirs.send(error_of(err))
+
+        def keep() -> None:
+            ours.close()
+            member = Member(self._store, self._id, lambda: self._record(len(worker.config.targets)), self._unparked)
+            Keeping(member, self._work(worker, looks, session), theirs).run(failed)
+
+        self.standing, self._pipe, crashed = Standing(), ours, False
+        with theirs:
+            keeper = start_child("gossip-leases", keep, failed)
+        try:
+            yield
+            self.tick()
+        except ClusterError as err:
+            crashed = not err.kind
+            if err.kind in _OVERTAKEN:
+                raise ClusterError("another machine has taken over a lane of this one", kind=err.kind) from err
+            raise
+        finally:
+            with ours, suppress(OSError):
+                ours.send(Closing(crashed, last()))
+                end_child(keeper, _CLOSING_SECONDS)
+            end_child(keeper)
+
+    def tick(self) -> None:
+        """Hear the keeper. Raises ClusterError where it has failed."""
+        assert self._pipe is not None, "a cluster runs"
+        while self._pipe.poll():
+            try:
+                said = self._pipe.recv()
+            except (EOFError, OSError):
+                raise ClusterError("the process that keeps the leases has died") from None
+            if not isinstance(said, Standing):
+                raise said
+            self.standing = said
+
+    def count(self, result: Result) -> None:
+        """Add a result to what the machine says of its work."""
+        for at, more in enumerate((isinstance(result, TargetEnd), result.totals.bytes, len(result.findings))):
+            self._tally[at] += more
+
+    def _record(self, targets: int) -> MachineRecord:
+        (rounds, size, findings), seconds = self._tally, time.monotonic() - self._started
+        return MachineRecord(socket.gethostname(), self.settings.lease, 0, targets, rounds, size, findings, seconds)
+
+    def _work(self, worker: Worker, looks: Looks, session: SharedSession) -> Work:
+        assert worker.rounds is not None
+        assert worker.turns is not None
+        units = worker.waiting_units
+        return Work(
+            by_lane(looks.named.targets, session.state.lanes),
+            worker.rounds,
+            worker.turns,
+            window=2 * units.workers + 2,
+            lease=self.settings.lease,
+            hungry=lambda: units.left < _UNITS_WAITING * units.workers,
+            near=looks.has_mirror,
+            settle=session.settle,
+            scanned=looks.discard,
+            say=self._say,
+        )
+
+
+def _load_libraries() -> None:
+    """What all children need; to load is not to use."""
+    import deltalake  # noqa: F401
+    import pyarrow.dataset  # noqa: F401

@@ -1,0 +1,212 @@
+"""`gossip scan --share`: one cluster after the other, until all lanes have ended on whatever machine."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import defaultdict
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from gossip.connectors.report.display import counted, size_of
+from gossip.connectors.share.charter import LANES
+from gossip.connectors.state.folder import is_state
+from gossip.engine.memory.records import PASSING_LOSSES
+from gossip.flows.process.child import run_in_child
+from gossip.flows.process.command_line import command
+from gossip.flows.process.tuning import usable_cpus
+from gossip.flows.run.detector import build_detector, build_first_look
+from gossip.flows.run.keys import tenant_key_of
+from gossip.flows.run.report import RunReport
+from gossip.flows.run.session import held_state, policy_of
+from gossip.flows.scan.dataflow import cluster_flow
+from gossip.flows.scan.outputs import check_outputs, open_outputs
+from gossip.flows.scan.settings import baseline_of, check_remembered, config_of_scan, topic_of, use_stores
+from gossip.flows.scan.summary import say_summary
+from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
+from gossip.flows.service.durations import seconds_of
+from gossip.flows.service.journal import say_losses
+from gossip.flows.service.loop import Service
+from gossip.flows.share.machine import Machine
+from gossip.flows.share.session import SCAN
+from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
+from gossip.flows.targets.looks import Looks, twins
+from gossip.flows.targets.mirrors import remotes_of, temporary_folder
+from gossip.flows.targets.sources import open_source
+from gossip.operators.rounds import Rounds
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.results import TargetEnd
+from gossip.schemas.summary import EXIT_CLEAN
+
+if TYPE_CHECKING:
+    from gossip.connectors.kafka.events import EventTopic
+    from gossip.connectors.state.folder import State
+    from gossip.flows.run.baseline import KnownSecrets
+    from gossip.flows.scan.options import ScanOptions
+    from gossip.flows.share.session import SharedSession
+    from gossip.schemas.results import Result
+    from gossip.schemas.summary import Loss
+
+PROGRESS_SECONDS = 30.0
+_SIGNAL_EXIT = 128
+
+
+def run_shared_scan(options: ScanOptions) -> int:
+    """Do this machine's part, and return the exit code of that. Raises MisuseError before anything is scanned,
+    ClusterError once restarts do not help, and the errors of outputs.
+    """
+    settings = _settings(options)
+    with ExitStack() as held:
+        folder = options.state or os.path.join(held.enter_context(temporary_folder()), "state")
+        own = replace(options, state=folder, no_progress=True)
+        named = config_of_scan(own)
+        settings.check(named.targets, "--same-paths")
+        check_remembered(own, named)
+        use_stores(named, own)
+        check_outputs(named, own)
+        known = baseline_of(own)
+        to = topic_of(named, own, known)
+        key = shared_key(tenant_key_of(own.tenant_key_file), folder)
+        state = held.enter_context(held_state(folder, key, own.lake, own.storage_options, LANES))
+        if known is not None:
+            known.check_key(state.tenant_key, options.state)
+        config = replace(named, tenant_key=state.tenant_key)
+        looks = Looks(config, remotes_of(config, own.targets), folder, keep=options.state is not None)
+        return SharedScan(own, settings, state, looks, to).run(known)
+
+
+def _settings(options: ScanOptions) -> ShareSettings:
+    assert options.share is not None
+    if options.lake is None and not (options.state and is_state(options.state)):
+        raise MisuseError("--share: give --lake URI too, a bucket or a folder that all machines reach")
+    if options.profile:
+        raise MisuseError("--share and --profile exclude each other: profile one target, on one machine")
+    try:
+        lease = LEASE_SECONDS if options.lease is None else seconds_of(options.lease)
+    except ValueError as err:
+        raise MisuseError(f"--lease {options.lease}: {err}") from err
+    assert isinstance(lease, float)
+    return ShareSettings(options.share, lease, options.same_paths)
+
+
+class SharedScan(Service):
+    """One machine's part of a scan. Its report is of what it scanned itself; the lake has all."""
+
+    _session: SharedSession
+    _report: RunReport
+
+    def __init__(
+        self, options: ScanOptions, settings: ShareSettings, state: State, looks: Looks, to: EventTopic | None
+    ) -> None:
+        super().__init__((), None, quiet=options.quiet)
+        self._options, self._state, self._looks, self._to = options, state, looks, to
+        self._machine = Machine(settings, state, self.say)
+        self._detector = build_detector(looks.config)
+        self._upkeep = Background()
+        now = time.monotonic()
+        self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
+        self._ended: set[int] = set()
+        self._passing: defaultdict[int, list[Loss]] = defaultdict(list)
+        """By target: what its last round could not read. Another one may, here or elsewhere."""
+
+    def run(self, known: KnownSecrets | None) -> int:
+        """Until all is done, or a signal."""
+        config, options = self._looks.config, self._options
+        self._join()  # before an output is made: the share may refuse this machine
+        outputs = open_outputs(config, options, self._session, self._to)
+        report = self._report = RunReport(config, outputs.reporters, self._detector.rule_set, known=known)
+        report.summary.policy_hash = self._session.context.policy_hash
+        self.take_signals()
+        try:
+            self.loop()
+            parked = self._end()
+        except BrokenPipeError:
+            return EXIT_CLEAN  # the reader has seen enough
+        finally:
+            report.abort()
+            self._upkeep.wait(0)
+        if not options.quiet:
+            say_summary(report, config, options, known, outputs.listing, self._next_steps(parked))
+        if parked is None and self.stopped is not None:
+            return _SIGNAL_EXIT + self.stopped
+        return report.summary.exit_code(exit_zero=options.exit_zero)
+
+    def _join(self) -> None:
+        config, detector = self._looks.config, self._detector
+        policy, targets = policy_of(config, detector.rule_set).hex(), digest_of(self._looks.named.targets)
+        self._session = self._machine.join(self._to, SCAN, policy, targets)
+        self._session.begin(config, detector)
+
+    def cluster(self) -> bool:
+        """Run a cluster; another one follows only after a failure."""
+        looks, detector, machine = self._looks, self._detector, self._machine
+        config, processes = looks.config, self._options.jobs or usable_cpus()
+        rounds = Rounds(len(config.targets), twins(config.targets, looks.remotes))
+        first_look = partial(build_first_look, config, detector)
+        worker = Worker(
+            config, open_source, lambda: detector, self._session.memory, first_look, rounds=rounds, look=looks
+        )
+        worker.for_cluster(processes)
+        try:
+            with machine.keeping(worker, looks, self._session, once=True, last=lambda: rounds.stopping):
+                self.supervise(processes, rounds, partial(cluster_flow, worker), self._write)
+        finally:
+            if machine.standing.completed:
+                self.failures = 0  # they are not in a row
+        return False
+
+    def tick(self, now: float) -> None:
+        """Hear the keeper; say how far this machine is, and tidy the lake, each when it is due."""
+        self._machine.tick()
+        if now >= self._progress_due:
+            self._progress_due, summary = now + PROGRESS_SECONDS, self._report.summary
+            done = f"{counted(len(self._ended), 'target')}, {size_of(summary.bytes)}"
+            self.say(f"this machine so far: {done}, {counted(summary.findings, 'finding')}")
+        if now >= self._upkeep_due and self._machine.standing.first:
+            self._upkeep_due = now + UPKEEP_SECONDS
+            self._upkeep.start("keep the lake tidy", lambda: tidy_lake(self._state, vacuum=False))
+
+    def _write(self, result: Result) -> None:
+        target = result.target
+        self._machine.count(result)
+        if target in self._ended:  # it is tried again
+            self._ended.remove(target)
+            self._passing.pop(target, None)
+        if isinstance(result, TargetEnd):
+            self._ended.add(target)
+        if passing := [loss for loss in result.losses if loss.kind in PASSING_LOSSES]:
+            say_losses(self._looks.config.targets[target].name, passing)
+            self._passing[target] += passing
+            result.losses = [loss for loss in result.losses if loss.kind not in PASSING_LOSSES]
+        self._report.write(result)
+
+    def _end(self) -> tuple[str, ...] | None:
+        """End the report, and the run if all is done. Returns the share's parked targets then."""
+        report, parked = self._report, self._machine.standing.parked
+        left_out = frozenset(parked or ())
+        for target, losses in self._passing.items():
+            if parked is None or self._looks.config.targets[target].name in left_out:
+                report.summary.add_losses(losses, target)
+        if parked is None:
+            report.interrupted(f"by {self.stopped.name}" if self.stopped else "")
+        try:
+            report.close()
+        finally:
+            if parked is not None:
+                run_in_child(lambda: self._session.end_scan(report.summary, len(parked)))
+        return parked
+
+    def _next_steps(self, parked: tuple[str, ...] | None) -> list[str]:
+        lake, name = self._state.lake.shown, self._machine.settings.name
+        if parked is None:
+            return ["Next: run it again, or leave the rest to the other machines"]
+        own = f"{len(self._ended):,} of {counted(len(self._looks.config.targets), 'target')}"
+        lines = [f"The share {name} is done; this machine scanned {own}"]
+        if parked:
+            lines.append(f"Next: see the {counted(len(parked), 'target')} that it has left out:")
+            return [*lines, f"  {command('status', '--lake', lake, '--share', name)}"]
+        lines.append("Next: see what all machines found; a later scan takes another name:")
+        return [*lines, f"  {command('findings', '--lake', lake)}"]

@@ -1,0 +1,66 @@
+"""A remembered run on a machine of a share: its outbox lies there, and it settles only its own lanes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime
+from functools import partial
+from typing import TYPE_CHECKING
+
+from gossip.connectors.lake.runs import add_ledger_totals, has_run
+from gossip.connectors.lake.storage import LakeMissingError
+from gossip.flows.run.session import Session
+from gossip.schemas.summary import PARKED, Summary
+
+if TYPE_CHECKING:
+    from gossip.connectors.kafka.events import EventTopic
+    from gossip.connectors.share.charter import Charter
+    from gossip.connectors.share.outbox import SharedOutbox
+    from gossip.connectors.share.store import Store
+    from gossip.connectors.state.folder import State
+
+SCAN, WATCH = "scan", "watch"
+"""The kinds of shares."""
+
+
+class SharedSession(Session):
+    """All machines of a scan are one run; each cluster of a watch is one of its own, as on a single machine."""
+
+    def __init__(self, state: State, to: EventTopic | None, store: Store, charter: Charter) -> None:
+        super().__init__(state, to)
+        self._store = store
+        self._share = charter.id
+        if charter.kind == SCAN:
+            self._run_id, self._started = charter.id, datetime.fromisoformat(charter.begun)
+
+    def _outbox(self) -> Callable[[int, Callable[[int, int], set[str]]], SharedOutbox] | None:
+        if self._to is None:
+            return None
+        from gossip.connectors.share.outbox import SharedOutbox
+
+        return partial(SharedOutbox, self._to, self._store, self._share)
+
+    def send_rest(self) -> None:
+        """Nothing: that is done lane by lane, by `settle`."""
+
+    def settle(self, lane: int) -> None:
+        """End what earlier holders have left of a lane that is this machine's. Raises errors of ours."""
+        self.memory.settle([lane])
+        if (outbox := self._outbox()) is not None:
+            outbox(lane, self.memory.written).send_rest()
+
+    def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
+        """Write the row of a watch's cluster. Raises errors of the storage."""
+        self.write_run(summary)
+
+    def end_scan(self, own: Summary, parked: int) -> None:
+        """All lanes have ended: write the row of the whole run, unless another machine has. Raises as `end` does."""
+        if not has_run(self.state.lake, self._run_id):
+            whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
+            with suppress(LakeMissingError):
+                add_ledger_totals(self.state.lake, self._run_id, whole)
+            self.write_run(replace(whole, losses=whole.losses + Counter({PARKED: parked})))
+        self.pending.clear()

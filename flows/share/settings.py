@@ -1,0 +1,83 @@
+"""What a user says of a share, and what follows from it before the store is asked."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from gossip.connectors.share.charter import folder_of
+from gossip.connectors.state.folder import has_key
+from gossip.engine.findings import item_of
+from gossip.engine.identity import scan_policy
+from gossip.engine.limits import KEY_BYTES_MAX
+from gossip.engine.memory.records import lane_of
+from gossip.flows.run.keys import given_key, open_tenant_key
+from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.urls import is_elsewhere
+from gossip.schemas.errors import GossipError, MisuseError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gossip.schemas.units import Target
+
+LEASE_SECONDS, LEASE_SECONDS_MIN, LEASE_SECONDS_MAX = 60.0, 2.0, 86400.0
+OPEN_KEY = (
+    "no tenant key is given, so hashes in the lake have the open one, against which a short password can be guessed; "
+    "for a new lake, give all machines one (--tenant-key-file, GOSSIP_TENANT_KEY)"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class ShareSettings:
+    """Raises MisuseError for a name or a lease that cannot be."""
+
+    name: str
+    lease: float = LEASE_SECONDS
+    same_paths: bool = False
+
+    def __post_init__(self) -> None:
+        folder_of(self.name)
+        if not LEASE_SECONDS_MIN <= self.lease <= LEASE_SECONDS_MAX:
+            raise MisuseError(f"lease of {self.lease:g} s: give {LEASE_SECONDS_MIN:g} s to a day")
+
+    def check(self, targets: Iterable[Target], option: str) -> None:
+        """Raise MisuseError for a target that may be another thing on each machine. `option` says that it is not."""
+        for target in targets:
+            if target.kind == "stdin":
+                raise MisuseError("standard input cannot be shared between machines; name URLs")
+            if len(target.name.encode("utf-8", "surrogateescape")) > KEY_BYTES_MAX:
+                raise MisuseError(f"{target.name[:60]}...: a shared target's name has at most {KEY_BYTES_MAX} bytes")
+            if not (self.same_paths or is_waiting(target) or is_elsewhere(target)):
+                raise MisuseError(
+                    f"{target.name}: a path may be something else on each machine; name a URL, or say with {option} "
+                    "that all machines see the same there"
+                )
+
+
+def shared_key(of_file: bytes | None, state: str) -> bytes | None:
+    """The tenant key of a share's machine; None for the one in its state. Never a new one: others could not know it."""
+    return given_key(of_file) or (None if has_key(state) else open_tenant_key())
+
+
+def digest_of(targets: Iterable[Target]) -> str:
+    """Differs between two lists of targets, unless only their order does."""
+    return scan_policy(bytes(32), ascii(sorted((target.name, target.options) for target in targets)).encode()).hex()
+
+
+def by_lane(targets: Iterable[Target], lanes: int) -> dict[int, list[Target]]:
+    """The targets of each lane that has any. They are as they were named: remote ones are not fetched."""
+    found = defaultdict(list)
+    for target in targets:
+        found[lane_of(_item(target).hex(), lanes)].append(target)
+    return dict(found)
+
+
+def _item(target: Target) -> bytes:
+    try:
+        source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
+        return item_of(source.connector, source.instance)
+    except (GossipError, OSError):  # its round will say why, and any lane is good for that
+        return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))
