@@ -6,16 +6,17 @@ import os
 import re
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any
 
 from gossip.connectors.lake.storage import LakeMissingError, Storage, classed
 from gossip.connectors.share.client import client_of
+from gossip.connectors.share.profiles import NO_KEYS
 from gossip.connectors.share.store import Listed, Record, tag_after_failure
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 
 _NO_BUCKET = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
-_NO_RECORD = re.compile(r"NoSuchKey|BlobNotFound")
+_NO_RECORD = re.compile(r"NoSuchKey|BlobNotFound|blob does not exist")
 """The store's own words. A bare 404 is what a gateway says of a store that is away."""
 _users: set[int] = set()
 """The process that has started obstore's threads."""
@@ -32,15 +33,11 @@ class BucketStore:
 
     def get(self, name: str) -> Record | None:
         """See `Store`."""
-        with self._client(f"read {name}") as client:
-            try:
-                found = client.get(name)
-            except FileNotFoundError as err:
-                if _NO_RECORD.search(str(err)):
-                    return None
-                raise
+        with self._client(f"read {name}") as client, _unless_absent():
+            found = client.get(name)
             tag = self._tag(found.meta)
             return Record(bytes(found.bytes()), tag)
+        return None
 
     def put(self, name: str, data: bytes, tag: str | None) -> str:
         """See `Store`."""
@@ -64,7 +61,7 @@ class BucketStore:
 
     def delete(self, name: str) -> None:
         """See `Store`."""
-        with self._client(f"remove {name}") as client, suppress(FileNotFoundError):
+        with self._client(f"remove {name}") as client, _unless_absent():
             client.delete(name)
 
     def _tag(self, said: Any) -> str:
@@ -99,12 +96,19 @@ class BucketStore:
             yield self._made
         except (BaseError, OSError, ValueError) as err:
             raise self._ours(err, doing) from err
+        except BaseException as err:
+            # Rust's way to refuse a key or a region that cannot stand in a request. The class cannot be imported.
+            if type(err).__name__ != "PanicException":
+                raise
+            raise MisuseError(f"{self.shown}: cannot {doing} with these storage options; check their values") from err
 
     def _ours(self, err: Exception, doing: str) -> GossipError:
         from obstore import exceptions
 
         if _NO_BUCKET.search(str(err)):
             return LakeMissingError(f"{self.shown}: no lake there, and no such bucket; check the name")
+        if keyless := NO_KEYS.search(str(err)):
+            return RetryableError(f"{self.shown}: cannot {doing}: {keyless[0]}; check it, or log in again")
         if isinstance(err, exceptions.PermissionDeniedError | exceptions.UnauthenticatedError):
             return classed(PermissionError(), doing, self.shown)
         if isinstance(err, exceptions.AlreadyExistsError | exceptions.PreconditionError):
@@ -112,3 +116,13 @@ class BucketStore:
         # After an empty line comes the same again, as a dump of Rust's structures.
         said = str(err).partition("\n\nDebug source")[0]
         return classed(OSError(said) if isinstance(err, OSError) else Exception(said), doing, self.shown)
+
+
+@contextmanager
+def _unless_absent() -> Iterator[None]:
+    """End the block quietly where the store says that there is no such record."""
+    try:
+        yield
+    except FileNotFoundError as err:
+        if not _NO_RECORD.search(str(err)):
+            raise

@@ -57,6 +57,8 @@ def client_of(place: Storage) -> Any:
         settings, more["credential_provider"] = from_profile(settings)
         # Delta's commits may go through a lock table instead; records cannot. Without the second, a removal is a POST.
         settings |= {"conditional_put": "etag", "disable_bulk_delete": "true"}
+    if not re.fullmatch(r"https?://\S+", settings.get("endpoint", "https://usual"), re.IGNORECASE):
+        raise MisuseError(f"{place.shown}: the store's endpoint is no URL; give it as https://host:port")
     try:
         # Apart, for obstore 0.12 panics at a setting of the connection among those of S3.
         more["client_options"] = {key: settings.pop(key) for key in settings.keys() & _OF_THE_CONNECTION}

@@ -22,14 +22,16 @@ from concurrent.futures import Future, wait
 from contextlib import suppress
 from typing import TypeVar
 
-from gossip.connectors.lake.storage import classed
+from gossip.connectors.lake.storage import classed, reason
 from gossip.connectors.share.store import Listed, Record, tag_after_failure
-from gossip.schemas.errors import RetryableError
+from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 
 WAIT_SECONDS = 10.0
 _LOOKS_MAX = 100
 _ABANDONED_SECONDS = 3600
 """A draft of this age is of a writer that was killed. If it was only stopped, its put fails."""
+_UNFIT = {errno.EROFS, errno.EOPNOTSUPP, errno.ENOSYS, errno.EPERM}
+"""The last is how link(2) says that a file system has no links."""
 _VERSION = re.compile(r"(.+)\.([0-9]+)")
 _DRAFT = re.compile(r"(.+)\.([0-9]+)\.[0-9a-f]+\.draft")
 _T = TypeVar("_T")
@@ -52,7 +54,7 @@ class FolderStore:
         failure = self._done(f"write {name}", lambda: _write(os.path.join(self._root, name), number, data))
         if failure is None:
             return str(number)
-        return tag_after_failure(self, name, data, tag, classed(failure, f"write {name}", self.shown))
+        return tag_after_failure(self, name, data, tag, self._ours(failure, f"write {name}"))
 
     def listed(self, folder: str) -> dict[str, Listed]:
         """See `Store`."""
@@ -78,7 +80,12 @@ class FolderStore:
         try:
             return outcome.result()
         except OSError as err:
-            raise classed(err, doing, self.shown) from err
+            raise self._ours(err, doing) from err
+
+    def _ours(self, err: OSError, doing: str) -> GossipError:
+        if err.errno in _UNFIT:
+            return MisuseError(f"{self.shown}: cannot {doing}: {reason(err)}; it must be writable and have hard links")
+        return classed(err, doing, self.shown)
 
 
 def _files(folder: str) -> list[str]:
@@ -130,7 +137,7 @@ def _listed(folder: str) -> dict[str, Listed]:
 
 
 def _write(path: str, number: int, data: bytes) -> OSError | None:
-    """Make a version. Returns why it seems not to be made: NFS may say so of a link that it made (link(2), BUGS)."""
+    """Make a version. Returns why it seems not to be made."""
     draft = f"{path}.{number}.{secrets.token_hex(8)}.draft"
     os.makedirs(os.path.dirname(path), exist_ok=True)
     try:
@@ -140,7 +147,7 @@ def _write(path: str, number: int, data: bytes) -> OSError | None:
             os.fsync(file.fileno())
         if not _is_next(path, number):
             return OSError("it changed meanwhile")
-        os.link(draft, f"{path}.{number}")
+        _link(draft, f"{path}.{number}")
     except OSError as err:
         return err
     finally:
@@ -152,6 +159,15 @@ def _write(path: str, number: int, data: bytes) -> OSError | None:
     with suppress(OSError):
         _tidy(path, number)
     return None
+
+
+def _link(draft: str, version: str) -> None:
+    """NFS may report the failure of a link that it has made (link(2), BUGS)."""
+    try:
+        os.link(draft, version)
+    except OSError:
+        if not (_exists(version) and os.path.samefile(draft, version)):
+            raise
 
 
 def _is_next(path: str, number: int) -> bool:

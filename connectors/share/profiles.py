@@ -7,14 +7,17 @@ from __future__ import annotations
 
 import configparser
 import os
+import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
-from gossip.schemas.errors import MisuseError
+from gossip.schemas.errors import MisuseError, RetryableError
 
+NO_KEYS = re.compile(r"AWS profile \S+ gives no keys \(\w+\)")
+"""The client hands on only the words of what is raised where it asks for keys."""
 _BEFORE_PROFILES = {"access_key_id", "web_identity_token_file"}
 _INDIRECT = {"role_arn", "credential_process", "sso_session", "sso_start_url", "login_session"}
 """Of a profile that says how to get keys."""
@@ -63,7 +66,14 @@ def _by_botocore(name: str) -> Callable[[], dict[str, Any]]:
     except ImportError as err:
         raise MisuseError(f"AWS profile {name}: it needs botocore; install gossip-scan[s3], or give keys") from err
     session = Session(profile=name)
-    return lambda: _keys(*session.get_credentials().get_frozen_credentials()[:3])
+
+    def keys() -> dict[str, Any]:
+        try:
+            return _keys(*session.get_credentials().get_frozen_credentials()[:3])
+        except Exception as err:  # of many kinds, and they may quote what a program has printed
+            raise RetryableError(f"AWS profile {name} gives no keys ({type(err).__name__})") from None
+
+    return keys
 
 
 def _keys(key: str, secret: str, token: str | None) -> dict[str, Any]:

@@ -27,15 +27,19 @@ BUCKET = "bucket"
 Condition = Literal["honoured", "ignored", "refused"]
 
 
-def storage_options(port: int, host: str = "127.0.0.1") -> list[str]:
-    """What a command is told of the store at a port. It asks twice and no more, so that a failure is soon there."""
-    options = s3.environment(port) | {
+def options_of(port: int, host: str = "127.0.0.1") -> dict[str, str]:
+    """What a client is told of the store at a port. It asks twice and no more, so that a failure is soon there."""
+    return s3.environment(port) | {
         "AWS_ENDPOINT_URL": f"http://{host}:{port}",
         "AWS_ALLOW_HTTP": "true",
         "max_retries": "1",
         "backoff_config.init_backoff": "1ms",
     }
-    return [part for key, value in options.items() for part in ("--storage-option", f"{key}={value}")]
+
+
+def storage_options(port: int, host: str = "127.0.0.1") -> list[str]:
+    """The same for a command."""
+    return [part for key, value in options_of(port, host).items() for part in ("--storage-option", f"{key}={value}")]
 
 
 class _Stamp(NamedTuple):
