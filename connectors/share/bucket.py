@@ -33,11 +33,12 @@ class BucketStore:
 
     def get(self, name: str) -> Record | None:
         """See `Store`."""
+        record = None
         with self._client(f"read {name}") as client, _unless_absent():
             found = client.get(name)
             tag = self._tag(found.meta)
-            return Record(bytes(found.bytes()), tag)
-        return None
+            record = Record(bytes(found.bytes()), tag)
+        return record
 
     def put(self, name: str, data: bytes, tag: str | None) -> str:
         """See `Store`."""

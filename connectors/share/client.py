@@ -53,7 +53,7 @@ def client_of(place: Storage) -> Any:
     named = {key: value for key, value in os.environ.items() if key.startswith(prefix.upper())}
     settings = _DEFAULTS | _plain(named, prefix) | _plain(place.options, prefix)
     more: dict[str, Any] = {}
-    if kind is S3Store:
+    if prefix == "aws_":
         settings, more["credential_provider"] = from_profile(settings)
         # Delta's commits may go through a lock table instead; records cannot. Without the second, a removal is a POST.
         settings |= {"conditional_put": "etag", "disable_bulk_delete": "true"}
@@ -63,7 +63,7 @@ def client_of(place: Storage) -> Any:
         # Apart, for obstore 0.12 panics at a setting of the connection among those of S3.
         more["client_options"] = {key: settings.pop(key) for key in settings.keys() & _OF_THE_CONNECTION}
         config = {known: value for key, value in settings.items() if (known := _known(kind, prefix, key, value))}
-        if kind is AzureStore:  # its URIs may name the account too
+        if prefix == "azure_":  # its URIs may name the account too
             return kind.from_url(place.uri, config=config, retry_config=_retries(settings), **more)
         parts = urlsplit(place.uri)
         return kind(parts.netloc, prefix=unquote(parts.path), config=config, retry_config=_retries(settings), **more)
