@@ -10,14 +10,22 @@ import json
 import time
 import uuid
 from collections.abc import Iterator, Mapping
-from typing import Any
+from concurrent.futures import ThreadPoolExecutor
+from operator import methodcaller
+from typing import Any, TypeVar
 
+from gossip.connectors.lake.ordering import in_tables, ordered
 from gossip.connectors.lake.storage import guarded
 from gossip.connectors.lake.table import COMMIT_RETRIES_MAX, LakeTable
 
 _TRANSACTION = "compaction"
-_GROUP_ROWS = 16_384
-"""Of a row group: so many are held in memory, several times over."""
+_ORDER = ("lane", "target_id")
+"""Of the rows in a merged file: who asks for one lane is led to its row groups by their statistics."""
+_GROUPS = 128
+"""Of a file, where the sizes below allow it. More would spare few rows, and each reader reads the list of them all."""
+_GROUP_ROWS_MIN, _GROUP_ROWS_MAX = 2048, 16_384
+_FOOTERS_AT_ONCE = 8
+_T = TypeVar("_T")
 
 
 def merge_files(table: LakeTable, target_bytes: int) -> None:
@@ -55,12 +63,12 @@ def merge_files(table: LakeTable, target_bytes: int) -> None:
     table.refresh()
 
 
-def _groups(sizes: Mapping[str, int], target_bytes: int) -> Iterator[list[str]]:
-    """Files that make one together. The smallest first, so that those that are large enough stay alone."""
-    group: list[str] = []
+def _groups(sizes: Mapping[_T, int], target: int) -> Iterator[list[_T]]:
+    """Those that make up to a size together. The smallest first, so that those that are large enough stay alone."""
+    group: list[_T] = []
     total = 0
     for name in sorted(sizes, key=sizes.__getitem__):
-        if total + sizes[name] > target_bytes:
+        if total + sizes[name] > target:
             yield group
             group, total = [], 0
         group.append(name)
@@ -71,32 +79,30 @@ def _groups(sizes: Mapping[str, int], target_bytes: int) -> Iterator[list[str]]:
 def _written(table: LakeTable, names: list[str], schema: Any, now: int) -> list[Any]:
     """Write the rows of some files into a new one; the action that adds it, none where there are no rows."""
     import pyarrow.dataset as ds
+    import pyarrow.parquet as pq
     from deltalake.transaction import AddAction
 
+    source = table.dataset_of(names, schema)
+    with ThreadPoolExecutor(_FOOTERS_AT_ONCE) as pool:
+        parts = [part for file in pool.map(methodcaller("split_by_row_group"), source.get_fragments()) for part in file]
+    sizes = {part: part.row_groups[0].num_rows for part in parts}
+    count = sum(sizes.values())
+    if not count:
+        return []
+    group_rows = min(max(count // _GROUPS, _GROUP_ROWS_MIN), _GROUP_ROWS_MAX)
+    # Some row groups at a time: whatever it is told, Arrow reads on ahead of a slow reader until all is in memory.
+    portions = (ds.FileSystemDataset(some, schema, source.format) for some in _groups(sizes, _GROUP_ROWS_MAX))
+    batches = (batch for portion in portions for batch in portion.to_batches(batch_size=_GROUP_ROWS_MAX))
+    order = [name for name in _ORDER if name in schema.names and not schema.field(name).nullable]
     system, root = table.location.filesystem()
-    files: list[Any] = []
-    ds.write_dataset(
-        table.dataset_of(names, schema).scanner(batch_size=_GROUP_ROWS, batch_readahead=1, fragment_readahead=2),
-        f"{root}/{table.name}",
-        basename_template=f"part-{{i}}-{uuid.uuid4()}.zstd.parquet",
-        format="parquet",
-        file_options=ds.ParquetFileFormat().make_write_options(compression="zstd"),
-        filesystem=system,
-        preserve_order=True,
-        min_rows_per_group=_GROUP_ROWS,
-        max_rows_per_group=2 * _GROUP_ROWS,
-        file_visitor=files.append,
-        existing_data_behavior="overwrite_or_ignore",
-        create_dir=False,
-    )
-    return [
-        AddAction(
-            path=file.path.rpartition("/")[2],
-            size=file.size,
-            partition_values={},
-            modification_time=now,
-            data_change=False,
-            stats=json.dumps({"numRecords": file.metadata.num_rows}),
-        )
-        for file in files
-    ]
+    name = f"part-0-{uuid.uuid4()}.zstd.parquet"
+    stats: dict[str, Any] = {"numRecords": count}
+    with system.open_output_stream(f"{root}/{table.name}/{name}") as file:
+        with pq.ParquetWriter(file, schema, compression="zstd") as writer:
+            for rows in in_tables(ordered(batches, schema, order), group_rows):
+                writer.write_table(rows)
+                if "lane" in order:
+                    stats.setdefault("minValues", {"lane": rows["lane"][0].as_py()})
+                    stats |= {"maxValues": {"lane": rows["lane"][-1].as_py()}, "nullCount": {"lane": 0}}
+        size = file.tell()
+    return [AddAction(name, size, {}, modification_time=now, data_change=False, stats=json.dumps(stats))]

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+import pyarrow as pa
+import pyarrow.dataset as ds
 import pytest
 from deltalake import DeltaTable, TableFeatures
 from deltalake.exceptions import CommitFailedError
 
+from gossip.connectors.lake import ordering
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.merging import merge_files
@@ -90,3 +93,37 @@ def test_a_table_with_features_is_left_to_the_library(place: Location) -> None:
     table = place.table(LEDGER)
     merge_files(table, MUCH)
     assert (next(iter(table.delta.history(1)))["operation"], len(table.files()), rows(place)) == ("OPTIMIZE", 1, before)
+
+
+def test_a_lane_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Of 256 that were mixed in every file; and a lane that the file lacks does not open it."""
+    monkeypatch.setattr(ordering, "RUN_ROWS", 7000)
+    commit(tmp_path, 0)
+    table = location(str(tmp_path)).table(LEDGER)
+    made = table.dataset().to_table().take([0] * 10_000)
+    for number in range(4):
+        numbers = range(10_000 * number, 10_000 * (number + 1))
+        for name, form, kinds in (("lane", "lane-{:04d}", 256), ("target_id", "{}", 999), ("unit_id", "{}", MUCH)):
+            values = pa.array([form.format(n % kinds) for n in numbers])
+            made = made.set_column(made.schema.get_field_index(name), made.schema.field(name), values)
+        table.append(made, "test", number + 1)
+    columns = ("lane", "target_id", "unit_id")
+    before = sorted(table.rows(columns, None, {}))
+    merge_files(table, MUCH)
+    after = list(table.rows(columns, None, {}))
+    assert (sorted(after), [row[:2] for row in after]) == (before, [row[:2] for row in before])
+    (file,) = table.dataset(lane="lane-0007").get_fragments()
+    touched = {len(file.split_by_row_group(ds.field("lane") == f"lane-{n:04d}")) for n in range(256)}
+    assert (touched, file.num_row_groups, table.files(lane="lane-0256")) == ({1, 2}, 20, [])
+
+
+@pytest.mark.parametrize("kinds", [1, 3, 1000])
+@pytest.mark.parametrize("count", [0, 1, 16, 17, 200])
+def test_rows_are_ordered_across_runs(count: int, kinds: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Also where equal keys fill whole pieces and runs."""
+    monkeypatch.setattr(ordering, "RUN_ROWS", 16)
+    monkeypatch.setattr(ordering, "PIECE_ROWS", 4)
+    given = pa.table({"key": pa.array([str(n * 7919 % kinds) for n in range(count)], pa.string()), "n": range(count)})
+    found = pa.Table.from_batches(ordering.ordered(given.to_batches(5), given.schema, ["key"]), given.schema)
+    assert found["key"].to_pylist() == sorted(given["key"].to_pylist())
+    assert sorted(found.to_pylist(), key=lambda row: row["n"]) == given.to_pylist()
