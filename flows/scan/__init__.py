@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from gossip.flows.scan.dataflow import flow
+    from gossip.flows.scan.hosts import flow
 
 __all__ = ["flow"]
 
@@ -12,6 +12,6 @@ def __getattr__(name: str) -> Any:
     """Import the dataflow only when it is asked for: Bytewax takes longer to load than `gossip scan --help` to run."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from gossip.flows.scan.dataflow import flow
+    from gossip.flows.scan.hosts import flow
 
     return flow

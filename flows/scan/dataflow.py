@@ -3,30 +3,23 @@
     plans -> units -> spread -------> open, decode, detect -> results -> sink
       \\-> history, plan -> ahead -------------> attribute --/
 
-Run it by `gossip scan`, or, as any Bytewax flow, by `python -m bytewax.run "gossip.flows.scan:flow('PATH',
-format='jsonl')"`.
+`gossip scan` runs it, and `hosts.py` hands it to `python -m bytewax.run`.
 """
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from bytewax import operators as op
 from bytewax.dataflow import Dataflow, Stream
 
 from gossip.engine.memory.order import plan_results
-from gossip.flows.run.detector import build_detector, load_rules
-from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.sources import open_source
 from gossip.operators.ahead import ahead
 from gossip.operators.attribute import Incoming, attribute
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
-from gossip.operators.novelty import new_secrets
 from gossip.operators.planners import PlannerSource
 from gossip.operators.scan import scan
 from gossip.operators.worker import Worker
-from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import UnitResult
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -96,27 +89,3 @@ def _planners(worker: Worker) -> Source[Planned]:
     if worker.turns is None:
         return FollowSource(worker, worker.rounds)
     return TurnSource(worker, worker.rounds, worker.turns)
-
-
-def flow(*paths: str, format: str | None = None, output: str | None = None, **options: Any) -> Dataflow:  # noqa: A002
-    """The flow for `python -m bytewax.run`: targets as on the command line, findings to stdout or `output`.
-
-    `options` are those of `gossip.flows.run.scan_config`. Raises MisuseError for what cannot be scanned.
-    """
-    from gossip.connectors.report import open_reporter
-    from gossip.flows.run.config import scan_config
-    from gossip.flows.run.report import DirectWriter, RunReport
-
-    config = scan_config(paths, **options)
-    for target in config.targets:
-        if is_waiting(target):
-            raise MisuseError(f"{target.name}: a remote repository is fetched by `gossip scan` alone; clone it first")
-    worker = Worker(config, open_source, lambda: build_detector(config))
-
-    def writer() -> ResultWriter:
-        report = RunReport(
-            config, [open_reporter(format, output)], load_rules(config), new=partial(new_secrets, worker)
-        )
-        return DirectWriter(report, owner=True)
-
-    return build_flow(worker, writer)

@@ -1,0 +1,193 @@
+"""The scan as a flow for `python -m bytewax.run`: in one process, or as one cluster over several hosts."""
+
+from __future__ import annotations
+
+import atexit
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from gossip.connectors.report import STDOUT, open_reporter
+from gossip.engine.identity import scan_policy, tenant_key_id
+from gossip.flows.run.config import scan_config
+from gossip.flows.run.detector import build_detector, build_first_look, detector_maker, load_rules
+from gossip.flows.run.keys import KEY_VARIABLE, given_key, tenant_key_of
+from gossip.flows.run.report import DirectWriter, RunReport
+from gossip.flows.scan.dataflow import build_flow
+from gossip.flows.scan.options import ScanOptions
+from gossip.flows.scan.peers import Settings, compare, peers, say_failure
+from gossip.flows.scan.settings import remembering, use_stores
+from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.sources import open_source
+from gossip.operators.failures import reported
+from gossip.operators.novelty import new_secrets
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import GossipError, MisuseError
+from gossip.schemas.results import Result, TargetEnd
+from gossip.schemas.tables import RUNS
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from bytewax.dataflow import Dataflow
+
+    from gossip.flows.run.session import Session
+    from gossip.schemas.config import ScanConfig
+    from gossip.schemas.protocols import ResultWriter
+
+
+def flow(
+    *paths: str,
+    format: str | None = None,  # noqa: A002
+    output: str | None = None,
+    state: str | None = None,
+    lake: str | None = None,
+    storage_options: Mapping[str, str] | None = None,
+    tenant_key_file: str | None = None,
+    **options: Any,
+) -> Dataflow:
+    """The flow for `python -m bytewax.run`: targets as on the command line, findings to stdout or `output`.
+
+    The named keywords are the options of `gossip scan` of these names; `options` are those of
+    `gossip.flows.run.scan_config`. `state` is held until the process ends. Raises MisuseError.
+    """
+    if options.get("tenant_key") is None:
+        options["tenant_key"] = tenant_key_of(tenant_key_file)
+    elif state is not None or tenant_key_file is not None:
+        raise MisuseError(f"tenant_key= goes without state= and tenant_key_file=; give a file, or set {KEY_VARIABLE}")
+    config = scan_config(paths, **options)
+    for target in config.targets:
+        if is_waiting(target):
+            raise MisuseError(f"{target.name}: a remote repository is fetched by `gossip scan` alone; clone it first")
+    typed = ScanOptions(
+        targets=paths,
+        fmt=format,
+        outputs=() if output in (None, STDOUT) else (str(output),),
+        staged=options.get("mode") == "staged",
+        since=options.get("since"),
+        tenant_key_file=tenant_key_file,
+        state=state,
+        lake=lake,
+        storage_options=tuple(f"{key}={value}" for key, value in (storage_options or {}).items()),
+        quiet=True,
+    )
+    use_stores(config, typed)
+    if state is not None and peers().processes > 1:
+        _refuse_what_would_split(typed)
+    with ExitStack() as held:
+        session = held.enter_context(remembering(typed, config))
+        made = _plain(config, typed) if session is None else _remembered(config, typed, session)
+        atexit.register(held.pop_all().close)
+    return made
+
+
+def _refuse_what_would_split(typed: ScanOptions) -> None:
+    """Raises MisuseError where several processes could not come to one result."""
+    if typed.lake is None:
+        raise MisuseError("several processes need lake=, the same for all: each state folder would have its own")
+    if typed.tenant_key_file is None and given_key(None) is None:
+        raise MisuseError(
+            f"several processes need tenant_key_file= or {KEY_VARIABLE}, the same for all: each state folder would "
+            "make a key of its own"
+        )
+    if not typed.outputs:
+        raise MisuseError("several processes need output=: Bytewax writes to stdout while it connects them")
+
+
+def _report(worker: Worker, typed: ScanOptions) -> RunReport:
+    reporter = open_reporter(typed.fmt, next(iter(typed.outputs), None))
+    return RunReport(worker.config, [reporter], load_rules(worker.config), new=partial(new_secrets, worker))
+
+
+def _plain(config: ScanConfig, typed: ScanOptions) -> Dataflow:
+    worker = Worker(config, open_source, lambda: build_detector(config))
+    return build_flow(worker, lambda: DirectWriter(_report(worker, typed), owner=True))
+
+
+def _remembered(named: ScanConfig, typed: ScanOptions, session: Session) -> Dataflow:
+    config, cluster = replace(named, tenant_key=session.state.tenant_key), peers()
+    detectors = detector_maker(config)
+    detector = detectors()
+    session.begin(config, detector)
+    settings: Settings = {
+        "their targets": config.targets,
+        "their tenant key": tenant_key_id(config.tenant_key),
+        "their rules or options": session.context.policy_hash,
+        "their lake": (session.state.lake.uri, session.state.lanes),
+    }
+    if cluster.processes > 1:
+        session.context = session.memory.context = replace(session.context, run_id=_run_id(session, settings))
+        # Matches are kept where they were found and dropped where they are committed: they would pile up.
+        session.pending.clear()
+    worker = Worker(config, open_source, detectors, session.memory, partial(build_first_look, config, detector))
+    # Bytewax gives the one partition of the results to its first worker.
+    writer: ResultWriter = _RunWriter(_report(worker, typed), session) if cluster.me == 0 else _NoWriter()
+    made = build_flow(worker, lambda: writer)
+    compare(made, settings)
+    return made
+
+
+def _run_id(session: Session, settings: Settings) -> str:
+    """An id that all processes come to by themselves: none can end the run, and add its row, before all have asked.
+
+    A run that was killed has left no row, so the one that completes it has its id.
+    """
+    from gossip.connectors.lake.storage import LakeMissingError
+
+    try:
+        runs = session.state.lake.table(RUNS).delta.version()
+    except LakeMissingError:
+        runs = None
+    return scan_policy(bytes.fromhex(session.context.policy_hash), ascii((runs, settings)).encode())[:16].hex()
+
+
+class _RunWriter(DirectWriter):
+    """Writes the report, and ends the run in the lake once every target has ended.
+
+    The runtime also closes its writer when it is interrupted or a step fails. Lanes may be open elsewhere then.
+    """
+
+    def __init__(self, report: RunReport, session: Session) -> None:
+        super().__init__(report, owner=False)
+        report.summary.policy_hash = session.context.policy_hash
+        self._session = session
+        self._unfinished = len(report.summary.targets)
+
+    def write(self, result: Result) -> None:
+        """Add one result. Raises what the output raises."""
+        with reported(say_failure):
+            super().write(result)
+        self._unfinished -= isinstance(result, TargetEnd)
+
+    def failed(self, err: BaseException) -> None:
+        """A commit of this process failed."""
+        say_failure(err)
+
+    def close(self) -> None:
+        """End report and run. Raises errors of output and storage, but not while the runtime unwinds."""
+        if self._unfinished:
+            self._report.interrupted("the cluster ended before its work")
+            with suppress(GossipError, OSError):
+                self._report.close()
+            return
+        with reported(say_failure):
+            try:
+                self._report.close()
+            finally:
+                self._session.end(self._report.summary)
+
+
+class _NoWriter:
+    """The `ResultWriter` of the processes that get no results."""
+
+    def write(self, result: Result) -> None:
+        """Never called."""
+        raise AssertionError("results go to the first process")
+
+    def failed(self, err: BaseException) -> None:
+        """A commit of this process failed."""
+        say_failure(err)
+
+    def close(self) -> None:
+        """Nothing is open."""
