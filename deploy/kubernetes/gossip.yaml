@@ -1,5 +1,6 @@
 # kubectl create namespace gossip
-# kubectl -n gossip create secret generic gossip --from-file=tenant-key=tenant.key --from-env-file=object-store.env
+# kubectl -n gossip create secret generic gossip --from-file=tenant-key=tenant.key --from-literal=git-token=... \
+#   --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 # kubectl -n gossip apply -f deploy/kubernetes/gossip.yaml
 #
 # One pod is one watch: processes on one machine, one state, one lake. More pods share the work by targets: see
