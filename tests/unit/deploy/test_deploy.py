@@ -37,9 +37,9 @@ def copied() -> list[str]:
     return [name for names in found for name in names]
 
 
-def manifests() -> dict[str, dict[str, Any]]:
-    """Kubernetes objects by kind; there is one of each."""
-    found = list(yaml.safe_load_all((ROOT / "deploy/kubernetes/gossip.yaml").read_text()))
+def manifests(name: str = "gossip") -> dict[str, dict[str, Any]]:
+    """The Kubernetes objects of a file, by kind; there is one of each."""
+    found = list(yaml.safe_load_all((ROOT / f"deploy/kubernetes/{name}.yaml").read_text()))
     assert len({item["kind"] for item in found}) == len(found)
     return {item["kind"]: item for item in found}
 
