@@ -6,8 +6,11 @@ from typing import Any
 
 import kubernetes_validate
 import pytest
+import yaml
 
+from gossip.flows.watch.file import WatchFile
 from gossip.schemas.summary import EXIT_FINDINGS, EXIT_INCOMPLETE, EXIT_INTERNAL, EXIT_MISUSE
+from tests.support.shells import accepts
 from tests.unit.deploy.test_deploy import ENVIRONMENT_SECRETS, manifests
 
 WORKLOADS = {"backfill": "Job", "shared-watch": "Deployment"}
@@ -131,3 +134,17 @@ def test_the_watch_is_probed_and_updated_pod_by_pod() -> None:
     volume, path = volume_of("shared-watch", container["args"][1])
     assert volume["configMap"]["name"] == found["ConfigMap"]["metadata"]["name"]
     assert list(found["ConfigMap"]["data"]) == [path]
+
+
+@each
+def test_gossip_takes_their_commands(name: str) -> None:
+    """As they stand."""
+    accepts(container_of(name)["args"])
+
+
+def test_the_watch_file_loads() -> None:
+    """It names a share, in the lake of the Job."""
+    settings = yaml.safe_load(manifests("shared-watch")["ConfigMap"]["data"]["watch.yaml"])
+    WatchFile.model_validate(settings)
+    assert settings["lake"] == options_of("backfill")["--lake"]
+    assert settings["share"] != options_of("backfill")["--share"]
