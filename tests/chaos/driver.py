@@ -2,7 +2,9 @@
 is opened (`before-open`), for tests that end or hold it at a chosen moment.
 
     GOSSIP_TEST_CRASH=POINT:COUNT   the process that comes to POINT for the COUNT-th time is killed
-    GOSSIP_TEST_HOLD=POINT:FILE     at POINT, FILE.here is made, and FILE waited for
+    GOSSIP_TEST_HOLD=POINT:FILE     at POINT, FILE.here is made, and FILE waited for; POINT#COUNT: not before that time
+    GOSSIP_TEST_KILLER=NAME:WHOM    a repository whose name ends so kills the `worker` or the `machine` that opens it
+    GOSSIP_TEST_NETWORK=PATH        the namespace to run in: see `network.py`
     GOSSIP_TEST_RETRY=SECONDS       how soon a watch tries again what it could not read
     GOSSIP_TEST_UNREADABLE=NAME     files of this name below a folder cannot be read
 
@@ -22,11 +24,13 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.disk.reading import open_file
 from gossip.connectors.files import source
 from gossip.connectors.git.source import GitSource
+from gossip.connectors.kafka.events import EventTopic, LaneSender
 from gossip.connectors.lake.lane import CommitLane
 from gossip.flows.cli.main import main
 from gossip.operators import commit, follow, planners
 from gossip.operators.plans import planned
 from gossip.schemas.summary import Loss
+from tests.chaos.network import enter
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -39,6 +43,7 @@ if TYPE_CHECKING:
 HOLD_SECONDS_MAX = 60.0
 
 _build = CommitLane.__init__
+_connect = LaneSender.__init__
 _open = GitSource.open
 _seen: dict[str, int] = {}
 
@@ -46,12 +51,12 @@ _seen: dict[str, int] = {}
 def hook(point: str) -> None:
     """What happens at a point of a commit."""
     crash_at, _, count = os.environ.get("GOSSIP_TEST_CRASH", "").partition(":")
-    if point == crash_at:
-        _seen[point] = _seen.get(point, 0) + 1
-        if _seen[point] == int(count):
-            os.kill(os.getpid(), signal.SIGKILL)
+    _seen[point] = _seen.get(point, 0) + 1
+    if point == crash_at and _seen[point] == int(count):
+        os.kill(os.getpid(), signal.SIGKILL)
     hold_at, _, name = os.environ.get("GOSSIP_TEST_HOLD", "").partition(":")
-    if point == hold_at:
+    hold_at, _, times = hold_at.partition("#")
+    if point == hold_at and _seen[point] >= int(times or 1):
         Path(name + ".here").touch()
         deadline = time.monotonic() + HOLD_SECONDS_MAX
         while not os.path.exists(name) and time.monotonic() < deadline:
@@ -61,6 +66,11 @@ def hook(point: str) -> None:
 def hooked(self: CommitLane, *arguments: Any, **options: Any) -> None:
     """A lane's constructor, with the hook."""
     _build(self, *arguments, **(options | {"hook": hook}))
+
+
+def sending(self: LaneSender, to: EventTopic, name: str, _hook: object = None) -> None:
+    """A sender's constructor, with the hook."""
+    _connect(self, to, name, hook)
 
 
 def unreadable(full: bytes, path: bytes, **options: Any) -> Iterator[Opened]:
@@ -80,11 +90,17 @@ def planning(worker: Worker, target: int) -> Iterator[Planned]:
 def opening(self: GitSource, unit: ScanUnit) -> Iterator[Opened]:
     """`GitSource.open`, with a hook."""
     hook("before-open")
+    name, _, whom = os.environ.get("GOSSIP_TEST_KILLER", "").partition(":")
+    if name and self.instance.endswith(name.encode()):
+        os.kill(0 if whom == "machine" else os.getpid(), signal.SIGKILL)
     yield from _open(self, unit)
 
 
 if __name__ == "__main__":
+    if network := os.environ.get("GOSSIP_TEST_NETWORK"):
+        enter(network)
     planners.planned = planning
+    LaneSender.__init__ = sending  # type: ignore[method-assign]
     GitSource.open = opening  # type: ignore[method-assign]
     source.open_file = unreadable
     CommitLane.__init__ = hooked  # type: ignore[method-assign]
