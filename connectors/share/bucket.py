@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -33,12 +33,12 @@ class BucketStore:
 
     def get(self, name: str) -> Record | None:
         """See `Store`."""
-        record = None
-        with self._client(f"read {name}") as client, _unless_absent():
-            found = client.get(name)
+        with self._client(f"read {name}") as client:
+            found = _if_there(client.get, name)
+            if found is None:
+                return None
             tag = self._tag(found.meta)
-            record = Record(bytes(found.bytes()), tag)
-        return record
+            return Record(bytes(found.bytes()), tag)
 
     def put(self, name: str, data: bytes, tag: str | None) -> str:
         """See `Store`."""
@@ -62,8 +62,8 @@ class BucketStore:
 
     def delete(self, name: str) -> None:
         """See `Store`."""
-        with self._client(f"remove {name}") as client, _unless_absent():
-            client.delete(name)
+        with self._client(f"remove {name}") as client:
+            _if_there(client.delete, name)
 
     def _tag(self, said: Any) -> str:
         if not said["e_tag"]:
@@ -119,11 +119,11 @@ class BucketStore:
         return classed(OSError(said) if isinstance(err, OSError) else Exception(said), doing, self.shown)
 
 
-@contextmanager
-def _unless_absent() -> Iterator[None]:
-    """End the block quietly where the store says that there is no such record."""
+def _if_there(ask: Callable[[str], Any], name: str) -> Any:
+    """The answer; None where the store says that there is no such record."""
     try:
-        yield
+        return ask(name)
     except FileNotFoundError as err:
         if not _NO_RECORD.search(str(err)):
             raise
+        return None
