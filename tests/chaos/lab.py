@@ -15,14 +15,13 @@ from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import connect
-from gossip.flows.run.lake_names import storage_options as options_of
 from gossip.flows.share.status import read_share
 from tests.chaos.making import KEY
 from tests.chaos.network import Network
 from tests.support.cli import ROOT, TIMEOUT_SECONDS, TOKEN_RULES, environment
 from tests.support.fleet import make_fleet
 from tests.support.gitserver import GitServer
-from tests.support.lake_store import BUCKET, LakeStore, storage_options
+from tests.support.lake_store import BUCKET, LakeStore, options_of, storage_options
 from tests.support.warm import PARENT
 
 if TYPE_CHECKING:
@@ -110,7 +109,7 @@ class Lab:
         self._held = ExitStack()
         self.store = self._held.enter_context(LakeStore()) if s3 else None
         self.uri = f"s3://{BUCKET}/lake" if s3 else str(folder / "lake")
-        self.lake = location(self.uri, options_of(storage_options(self.store.port)[1::2]) if self.store else {})
+        self.lake = location(self.uri, options_of(self.store.port) if self.store else {})
         self._ports = [fleet.port, *([self.store.port] if self.store else ())]
         self._ports += [int(kafka.address.rpartition(":")[2])] if kafka else []
 

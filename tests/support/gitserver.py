@@ -12,6 +12,7 @@ import os
 import socket
 import struct
 import threading
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from socketserver import ThreadingMixIn
@@ -51,12 +52,13 @@ class _Folders(Backend):
 
     def __init__(self, root: Path) -> None:
         self._root = root
+        self.opened = threading.local()
 
     def open_repository(self, path: Any) -> Any:
         place = self._root / os.fsdecode(path).strip("/")
         if not (place / "HEAD").exists():
             raise NotGitRepository(os.fsdecode(path))
-        return Repo(str(place))
+        return self.opened.here.enter_context(Repo(str(place)))
 
 
 class _Server(ThreadingMixIn, WSGIServer):
@@ -103,7 +105,8 @@ class GitServer:
         """Method and path of each request, less those that were refused."""
         self.held = threading.Event()
         """Set when a pack waits for `Trouble.hold`."""
-        application = HTTPGitApplication(_Folders(root))
+        self._folders = _Folders(root)
+        application = HTTPGitApplication(self._folders)
         self._inner = GunzipFilter(LimitedInputFilter(application))
         self._server = _Server(("127.0.0.1", 0), _RequestHandler)
         self._server.set_app(self._answer)
@@ -148,7 +151,8 @@ class GitServer:
             return written.append
 
         written: list[bytes] = []
-        answer = list(self._inner(environ, begin))
+        with ExitStack() as self._folders.opened.here:
+            answer = list(self._inner(environ, begin))
         body = b"".join([*written, *answer])
         status, headers = said
         start(status, [*headers, ("Content-Length", str(len(body)))])
