@@ -10,7 +10,7 @@ with what came of the messages before it. So a worker may end at any instruction
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -53,7 +53,7 @@ class Streaming:
 
     def __init__(
         self,
-        partitions: int,
+        partitions: Sequence[int],
         rounds: Rounds,
         channel: Callable[[int], Channel],
         judge: Callable[[int], PartitionJudge],
@@ -155,14 +155,14 @@ class Streaming:
 
 
 class StreamSource(FixedPartitionedSource[Polled, None]):
-    """One partition for each of the topic's."""
+    """One partition for each that this machine has of the topic's."""
 
     def __init__(self, streaming: Streaming) -> None:
         self._streaming = streaming
 
     def list_parts(self) -> list[str]:
         """All of them, whatever process asks."""
-        return [str(number) for number in range(self._streaming.partitions)]
+        return [str(number) for number in self._streaming.partitions]
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> StreamPartition:
         """Open a partition."""

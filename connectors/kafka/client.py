@@ -72,14 +72,14 @@ class Client:
     address: Address
     security: Security
 
-    def consumer(self, group: str | None) -> Any:
+    def consumer(self, group: str | None, **settings: Any) -> Any:
         """A consumer that commits nothing by itself and sees only what was committed. Raises errors of ours."""
         with kafka_errors(self.address, self.security), _library(self) as kafka:
             from gossip.connectors.kafka.quirks import read_any_header_name
 
             read_any_header_name()
             return kafka.KafkaConsumer(
-                **self._common(),
+                **self._common() | settings,
                 group_id=group,
                 enable_auto_commit=False,
                 isolation_level="read_committed",
@@ -290,8 +290,8 @@ def kafka_errors(address: Address, security: Security | None = None) -> Iterator
 def fenced(address: Address) -> FencedError:
     """The error of whoever was overtaken."""
     return FencedError(
-        f"{address}: another execution took this partition over; one `gossip stream` a topic and group: stop this one, "
-        "or give it another --group; nothing is lost"
+        f"{address}: another execution took this partition over, and does not share the topic with this one (see "
+        "docs/use/stream.md): stop one, or give it another --group; nothing is lost"
     )
 
 

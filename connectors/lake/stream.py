@@ -14,6 +14,7 @@ from gossip.connectors.lake.fence import half_committed, ledger_rows
 from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.engine.identity import unit_id
+from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,6 +24,11 @@ if TYPE_CHECKING:
     from gossip.schemas.stream import Stored
 
 _ID_CHARS = 12
+
+
+def lake_id(location: Location) -> str:
+    """The same for all who write to one lake, by whatever name; it is made if need be. Raises errors of the storage."""
+    return " ".join(str(location.table(name, create=True).delta.metadata().id) for name in (OCCURRENCES, LEDGER))
 
 
 class StreamLane:

@@ -50,7 +50,8 @@ def stream(**values: object) -> None:
 
     Findings go to stdout, or with --to to a topic, exactly once for readers of committed messages. With --forward each
     message goes on without its secrets, in the order of its partition. Positions are stored together with what is
-    sent, so it may be stopped and killed in any way, and goes on where it was.
+    sent, so it may be stopped and killed in any way, and goes on where it was. The same command on several machines
+    shares the partitions between them.
     """
     from gossip.flows.stream.command import run_stream
 

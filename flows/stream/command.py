@@ -16,6 +16,7 @@ from gossip.flows.run.session import Session, held_state
 from gossip.flows.run.topic import pairs_of
 from gossip.flows.service.endpoint import served
 from gossip.flows.stream.options import StreamOptions
+from gossip.flows.stream.peers import why_alone
 from gossip.flows.stream.service import StreamService
 from gossip.flows.stream.settings import stream_plan
 from gossip.schemas.errors import MisuseError
@@ -32,7 +33,8 @@ def run_stream(options: StreamOptions) -> int:
     with served(options.metrics, quiet=options.quiet) as page, _remembering(options) as session:
         if session is not None:
             config = replace(config, tenant_key=session.state.tenant_key)
-        plan = stream_plan(options, config, security)
+        alone = None if options.once else why_alone(session and session.state, key_given=key is not None)
+        plan = replace(stream_plan(options, config, security), alone=alone)
         reporters = _reporters(options)
         service = StreamService(plan, detector, reporters, session, page)
         try:

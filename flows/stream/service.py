@@ -1,20 +1,25 @@
-"""One cluster after the other on one topic: each goes on where the positions say, whatever ended the one before."""
+"""One cluster after the other on one topic: each goes on where the positions say, whatever ended the one before.
+
+A cluster has fixed partitions. When the machine's group hands them out anew, it is drained and the next one is forked.
+"""
 
 from __future__ import annotations
 
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from bytewax import operators as op
 from bytewax.dataflow import Dataflow
 
 from gossip.connectors.kafka.channel import KafkaChannel
-from gossip.connectors.kafka.client import NoTopicError
+from gossip.connectors.kafka.client import FencedError, NoTopicError
+from gossip.connectors.kafka.group import Member
 from gossip.connectors.kafka.lookout import Lookout
 from gossip.connectors.kafka.positions import PositionKeeper, read_version
+from gossip.connectors.lake.fence import FencedError as LaneFencedError
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError
@@ -25,10 +30,13 @@ from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
 from gossip.flows.stream.changes import Changes
 from gossip.flows.stream.heap import give_back, settle_stream
+from gossip.flows.stream.membership import Membership
+from gossip.flows.stream.peers import members_group
 from gossip.flows.stream.settings import StreamPlan
 from gossip.operators.emit import PARTITION, ResultSink
 from gossip.operators.messages import PartitionJudge
 from gossip.operators.rounds import Rounds
+from gossip.operators.shared import shared_counters
 from gossip.operators.stream import Streaming, StreamSource, stream
 from gossip.schemas.errors import GossipError, RetryableError
 from gossip.schemas.stream import Stored, StreamResult
@@ -45,8 +53,12 @@ if TYPE_CHECKING:
     from gossip.schemas.summary import Summary
 
 STORE_SECONDS = 1.0
+WAIT_SECONDS = 0.1
+FENCED_SECONDS = 4.0
+"""How long after a fence the group may take to say that partitions have moved: who was away learns both at once."""
 VERDICTS_PAUSE = timedelta(seconds=30)
 """How long a verdict may take to have an effect."""
+_ALL = "all partitions"
 
 
 def build_flow(streaming: Streaming, writer: Callable[[], ResultWriter]) -> Dataflow:
@@ -81,6 +93,11 @@ class StreamService(Service):
         """No cluster has run since the topics were looked at."""
         self._deleted = False
         """The source was not there when it was last looked at."""
+        self._membership = Membership(None if plan.once or plan.alone else self._member, self._say_of_topic)
+        self._fenced = shared_counters(1)
+        """A worker of the last cluster was overtaken."""
+        self._share = _ALL
+        """What was last said of this machine's partitions."""
         self.report = RunReport(plan.config, self.reporters, detector.rule_set)
 
     def run(self) -> Summary:
@@ -93,6 +110,7 @@ class StreamService(Service):
         try:
             self.loop()
         finally:
+            self._membership.leave()
             self.report.close()
             if self._session is not None:
                 self._session.end(self.report.summary)
@@ -105,7 +123,17 @@ class StreamService(Service):
         return (
             f"reading {counted(plan.route.source.partitions, 'partition')} of {plan.route.source.address} as group "
             f"{plan.route.group} with {counted(len(self._detector.rule_set.rules), 'rule')}"
-        )
+        ) + (f"; without other machines, for {plan.alone}" if plan.alone else "")
+
+    def _say_of_topic(self, text: str) -> None:
+        self.say(f"{self._plan.route.source.address}: {text}")
+
+    @cached_property
+    def _members_group(self) -> str:
+        return members_group(self._plan, self._session and self._session.state)
+
+    def _member(self) -> Member:
+        return Member(self._plan.route.client, self._members_group)
 
     def _ledger(self, partition: int) -> StreamLedger:
         from gossip.connectors.lake.stream import StreamLane
@@ -124,11 +152,64 @@ class StreamService(Service):
         return lambda: verdicts.on(self._plan.judging.item.hex())
 
     def cluster(self) -> bool:
-        """Run a cluster from the stored positions on. One that ends because a topic has changed is not the last."""
+        """Run a cluster on this machine's partitions. One that ends because they or a topic changed is not the last."""
+        membership, stays = self._membership, False
+        self._fenced[0] = 0
+        try:
+            mine = self._await_partitions()
+            if not mine:
+                return True
+            with membership.working(mine):
+                again = self._run(mine)
+            stays = membership.moved()
+        except ClusterError as err:
+            if not (self._fenced[0] and membership.joins):
+                raise
+            again = stays = self.stopped is not None or membership.guessed or membership.moved(FENCED_SECONDS)
+            if not stays:  # by one that is not in the group
+                raise ClusterError(str(err)) from err
+        finally:
+            self.metrics.end()
+            # Others need not wait while this one pauses after a failure; a new member knows a topic's new shape; and
+            # whom a wrong guess has fenced learns from the group that it was no stranger.
+            if not stays or membership.guessed:
+                membership.leave()
+        return again
+
+    def _await_partitions(self) -> tuple[int, ...]:
+        """Wait until this machine has some; none after a signal, or if the topic has changed. Raises ClusterError."""
         if not self._fresh:
             self._renew()
-        self._fresh = False
+        self._fresh, given, idle = False, None, False
+        while self.stopped is None and not given:
+            given = self._membership.partitions(self._plan.route.source.partitions, WAIT_SECONDS)
+            if given is not None:
+                self._tell_share(given)
+            # One that stands by is ready: a rollout waits for that.
+            self.metrics.running = idle = idle or given == ()
+            self.show()
+        if idle and given:
+            self._renew()  # nobody has looked at the topics meanwhile
+        self._changes.answered()
+        return tuple(number for number in given or () if number < self._plan.route.source.partitions)
+
+    def _tell_share(self, mine: tuple[int, ...]) -> None:
+        """In the metrics, and in a line where it has changed."""
+        self.metrics.partitions = {number: at for number, at in self.metrics.partitions.items() if number in mine}
+        if set(mine) >= set(range(self._plan.route.source.partitions)):
+            share = _ALL
+        elif mine:
+            share = f"{'partition' if len(mine) == 1 else 'partitions'} {', '.join(map(str, mine))}"
+        else:
+            share = "no partition; it stands by"
+        if share != self._share:
+            self._share = share
+            self._say_of_topic(f"this machine has {share}")
+
+    def _run(self, mine: tuple[int, ...]) -> bool:
+        """From the stored positions on; whether it was stopped before their end. Raises ClusterError."""
         plan, config, rounds = self._plan, self._plan.config, Rounds(0)
+        processes = plan.processes(len(mine))
 
         def judge(partition: int) -> PartitionJudge:
             maker = FindingMaker(self._detector, config.tenant, config.tenant_key)
@@ -136,16 +217,16 @@ class StreamService(Service):
 
         def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
             settle_stream()
-            failed = writer().failed
+            failed = partial(self._failed, writer())
             lookout = Lookout(plan.route.client, [plan.route.source, *plan.route.outputs])
             if number == 0:
                 self._changes.follow(lookout, rounds)
             channel = partial(KafkaChannel, replace(plan.route, confirm=lookout.confirm))
-            streaming = Streaming(plan.route.source.partitions, rounds, channel, judge, failed, once=plan.once)
+            streaming = Streaming(mine, rounds, channel, judge, failed, once=plan.once)
             streaming.took = partial(commits.add, number)
             return build_flow(streaming, writer)
 
-        commits = CommitClock(plan.processes)
+        commits = CommitClock(processes)
         self.metrics.begin((), rounds, commits, rules=len(self._detector.rule_set.rules), absent=0)
         self.show()
         journal = Journal(self.report, (config.targets[0].name,), quiet=plan.quiet, metrics=self.metrics)
@@ -157,13 +238,19 @@ class StreamService(Service):
 
         give_back()
         try:
-            self.supervise(plan.processes, rounds, make_flow, on_result)
+            self.supervise(processes, rounds, make_flow, on_result)
             # Where a topic has changed it may be this one, and a group waits in vain for one that has gone.
             self._store(insist=self.stopped is not None or not rounds.stopping)
         finally:
             if self._keeper is not None:
                 self._keeper.close()
         return rounds.stopping
+
+    def _failed(self, writer: ResultWriter, err: BaseException) -> None:
+        """In a worker."""
+        if isinstance(err, FencedError | LaneFencedError):
+            self._fenced[0] = 1
+        writer.failed(err)
 
     def _renew(self) -> None:
         """Look at the topics again, and say what has changed. Raises ClusterError."""
@@ -183,11 +270,13 @@ class StreamService(Service):
             how = "reading it from its beginning" if now.id else "without topic ids, its first messages may be missed"
             log(f"{now.address}: the topic was deleted and made anew; {how}", "warning")
         elif now.partitions != before.partitions:
-            self.say(f"{now.address}: has {counted(now.partitions, 'partition')} now; reading the new ones too")
+            self._say_of_topic(f"has {counted(now.partitions, 'partition')} now; reading the new ones too")
         self._plan = plan
 
     def tick(self, now: float) -> None:
-        """Store the positions about once a second, where nothing else does."""
+        """Drain once the partitions have moved. Store the positions about once a second, where nothing else does."""
+        if self._membership.moved():
+            self.drain()
         self._changes.tell(now)
         if now >= self._store_due:
             self._store_due = now + STORE_SECONDS

@@ -33,11 +33,12 @@ class StreamPlan:
     jobs: int | None
     once: bool = False
     quiet: bool = False
+    alone: str | None = None
+    """Why it shares no partitions with other machines, though it runs until it is stopped."""
 
-    @property
-    def processes(self) -> int:
+    def processes(self, partitions: int) -> int:
         """As many as were asked for, or as there are processors and partitions."""
-        return self.jobs or max(1, min(usable_cpus(), self.route.source.partitions))
+        return self.jobs or max(1, min(usable_cpus(), partitions))
 
     @property
     def keeps_positions(self) -> bool:

@@ -194,14 +194,14 @@ def test_pairs_are_found_across_messages(kafka: Kafka, tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("apache")
 def test_the_one_that_was_overtaken_stops(kafka: Kafka, rules: str, tmp_path: Path) -> None:
-    """Of two on one topic and group the older one ends with 4 and says why; nothing comes twice."""
+    """Of two with a lake each, on one topic and group, the older one ends with 4 and says why; nothing comes twice."""
     topic, out = kafka.topic("source"), kafka.topic("found")
     arguments = ["--from", kafka.url(topic), "--to", kafka.url(out), "--rules", rules, "-j", "1"]
-    with Stream(tmp_path / "a", *arguments) as first:
+    with Stream(tmp_path / "a", *arguments, "--state", str(tmp_path / "one")) as first:
         kafka.send(topic, [{"value": plain_token(1)}])
         assert eventually(lambda: len(kafka.read(out)) == 1)
-        with Stream(tmp_path / "b", *arguments) as second:
-            assert eventually(lambda: "reading" in second.said)
+        with Stream(tmp_path / "b", *arguments, "--state", str(tmp_path / "other")) as second:
+            assert eventually(lambda: "without other machines, for its lake lies in its state folder" in second.said)
             sent = [plain_token(1)]
 
             def overtaken() -> bool:

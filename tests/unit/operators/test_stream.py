@@ -52,7 +52,7 @@ class Memory:
 def run(channel: Memory, failed: list[BaseException] | None = None) -> list[StreamResult]:
     """Drive one partition to its end."""
     told = [] if failed is None else failed
-    streaming = Streaming(1, Rounds(0), lambda _: channel, lambda _: judge(), told.append, once=True)
+    streaming = Streaming([0], Rounds(0), lambda _: channel, lambda _: judge(), told.append, once=True)
     streaming.open(0)
     results: list[StreamResult] = []
     deadline = time.monotonic() + 10
