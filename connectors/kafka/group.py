@@ -6,6 +6,7 @@ offsets of whoever is not a member of a group that has some.
 
 from __future__ import annotations
 
+import time
 import uuid
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
@@ -78,7 +79,10 @@ class Member:
                 consumer.partitions_for_topic(address.topic)  # a leader that does not know them yet hands out none
                 attendant.arrived(self._others())
                 while True:
-                    consumer.poll(timeout_ms=_POLL_MS)
+                    # A poll raises while no broker answers. That is no failure yet: the workers wait for them too.
+                    with suppress(errors.RetriableError):
+                        consumer.poll(timeout_ms=_POLL_MS)
+                    time.sleep(HEARTBEAT_MS / 1000)
             except (errors.GroupAuthorizationFailedError, errors.InvalidSessionTimeoutError) as err:
                 raise ClosedGroupError(f"the broker refuses the group {self.group} ({type(err).__name__})") from err
 
