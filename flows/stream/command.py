@@ -33,7 +33,7 @@ def run_stream(options: StreamOptions) -> int:
     with served(options.metrics, quiet=options.quiet) as page, _remembering(options) as session:
         if session is not None:
             config = replace(config, tenant_key=session.state.tenant_key)
-        alone = None if options.once else why_alone(session and session.state, key_given=key is not None)
+        alone = None if options.once else why_alone(session, key_given=key is not None)
         plan = replace(stream_plan(options, config, security), alone=alone)
         reporters = _reporters(options)
         service = StreamService(plan, detector, reporters, session, page)

@@ -130,7 +130,7 @@ class StreamService(Service):
 
     @cached_property
     def _members_group(self) -> str:
-        return members_group(self._plan, self._session and self._session.state)
+        return members_group(self._plan, self._session)
 
     def _member(self) -> Member:
         return Member(self._plan.route.client, self._members_group)
