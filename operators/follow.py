@@ -39,7 +39,7 @@ _RUNNING_SECONDS = 0.2
 _IDLE_SECONDS = 1.0
 """However long nothing is due: so soon a stop is noticed."""
 _QUIET_NAP_SECONDS = 0.05
-"""While no round runs there is nothing in the flow: only the first units of the next one can be kept waiting."""
+"""While no round is scanned there is nothing in the flow: only the first units of the next one can be kept waiting."""
 
 
 @dataclass(slots=True)
@@ -127,8 +127,8 @@ class FollowPartition(PacedPartition[Planned]):
         return min(wait, _IDLE_SECONDS if len(idle) == len(self._targets) else _RUNNING_SECONDS)
 
     def nap(self) -> float:
-        """Longer while no planner of the cluster has a round."""
-        return _QUIET_NAP_SECONDS if self._rounds.quiet else NAP_SECONDS
+        """Longer while no planner of the cluster has a round that is being scanned."""
+        return _QUIET_NAP_SECONDS if self._rounds.idle else NAP_SECONDS
 
     def snapshot(self) -> None:
         """Nothing to resume from: the ledger says what is done."""

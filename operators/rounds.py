@@ -36,7 +36,7 @@ class Rounds:
     def end(self, target: int, *, lost: bool = False) -> None:
         """All that the round gave was committed. `lost`: another round may be able to read more."""
         self._lost[target] = lost
-        self._ended[target] = self.current(target)
+        self._scanned[target] = self._ended[target] = self.current(target)
 
     def current(self, target: int) -> int:
         """Number of the target's last round, from 1; 0 before the first."""
@@ -50,6 +50,11 @@ class Rounds:
     def quiet(self) -> bool:
         """Whether no target's round is running."""
         return self._ended.tobytes() == self._begun.tobytes()  # views are compared cell by cell, which is slow
+
+    @property
+    def idle(self) -> bool:
+        """Whether no target's round has more to give."""
+        return self._scanned.tobytes() == self._begun.tobytes()
 
     def lost(self, target: int) -> bool:
         """Whether the target's last round left something unread."""

@@ -16,7 +16,7 @@ from gossip.schemas.units import PlanReport
 
 KILLS = "machines died each time it was scanned"
 """Why a target is parked."""
-_TURN_SECONDS = 0.02
+_TURN_SECONDS = 0.05
 """So soon a turn is noticed."""
 
 

@@ -1,4 +1,4 @@
-"""The numbers of a table's lanes, read from its log once for all of them.
+"""What a table's log says of lanes: their numbers and their files, read once for all of them.
 
 The Delta library tells the number of one lane by reading the log since its last checkpoint, anew for each question.
 https://github.com/delta-io/delta/blob/master/PROTOCOL.md#transaction-identifiers
@@ -11,7 +11,8 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
+from urllib.parse import unquote
 
 if TYPE_CHECKING:
     from deltalake import DeltaTable
@@ -21,6 +22,31 @@ if TYPE_CHECKING:
 CHECKPOINT_COMMITS = 20
 """Of a new table, so many lie between two checkpoints: whoever opens it reads those after the last one."""
 _READS_AT_ONCE = 16
+
+
+class DataFile(NamedTuple):
+    """A Parquet file of a table, and the range of its lanes where its writer has noted that."""
+
+    name: str
+    size: int
+    first: str | None
+    last: str | None
+
+    def may_hold(self, lane: str) -> bool:
+        """Whether it may have rows of a lane. Writers may cut the ends of a range short."""
+        return self.first is None or self.last is None or (self.first <= lane and lane[: len(self.last)] <= self.last)
+
+
+def listed(delta: DeltaTable) -> list[DataFile]:
+    """The files of a table. Raises what the library does."""
+    import pyarrow as pa
+
+    added = pa.table(delta.get_add_actions(flatten=True))
+    columns = (
+        added[name].to_pylist() if name in added.column_names else [None] * len(added)
+        for name in ("path", "size_bytes", "min.lane", "max.lane")
+    )
+    return [DataFile(unquote(path), *rest) for path, *rest in zip(*columns, strict=True)]
 
 
 class LaneNumbers:

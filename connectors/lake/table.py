@@ -7,10 +7,9 @@ import os
 import shlex
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
-from urllib.parse import unquote
 
 from gossip.connectors.lake.held import HeldRows
-from gossip.connectors.lake.log import LaneNumbers
+from gossip.connectors.lake.log import DataFile, LaneNumbers, listed
 from gossip.connectors.lake.making import make_table
 from gossip.connectors.lake.promises import number_in, promised, promising
 from gossip.connectors.lake.renaming import NAMING, renamed
@@ -58,6 +57,8 @@ class LakeTable:
         self.delta = delta
         self._numbers = LaneNumbers(location, name)
         self._held: HeldRows | None = None
+        self._listed: tuple[int, list[DataFile]] = -1, []
+        """A version of the table, and its files."""
 
     @property
     def shown(self) -> str:
@@ -217,21 +218,17 @@ class LakeTable:
             )
 
     def sizes(self, *, lane: str | None = None) -> dict[str, int]:
-        """Bytes of the `files`, by their paths in the table's folder: other writers may use subfolders."""
-        import pyarrow as pa
-
-        with guarded("list its files", self.shown):
-            added = pa.table(self.delta.get_add_actions())
-        sizes = dict(zip(map(unquote, added["path"].to_pylist()), added["size_bytes"].to_pylist(), strict=True))
-        return sizes if lane is None else {name: sizes[name] for name in self.files(lane=lane)}
+        """Bytes of the Parquet files, by their paths in the table's folder: other writers may use subfolders. Those
+        that cannot hold rows of `lane` are left out.
+        """
+        if self._listed[0] != self.delta.version():
+            with guarded("list its files", self.shown):
+                self._listed = self.delta.version(), listed(self.delta)
+        return {file.name: file.size for file in self._listed[1] if lane is None or file.may_hold(lane)}
 
     def files(self, *, lane: str | None = None) -> list[str]:
-        """Paths of the Parquet files in the table's folder; those that cannot hold rows of `lane` are left out."""
-        with guarded("list its files", self.shown):
-            wanted: Any = None if lane is None else [("lane", "=", lane)]
-            uris = self.delta.file_uris(file_pruning_predicate=wanted)
-        # By the table's name: what stands before it is escaped in ways that differ from store to store.
-        return [unquote(uri.rpartition(f"/{self.name}/")[2]) for uri in uris]
+        """The paths of these files."""
+        return list(self.sizes(lane=lane))
 
     def dataset(self, *, lane: str | None = None) -> Any:
         """A `pyarrow.dataset.Dataset` of the rows, in Gossip's columns."""

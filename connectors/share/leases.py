@@ -5,7 +5,8 @@ A lease only avoids double work. What makes results exact is the lake's fence, w
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -13,11 +14,13 @@ from gossip.connectors.share.records import FOLDER, RUN, TENANT, LaneRecord, nam
 from gossip.connectors.share.store import OvertakenError, Store
 from gossip.engine.shards import shard as transitions
 from gossip.engine.shards.cursor import Cursor
-from gossip.engine.shards.records import Lease, ParkReason, Shard
+from gossip.engine.shards.records import Lease, ParkReason, Shard, ShardStatus
 from gossip.schemas.errors import GossipError
 
 _OP = 1
 """Of every operation: records keep no log of them, for a put that is repeated is known by its bytes."""
+_DONE = "done"
+"""A folder with an empty record for each lane that is done: one listing spares every machine a request a lane."""
 
 Change = Callable[[LaneRecord], LaneRecord]
 
@@ -49,9 +52,12 @@ class Leases:
         self._read: dict[int, tuple[LaneRecord, str | None]] = {}
         """By lane: the record as it was last seen, with its tag."""
         self._listed: dict[str, str] = {}
+        self._done: set[str] = set()
 
-    def look(self) -> None:
-        """Learn which records there are, and which have changed."""
+    def look(self, *, done_too: bool = False) -> None:
+        """Learn which records there are, and which have changed; of a scan also which lanes are done."""
+        if done_too:
+            self._done = set(self._store.listed(_DONE))
         self._listed = {name: listed.tag for name, listed in self._store.listed(FOLDER).items()}
 
     def untouched(self, lane: int) -> bool:
@@ -67,8 +73,18 @@ class Leases:
             self._keep(lane, *read_lane(self._store, lane))
         return self._read[lane][0]
 
+    def ended(self, lane: int) -> bool:
+        """Whether a lane is done or parked."""
+        return name_of(lane) in self._done or self.record(lane).shard.terminal
+
+    def parked(self, lane: int) -> Collection[str]:
+        """The targets that a lane leaves out."""
+        return () if name_of(lane) in self._done else self.record(lane).parked
+
     def free(self, lane: int) -> bool:
         """Whether a lane can be claimed. One that this machine had in its last cluster can."""
+        if self.ended(lane):
+            return False
         shard = self.record(lane).shard
         return shard.available(self._now()) or (shard.hold is not None and shard.hold.owner == self._owner)
 
@@ -103,7 +119,7 @@ class Leases:
 
         return self._update(lane, change, step)
 
-    def complete(self, lane: int, change: Change, cursor: bytes | None) -> LaneRecord:
+    def complete(self, lane: int, change: Change, cursor: bytes | None) -> None:
         """End a lane. One with parked targets is parked; one with targets that are to be tried again is given back."""
 
         def step(shard: Shard, lease: Lease, now: int) -> Shard:
@@ -114,12 +130,17 @@ class Leases:
                 return transitions.park(shard, lease, now, _OP, ParkReason.TOO_MANY_ERRORS).shard
             return transitions.complete(shard, lease, now, _OP).shard
 
-        return self._update(lane, change, step)
+        if self._update(lane, change, step).shard.status is ShardStatus.DONE:
+            with suppress(GossipError):  # the lane's record says it too
+                self._store.put(f"{_DONE}/{name_of(lane)}", b"", None)
 
     def _update(self, lane: int, change: Change, step: Callable[[Shard, Lease, int], Shard]) -> LaneRecord:
+        fence = self._read[lane][0].shard.fence
         while True:
             (found, tag), now = self._read[lane], self._now()
             shard = found.shard
+            if shard.hold is None and shard.fence == fence:  # let go by a put of ours that had no answer
+                return found
             if shard.hold is None or shard.hold.owner != self._owner:
                 raise LostLaneError(f"lane {lane} was taken over by another machine")
             if not shard.leased(now):  # too late, but if the put passes, nobody has made use of that

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import random
 import time
+from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -33,6 +34,9 @@ RENEWALS = 3
 LOOK_SECONDS = 2.0
 """Between two looks for a free lane, of a machine that could do more."""
 _REQUESTS_AT_ONCE = 16
+_WINDOW_MORE_MAX = 64
+_CLAIMING_SECONDS = 0.2
+"""Of one step: renewals must not wait for many claims."""
 _WITHDRAWAL_SECONDS = 0.2
 """A planner that saw a target's turn just before it was withdrawn has begun its round by then."""
 
@@ -45,7 +49,7 @@ class Work:
     rounds: Rounds
     turns: Turns
     window: int
-    """Targets that are fetched and scanned at once."""
+    """Targets that are fetched and scanned at once; where they are quickly done, as many more as end in a second."""
     lease: float
     hungry: Callable[[], bool] = lambda: True
     """Whether so few units wait that the machine is not better left without another lane."""
@@ -76,6 +80,9 @@ class Keeper:
         self._alone: tuple[Holding, int] | None = None
         self._free: Iterator[int] = iter(())
         self._look_due = 0.0
+        self._load = 0
+        self._ends: deque[float] = deque(maxlen=_WINDOW_MORE_MAX)
+        """When the last targets ended."""
 
     @property
     def busy(self) -> bool:
@@ -101,9 +108,9 @@ class Keeper:
         staying = [holding for holding in self.held.values() if holding.leaving is None]
         for holding in staying[self.quota :]:
             holding.withdraw(now)
-        # One claim in a step: renewals must not wait for many.
-        if self._give_turns() and len(self.held) < self.quota and self._work.hungry():
-            self._claim(now)
+        while self._give_turns(now) and len(self.held) < self.quota and self._work.hungry():
+            if self._clock() > now + _CLAIMING_SECONDS or not self._claim(now):
+                break
 
     def close(self, *, crashed: bool) -> None:
         """Give all lanes back, as far as the store lets: the cluster has ended. `crashed`: a worker of it has died."""
@@ -158,9 +165,12 @@ class Keeper:
         if not self.held:
             self._look_due = 0.0
 
-    def _give_turns(self) -> bool:
+    def _give_turns(self, now: float) -> bool:
         """Give waiting targets to the planners; whether there is room for more."""
-        room = self._work.window - sum(holding.load for holding in self.held.values())
+        load = sum(holding.load for holding in self.held.values())
+        self._ends.extend([now] * (self._load - load))
+        room = self._work.window + sum(end > now - 1 for end in self._ends) - load
+        self._load = load
         for lane, holding in self.held.items():
             if lane in self._settling:
                 room -= 1
@@ -173,7 +183,7 @@ class Keeper:
                 if name not in holding.record.under_way:
                     self._write(lane)
                 holding.give_turn(holding.take_next())
-                room -= 1
+                room, self._load = room - 1, self._load + 1
         self._work.turns.let_all_begin()
         return room > 0
 
@@ -196,21 +206,22 @@ class Keeper:
             self._alone = None
         return self._alone is None
 
-    def _claim(self, now: float) -> None:
+    def _claim(self, now: float) -> bool:
+        """Try the next free lane; whether there was one."""
         lane = next(self._free, None)
         if lane is None and now >= self._look_due:
             self._look_due = now + min(LOOK_SECONDS, self._work.lease / RENEWALS)
-            self._leases.look()
+            self._leases.look(done_too=self._work.turns.once)
             self._free = self._candidates()
             lane = next(self._free, None)
         if lane is None:
-            return
+            return False
         work = self._work
         holding = Holding(self._machine, work.lanes[lane], work.rounds, work.turns, work.lease / RENEWALS)
         claim = self._leases.claim(lane, holding.begin)
         if claim is None:  # another machine is working its way through these
             self._free = self._candidates()
-            return
+            return True
         holding.stored(claim.record)
         self.held[lane] = holding
         if claim.had:
@@ -218,6 +229,7 @@ class Keeper:
             self._settle(lane)
         if claim.expired:
             work.say(f"lane {lane} is taken over from a machine that fell silent")
+        return True
 
     def _candidates(self) -> Iterator[int]:
         """Free lanes: first those whose mirrors are here, then those that cost no request to ask about.
@@ -233,4 +245,4 @@ class Keeper:
         for lane in lanes:
             if leases.free(lane) and not leases.record(lane).leaves_to_others(self._machine, self.living):
                 yield lane
-        self.finished = work.turns.once and not self.held and all(leases.record(n).shard.terminal for n in work.lanes)
+        self.finished = work.turns.once and not self.held and all(map(leases.ended, work.lanes))

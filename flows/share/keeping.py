@@ -18,7 +18,7 @@ from gossip.flows.service.log import log
 from gossip.flows.share.keeper import RENEWALS, Keeper, Work
 from gossip.schemas.errors import GossipError, RetryableError
 
-_BUSY_SECONDS, _IDLE_SECONDS, _TROUBLE_SECONDS = 0.02, 0.2, 1.0
+_BUSY_SECONDS, _IDLE_SECONDS, _TROUBLE_SECONDS = 0.05, 0.2, 1.0
 """Between two steps."""
 
 
@@ -103,7 +103,7 @@ class Keeping:
         self._away = None
         self._tell(completed=self._keeper.completed)
         if self._keeper.finished and self._standing.parked is None:
-            self._tell(parked=tuple(name for n in self._work.lanes for name in self._leases.record(n).parked))
+            self._tell(parked=tuple(name for lane in self._work.lanes for name in self._leases.parked(lane)))
             self._work.rounds.stop()
 
     def _beat(self) -> None:

@@ -229,7 +229,7 @@ def test_from_one_machine_to_a_share(few: Fleet, tmp_path: Path) -> None:
         assert "its lake has 16 lanes" in shared.said
     assert plain(few, tmp_path / "shared").code == 1
     ran = gossip("scan", "--state", str(tmp_path / "other"), "--lake", str(tmp_path / "shared"), *few.urls)
-    assert (ran.code, ran.findings) == (4, [])
+    assert (ran.code, ran.findings) == (2, [])
     assert "machines share this lake, in 256 lanes" in ran.error_lines[-1]
 
 
