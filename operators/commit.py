@@ -29,7 +29,7 @@ from gossip.schemas.protocols import Head
 from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
 
 COMMIT_INTERVAL = timedelta(seconds=1)
-COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX = 10, timedelta(seconds=15)
+COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX = 10, timedelta(seconds=60)
 """After a commit, so many times as long as it took go by before the next: where a store is far, or other machines keep
 its tables busy, commits become fewer and larger."""
 

@@ -105,6 +105,7 @@ def vacuum(
     place: Location, *, retention_hours: int = RETENTION_HOURS, dry_run: bool = False, force: bool = False
 ) -> dict[str, int]:
     """Remove files that no table has named for `retention_hours`; those of writers that died too. Table -> files.
+    Entries of the logs that have expired go as well.
 
     Raises MisuseError for less than RETENTION_HOURS without `force`: a query or a scan that runs now may need them.
     """
@@ -121,6 +122,8 @@ def vacuum(
             names = table.delta.vacuum(
                 retention_hours=retention_hours, dry_run=dry_run, enforce_retention_duration=False, full=True
             )
+            if not dry_run:
+                table.delta.cleanup_metadata()
         removed[table.name] = len(names)
     return removed
 

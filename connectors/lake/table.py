@@ -41,7 +41,8 @@ COMMIT_RETRIES_MAX = 100
 _RECENT_COMMITS = (8, 64, 1000, None)
 """How far back a promise that was not kept is looked for: mostly it is among the last, and the log may be long."""
 _CLEANUP_COMMITS = 100
-"""One of so many removes entries that have expired; to find them, it lists the whole log."""
+"""In a folder, one of so many removes entries that have expired. In a store that is left to `vacuum`: to find them, the
+whole log is listed, page by page."""
 
 
 class LakeTable:
@@ -178,7 +179,7 @@ class LakeTable:
         # The library refuses columns that say something else of themselves than those of the table, which may be older.
         # No cast: that would load Arrow's functions, which takes longer than the write.
         bare = pa.table(rows.columns, schema=pa.schema([column.remove_metadata() for column in rows.schema]))
-        cleanup = (self.delta.version() + 1) % _CLEANUP_COMMITS == 0
+        cleanup = self.location.local is not None and (self.delta.version() + 1) % _CLEANUP_COMMITS == 0
         with guarded("write to it", self.shown):
             write_deltalake(
                 self.delta,

@@ -65,7 +65,6 @@ spec:
             # A finished share is done for good: a new pass takes a new name.
             - --share=backfill-1
             - --lake=s3://bucket/lake
-            - --state=/state/scan
             - --targets=/etc/gossip/targets.txt
             - --tenant-key-file=/etc/gossip-key/tenant-key
             # Findings are no failure of the pod.
@@ -92,14 +91,10 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: state, mountPath: /state}
             - {name: settings, mountPath: /etc/gossip, readOnly: true}
             - {name: key, mountPath: /etc/gossip-key, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        # Mirrors and caches: all of it may be lost. A pod that outgrows it is evicted.
-        - name: state
-          emptyDir: {sizeLimit: 20Gi}
         # One URL a line. A ConfigMap holds 1 MiB; for more, mount a volume here.
         - name: settings
           configMap:
@@ -112,8 +107,9 @@ spec:
             defaultMode: 0440
             items:
               - {key: tenant-key, path: tenant-key}
+        # Without --state, a mirror lies here while its repository is scanned. A pod that outgrows it is evicted.
         - name: tmp
-          emptyDir: {sizeLimit: 4Gi}
+          emptyDir: {sizeLimit: 24Gi}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -204,7 +204,7 @@ class SharedScan(Service):
         if parked is None:
             return ["Next: run it again, or leave the rest to the other machines"]
         own = f"{len(self._ended):,} of {counted(len(self._looks.config.targets), 'target')}"
-        lines = [f"The share {name} is done; this machine scanned {own}"]
+        lines = [f"The share {name} is done; this machine had {own}"]
         if parked:
             lines.append(f"Next: see the {counted(len(parked), 'target')} that it has left out:")
             return [*lines, f"  {command('status', '--lake', lake, '--share', name)}"]

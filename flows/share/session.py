@@ -10,6 +10,7 @@ from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING
 
+from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.runs import add_ledger_totals, has_run
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.flows.run.session import Session
@@ -59,6 +60,8 @@ class SharedSession(Session):
     def end_scan(self, own: Summary, parked: int) -> None:
         """All lanes have ended: write the row of the whole run, unless another machine has. Raises as `end` does."""
         if not has_run(self.state.lake, self._run_id):
+            with suppress(FencedError):  # another machine does the same
+                self.memory.settle()  # what runs before this share have left
             whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
             with suppress(LakeMissingError):
                 add_ledger_totals(self.state.lake, self._run_id, whole)

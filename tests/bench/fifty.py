@@ -25,7 +25,6 @@ PUT_DOLLARS, GET_DOLLARS = 0.005 / 1000, 0.0004 / 1000
 _HELP = {
     "latency": "milliseconds a request",
     "pushed": "share of repositories with a push at each look",
-    "older": "keys in each table's log before the watch's hour",
     "pause_max": "another product: longest pause after a commit, in seconds",
     "window": "another product: repositories under way on a machine",
     "tables": "another product: pairs of tables",
@@ -79,7 +78,7 @@ def report(backfill: Fleet, watch: Fleet) -> Iterator[str]:
         f"scan: {assumed.SCAN_RATE / MB:g} MB/s a core; "
         f"fetch: {assumed.FETCH_SECONDS:g} s and {assumed.FETCH_RATE / MB:g} MB/s a repository"
     )
-    yield f"watch: a look every {assumed.INTERVAL:g} s; {terms.pushed:.1%} find a push; {terms.older:,} older keys a log"
+    yield f"watch: a look every {assumed.INTERVAL:g} s; {terms.pushed:.1%} find a push"
     yield f"\n{'':<36}{'backfill':>22}{'watch, an hour':>22}"
     for (name, one), other in zip(figures(backfill).items(), figures(watch).values(), strict=True):
         yield f"{name:<36}{one:>22}{other:>22}"

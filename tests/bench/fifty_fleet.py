@@ -47,8 +47,6 @@ class Terms:
     """Milliseconds."""
     pushed: float = 0.01
     """Share of a watch's repositories that have a push at a look."""
-    older: int = 0
-    """Keys in each table's log when a watch's hour begins."""
     seed: int = 1
     pause_max: float = COMMIT_PAUSE_MAX.total_seconds()
     window: int = 2 * PROCESSES + 2
@@ -74,7 +72,7 @@ class Fleet:
     def __init__(self, terms: Terms, *, watch: bool) -> None:
         self.terms, self.watch = terms, watch
         self.world = World(terms.latency / 1000, terms.seed)
-        self.logs = [(Log(terms.older * watch), Log(terms.older * watch)) for _ in range(terms.tables)]
+        self.logs = [(Log(), Log()) for _ in range(terms.tables)]
         self.lanes: dict[int, list[Round]] = {}
         # Quantiles, in any order: drawn sizes would have another sum and another largest one for each seed.
         ranks = self.world.random.sample(range(terms.repositories), terms.repositories)

@@ -19,18 +19,16 @@ from gossip.connectors.lake.log import _READS_AT_ONCE, CHECKPOINT_COMMITS
 from gossip.connectors.lake.maintain import SMALL_FILES_MAX
 from gossip.connectors.lake.merging import _FOOTERS_AT_ONCE
 from gossip.connectors.lake.opened import VIEW_SECONDS_MAX
-from gossip.connectors.lake.table import _CLEANUP_COMMITS
 
 CHECKPOINT_GETS = 11
 """To load a checkpoint; one after the other."""
 FILES_AT_ONCE = 4
-PAGE_KEYS = 1000
 JITTER = 0.2
 """Of a step's time: without it, writers would march in step."""
 LEASES, COMMITS, RETRIES, CHECKPOINTS = "leases", "commits", "commits: catching up", "checkpoints"
-CLEANUP, COMMITTER, PLANNERS = "cleaning the log", "refreshes: committer", "refreshes: planners"
+COMMITTER, PLANNERS = "refreshes: committer", "refreshes: planners"
 ROWS, UPKEEP = "rows", "compaction"
-PURPOSES = (LEASES, COMMITS, RETRIES, CHECKPOINTS, CLEANUP, COMMITTER, PLANNERS, ROWS, UPKEEP)
+PURPOSES = (LEASES, COMMITS, RETRIES, CHECKPOINTS, COMMITTER, PLANNERS, ROWS, UPKEEP)
 
 
 class Signal(list["Steps"]):
@@ -96,8 +94,6 @@ class File(NamedTuple):
 class Log:
     """A table as the store has it."""
 
-    older: int = 0
-    """Keys in its folder from before the simulation."""
     version: int = 0
     checkpoint: int = -1
     files: list[File] = field(default_factory=list)
@@ -166,7 +162,6 @@ class View:
         goes on beyond COMMIT_RETRIES_MAX; in the product that ends the machine's cluster.
         """
         world, log = self._world, self._log
-        cleanup = (self.version + 1) % _CLEANUP_COMMITS == 0
         yield world.ask(COMMITS, 1, puts=1)
         for attempt in count(1):
             purpose = COMMITS if attempt == 1 else RETRIES
@@ -190,9 +185,6 @@ class View:
             yield world.ask(CHECKPOINTS, CHECKPOINT_GETS + 5, puts=2, gets=1 + CHECKPOINT_GETS + 2 * CHECKPOINT_COMMITS)
             log.checkpoint = max(log.checkpoint, version)
             yield world.ask(CHECKPOINTS, 2, puts=1, gets=1)
-        if cleanup:
-            pages = ceil((log.older + version * (1 + 1 / CHECKPOINT_COMMITS)) / PAGE_KEYS)
-            yield world.ask(CLEANUP, pages, puts=pages)
 
 
 def commit(views: tuple[View, View], lanes: frozenset[int]) -> Steps:

@@ -64,14 +64,14 @@ def test_the_shortest_line(few: Fleet, tmp_path: Path, monkeypatch: pytest.Monke
     assert words(first)[0] == "joined the share test  its lake has 256 lanes"
     assert words(first)[1].startswith("no tenant key is given")
     assert words(first)[-3:] == [
-        "The share test is done; this machine scanned 4 of 4 targets",
+        "The share test is done; this machine had 4 of 4 targets",
         "Next: see what all machines found; a later scan takes another name:",
         f"  gossip findings --lake {lake}",
     ]
     add_commit(few.folder / "r0000.git", {"new": plain_token(99)})
     again, later = plain(few, lake), plain(few, lake, share="later")
     assert (again.code, again.findings, again.summary["documents"]) == (0, [], 0)
-    assert words(again)[-3] == "The share test is done; this machine scanned 0 of 4 targets"
+    assert words(again)[-3] == "The share test is done; this machine had 0 of 4 targets"
     assert [finding["path"] for finding in later.findings] == ["new"]
     runs = gossip("query", "--lake", str(lake), "-f", "jsonl", "SELECT findings FROM runs ORDER BY started_at")
     assert runs.records == [{"findings": 4}, {"findings": 1}]

@@ -91,7 +91,7 @@ def test_paths_lie_in_volumes_that_may_be_lost(name: str) -> None:
     assert [volume["name"] for volume in volumes] == [mount["name"] for mount in container_of(name)["volumeMounts"]]
     volume, path = volume_of(name, options["--tenant-key-file"])
     assert volume["secret"]["items"] == [{"key": "tenant-key", "path": path}]
-    assert "emptyDir" in volume_of(name, options["--state"])[0]
+    assert "emptyDir" in volume_of(name, options.get("--state", "/tmp/gossip"))[0]
     room = sum(int(volume["emptyDir"]["sizeLimit"].removesuffix("Gi")) for volume in volumes if "emptyDir" in volume)
     assert container_of(name)["resources"]["requests"]["ephemeral-storage"] == f"{room}Gi"
     assert "--jobs" in options, "the default counts the CPUs of the node"
