@@ -12,6 +12,7 @@ from gossip.schemas.tables import LEDGER, RUNS
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
+    from gossip.connectors.lake.opened import Tables
     from gossip.schemas.ledger import RunRecord
     from gossip.schemas.summary import Summary
 
@@ -42,7 +43,7 @@ def has_run(location: Location, run_id: str) -> bool:
         return False
 
 
-def add_ledger_totals(location: Location, run_id: str, summary: Summary) -> None:
+def add_ledger_totals(location: Tables, run_id: str, summary: Summary) -> None:
     """Add to a summary what the ledger has of a run; of a unit, its last attempt. Raises errors of ours."""
     columns = (
         "seq",

@@ -196,6 +196,11 @@ class LakeTable:
             )
         self._numbers.written(self.delta.version(), numbers)
 
+    def checkpoint(self) -> None:
+        """Let whoever opens the table next read one file of its log."""
+        with guarded("write its checkpoint", self.shown):
+            self.delta.create_checkpoint()
+
     def replace(self, rows: Any) -> None:
         """Put these in the place of all rows that were there when the table was opened, and their columns in the place
         of its own, durably when this returns.

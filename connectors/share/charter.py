@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import re
 import secrets
+from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 
 from gossip.connectors.share.records import decoded
@@ -33,12 +34,12 @@ class Charter:
 
     kind: str
     """`scan` or `watch`."""
-    lanes: int
     tenant_key_id: str
     policy: str = ""
     targets: str = ""
     """A digest."""
     to: str = ""
+    lanes: int = LANES
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     """Of a scan's run too."""
     begun: str = field(default_factory=lambda: datetime.now(UTC).isoformat())
@@ -63,10 +64,13 @@ def read_charter(store: Store) -> Charter | None:
         return Charter(**said)
 
 
-def agreed(store: Store, own: Charter) -> Charter:
-    """The terms of a share, which are `own` if it is new. Raises MisuseError where they differ, and errors of ours."""
+def agreed(store: Store, own: Charter, lanes: Callable[[], int] = lambda: LANES) -> Charter:
+    """The terms of a share: if it is new, `own` with the lake's `lanes`. Raises MisuseError where they differ, and
+    errors of ours.
+    """
     found = read_charter(store)
     if found is None:
+        own = replace(own, lanes=lanes())
         require_conditions(store)
         with suppress(OvertakenError):
             store.put(_FILE, json.dumps(asdict(own), indent=1).encode(), None)

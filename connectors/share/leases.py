@@ -54,11 +54,10 @@ class Leases:
         self._listed: dict[str, str] = {}
         self._done: set[str] = set()
 
-    def look(self, *, done_too: bool = False) -> None:
-        """Learn which records there are, and which have changed; of a scan also which lanes are done."""
-        if done_too:
-            self._done = set(self._store.listed(_DONE))
+    def look(self) -> None:
+        """Learn which records there are, which have changed, and which lanes are done."""
         self._listed = {name: listed.tag for name, listed in self._store.listed(FOLDER).items()}
+        self._done = set(self._store.listed(_DONE))
 
     def untouched(self, lane: int) -> bool:
         """Whether nobody had a lane, as far as is known without a request."""

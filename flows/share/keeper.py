@@ -211,7 +211,7 @@ class Keeper:
         lane = next(self._free, None)
         if lane is None and now >= self._look_due:
             self._look_due = now + min(LOOK_SECONDS, self._work.lease / RENEWALS)
-            self._leases.look(done_too=self._work.turns.once)
+            self._leases.look()
             self._free = self._candidates()
             lane = next(self._free, None)
         if lane is None:

@@ -79,11 +79,13 @@ class Machine:
         state, store = self._state, self._store
         topic = to.topic.address.topic if to is not None and kind == SCAN else ""
 
-        def ask() -> tuple[Charter, dict[str, int], str | None]:
+        def lanes() -> int:
             make_table(state.lake, OCCURRENCES, LANES)
-            lanes = state.lake.table(OCCURRENCES).lanes or folder.LANES
-            own = Charter(kind, lanes, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
-            return agreed(store, own), *read_unparked(store)
+            return state.lake.table(OCCURRENCES).lanes or folder.LANES
+
+        def ask() -> tuple[Charter, dict[str, int], str | None]:
+            own = Charter(kind, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
+            return agreed(store, own, lanes), *read_unparked(store)
 
         try:
             charter, unparked, self._unparked = run_in_child(ask, _load_libraries)

@@ -14,7 +14,9 @@ from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.runs import add_ledger_totals, has_run
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.flows.run.session import Session
+from gossip.schemas.errors import GossipError
 from gossip.schemas.summary import PARKED, Summary
+from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
@@ -58,12 +60,16 @@ class SharedSession(Session):
         self.write_run(summary)
 
     def end_scan(self, own: Summary, parked: int) -> None:
-        """All lanes have ended: write the row of the whole run, unless another machine has. Raises as `end` does."""
-        if not has_run(self.state.lake, self._run_id):
-            with suppress(FencedError):  # another machine does the same
-                self.memory.settle()  # what runs before this share have left
-            whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
-            with suppress(LakeMissingError):
-                add_ledger_totals(self.state.lake, self._run_id, whole)
-            self.write_run(replace(whole, losses=whole.losses + Counter({PARKED: parked})))
+        """All lanes have ended: end the whole run, unless another machine has. Raises as `end` does."""
         self.pending.clear()
+        if has_run(self.state.lake, self._run_id):
+            return
+        whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
+        with suppress(FencedError):  # another machine does the same
+            self.memory.settle()  # what runs before this share have left
+        with suppress(LakeMissingError):
+            add_ledger_totals(self.memory.tables, self._run_id, whole)
+        self.write_run(replace(whole, losses=whole.losses + Counter({PARKED: parked})))
+        with suppress(GossipError):  # it only spares requests
+            for name in (OCCURRENCES, LEDGER):
+                self.memory.tables.table(name).checkpoint()

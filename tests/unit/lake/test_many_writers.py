@@ -18,7 +18,7 @@ from gossip.connectors.lake.maintain import compact, vacuum, verify
 from gossip.connectors.lake.memory import LakeMemory, lane_name
 from gossip.connectors.lake.opened import OpenedTables
 from gossip.schemas.tables import LEDGER, OCCURRENCES
-from tests.support.lake import context, unit
+from tests.support.lake import context, finding, unit
 from tests.support.lake_store import BUCKET, LakeStore, options_of
 
 
@@ -35,7 +35,7 @@ def machine(place: Location, *numbers: int, hook: Callable[[str], None] = lambda
 def commit(lanes: list[CommitLane], first: int) -> dict[str, int]:
     """One unit on each lane."""
     for number, lane in enumerate(lanes, first):
-        lane.add(unit(number, [number]))
+        lane.add(unit(number, [finding(number)]))
     return commit_together(lanes)
 
 

@@ -31,8 +31,8 @@ class Pair:
     def later(self, seconds: float) -> None:
         """Time passes, and both look."""
         self.now += seconds
-        self.a.look(done_too=True)
-        self.b.look(done_too=True)
+        self.a.look()
+        self.b.look()
 
     def stored(self) -> LaneRecord:
         """The record of lane 7."""
@@ -156,10 +156,10 @@ def test_the_clock_is_the_store_s(off: int, tmp_path: Path, monkeypatch: pytest.
 def test_records_that_cannot_be_used(tmp_path: Path) -> None:
     """Of a later version, of another kind, damaged."""
     store = FolderStore(str(tmp_path))
-    first = agreed(store, Charter("watch", 256, "key"))
-    assert agreed(store, Charter("watch", 256, "key")) == first
+    first = agreed(store, Charter("watch", "key"))
+    assert agreed(store, Charter("watch", "key")) == first
     with pytest.raises(MisuseError, match="is that of a watch"):
-        agreed(store, Charter("scan", 256, "key"))
+        agreed(store, Charter("scan", "key"))
     store.put("share.json", b'{"format": 2, "more": 1}', "1")
     with pytest.raises(MisuseError, match="format 2 is newer"):
         read_charter(store)
