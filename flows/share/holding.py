@@ -119,9 +119,7 @@ class Holding:
 
     @property
     def load(self) -> int:
-        """Targets that keep the machine busy. Pauses count: a machine that cannot read anything
-        must not take all lanes.
-        """
+        """Targets that keep the machine busy. Pauses count: one that cannot read anything must not take all lanes."""
         rounds = self._rounds
         scanning = (
             rounds.current(t) < n or (rounds.current(t) == n and rounds.scanning(t)) for t, n in self._running.items()

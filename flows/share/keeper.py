@@ -234,8 +234,8 @@ class Keeper:
     def _candidates(self) -> Iterator[int]:
         """Free lanes: first those whose mirrors are here, then those that cost no request to ask about.
 
-        Each machine goes on from a lane of its own choice: they seldom meet, and a commit's file holds few lanes'
-        ranges.
+        Each machine goes on from a lane of its own choice: they seldom meet, and the lanes in a commit's file lie
+        close together, so that readers of others can pass it by.
         """
         leases, work = self._leases, self._work
         lanes = sorted(work.lanes.keys() - self.held.keys())
