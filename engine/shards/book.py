@@ -280,6 +280,11 @@ class Book:
         self._store(entry, record, outcome)
         return Grant(renewed, outcome.shard, entry.capacity(now))
 
+    def release(self, lease: Lease, now: int) -> Outcome:
+        """Give a shard back before its deadline."""
+        entry, record = self._find(lease.tenant, lease.run, lease.shard)
+        return self._store(entry, record, transitions.release(record, lease, now))
+
     def checkpoint(self, lease: Lease, now: int, op: int, cursor: Cursor) -> Outcome:
         """Store how far the work got."""
         entry, record = self._find(lease.tenant, lease.run, lease.shard)

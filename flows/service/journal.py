@@ -57,8 +57,8 @@ def say_losses(name: str, losses: list[Loss]) -> None:
     for loss in losses[:LOSSES_SAID_MAX]:
         detail = f": {loss.detail}" if loss.detail else ""
         what = "not forwarded" if loss.kind in REFUSALS else "not scanned"
-        where = "" if loss.where == name else f" {loss.where}"
-        log(f"{name}: {what}: {loss.kind}{where}{detail}", "warning", target=name, kind=loss.kind)
+        whose = "" if loss.where == name else f"{name}: "
+        log(f"{whose}{what}: {loss.kind} {loss.where}{detail}", "warning", target=name, kind=loss.kind)
     for kind, more in Counter(loss.kind for loss in losses[LOSSES_SAID_MAX:]).items():
         log(f"{name}: and {more:,} more: {kind}", "warning", target=name, kind=kind)
 

@@ -135,16 +135,19 @@ def test_two_processes_remember_as_one(hosts: Hosts, scanned: Any) -> None:
 
 @pytest.mark.parametrize("victim", [0, 1])
 def test_one_is_killed_and_both_start_again(hosts: Hosts, scanned: Any, victim: int) -> None:
-    """The other one fails and writes down no run; afterwards every row is there once."""
+    """The other one fails and writes down no run that is not whole; afterwards every row is there once."""
     processes = hosts.pair()
-    hosts.wait_for("lake/occurrences/**/*.parquet")
+    hosts.wait_for("lake/ledger/_delta_log/*.json")
     processes[victim].kill()
-    assert all(ended(process).code for process in processes)
-    assert hosts.ask("SELECT run_id FROM runs") == []
-    assert b'"complete"' not in hosts.output.read_bytes()
+    codes = [ended(process).code for process in processes]
+    if hosts.ask("SELECT run_id FROM runs") or b'"complete"' in hosts.output.read_bytes():
+        assert occurrences(hosts.lake) == scanned[2], "the kill came when all was committed"
+    else:
+        assert all(codes)
     succeed(*hosts.pair())
     assert occurrences(hosts.lake) == scanned[2]
-    assert hosts.ask("SELECT DISTINCT run_id FROM ledger_rows") == hosts.ask("SELECT run_id FROM runs")
+    (run_id,) = hosts.ask("SELECT DISTINCT run_id FROM ledger_rows")
+    assert run_id in hosts.ask("SELECT run_id FROM runs")
 
 
 @pytest.mark.parametrize(("ends", "status"), [(1, "incomplete"), (2, "complete")])

@@ -145,7 +145,7 @@ def test_a_target_that_is_not_there(few: Fleet, tmp_path: Path) -> None:
     gone = few.urls[0].replace("r0000", "gone")
     ran = plain(few, tmp_path / "lake", gone)
     assert (ran.code, len(ran.findings), ran.summary["losses"]) == (3, 4, {"unreadable": 1})
-    assert sum(line.startswith(f"{gone}: not scanned: unreadable: ") for line in words(ran)) == 3
+    assert sum(line.startswith(f"not scanned: unreadable {gone}: ") for line in words(ran)) == 3
     lines = gossip("status", "--lake", str(tmp_path / "lake"), "--share", SHARE).out.decode().splitlines()
     assert lines[-4:-2] == ["Parked:", f"  {gone}: could not be read in full"]
 

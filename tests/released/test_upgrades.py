@@ -11,7 +11,7 @@ from tests.support.unpacking import unpack
 
 
 def test_an_aged_lake(tmp_path: Path) -> None:
-    """It has the columns and the settings of the release that wrote format 2."""
+    """It has the columns and the settings of the release that wrote format 2; only its checkpoints are closer."""
     unpack(Path(__file__).parent / "0.1.0" / "disk.tar.gz", tmp_path)
     writer = lane(tmp_path / "aged")
     writer.add(unit(1))
@@ -19,7 +19,7 @@ def test_an_aged_lake(tmp_path: Path) -> None:
     aged = location(str(tmp_path / "aged"))
     age(aged)
     ours, theirs = (place.table(OCCURRENCES).delta for place in (aged, location(str(tmp_path / "disk/state/lake"))))
-    assert ours.metadata().configuration == theirs.metadata().configuration
+    assert ours.metadata().configuration == theirs.metadata().configuration | {"delta.checkpointInterval": "20"}
     assert [(field.name, field.type, field.nullable) for field in ours.schema().fields] == [
         (field.name, field.type, field.nullable) for field in theirs.schema().fields
     ]

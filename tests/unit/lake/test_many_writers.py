@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip.connectors.lake import held, table
+from gossip.connectors.lake import held, making, table
 from gossip.connectors.lake.fence import FencedError, half_committed
 from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane, commit_together
 from gossip.connectors.lake.location import Location, location
@@ -117,8 +117,10 @@ def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: p
     assert units(place) == [("lane-0000", 1, "unit-0")]
 
 
-def test_numbers_and_rows_are_read_once() -> None:
+def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Across a checkpoint; a lane that has moved costs the new entries and files, not the old ones."""
+    # The trial's removal keeps the interpreter's lock while it waits, and the store is a thread of this process.
+    monkeypatch.setattr(making, "require_conditional_writes", lambda _place: None)
     with LakeStore() as store:
         place = location(f"s3://{BUCKET}/lake", options_of(store.port))
         lanes, count = machine(place, *range(8)), CHECKPOINT_COMMITS + 2

@@ -106,7 +106,7 @@ def test_a_lane_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest.
         for name, form, kinds in (("lane", "lane-{:04d}", 256), ("target_id", "{}", 999), ("unit_id", "{}", MUCH)):
             values = pa.array([form.format(n % kinds) for n in numbers])
             made = made.set_column(made.schema.get_field_index(name), made.schema.field(name), values)
-        table.append(made, "test", number + 1)
+        table.append(made, {"test": number + 1})
     columns = ("lane", "target_id", "unit_id")
     before = sorted(table.rows(columns, None, {}))
     merge_files(table, MUCH)

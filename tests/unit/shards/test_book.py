@@ -355,3 +355,13 @@ def test_taken_id_is_not_overwritten(monkeypatch: pytest.MonkeyPatch) -> None:
     made.split_residual(claimed(made).lease, 11, 1, plan_residual(spec(b"a", b"h"), b"c"))
     with pytest.raises(errors.InvariantBrokenError, match="are taken"):
         made.split_residual(claimed(made).lease, 11, 1, plan_residual(spec(b"h", b"p"), b"k"))
+
+
+def test_a_released_shard_is_free_at_once() -> None:
+    """For another worker, under a new fence; the first one's lease is stale."""
+    made = book()
+    first = claimed(made)
+    assert made.release(first.lease, 11).shard == replace(first.shard, hold=None)
+    assert made.acquire(TENANT, RUN, first.shard.id, 2, 12).lease.fence == first.lease.fence + 1
+    with pytest.raises(errors.StaleFenceError):
+        made.release(first.lease, 13)
