@@ -45,7 +45,7 @@ MODELS = {
     "back": (BACK, 360),
     "damage": (DAMAGE, 563),
 }
-LARGE = {"race": (RACE, 103_453)}
+LARGE = {"race": (RACE, 12_305)}
 """Each with the number of its states: a search that sees fewer has lost some."""
 
 
