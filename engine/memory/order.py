@@ -43,6 +43,8 @@ class TargetProgress:
         """Something could not be read that another round may be able to read."""
         self._unfinished = False
         """A unit is to be tried again."""
+        self._planned = False
+        """The plan's result has come. It takes another way than the end, and alone has the losses of the plan."""
         self._content_records = self._marks = 0
         self._held: list[Result | Mark] = []
 
@@ -58,17 +60,19 @@ class TargetProgress:
     def is_due(self, item: Result | Mark) -> bool:
         """Whether all has come that a result or a mark waits for."""
         if isinstance(item, TargetEnd):
-            return item.content_records <= self._content_records and item.marks <= self._marks
+            return self._planned and item.content_records <= self._content_records and item.marks <= self._marks
         return not isinstance(item, Mark) or item.content_records <= self._content_records
 
     def _count(self, item: Result | Mark) -> None:
         if isinstance(item, Mark):
             self._marks += 1
             return
+        self._planned |= isinstance(item, PlanResult)
         self.lost |= any(loss.kind in PASSING_LOSSES for loss in item.losses)
         if isinstance(item, UnitResult) and item.record is not None:
             self._content_records += 1
             self._unfinished |= item.record.outcome == "failed_retryable"
+            self.lost |= self._unfinished
 
     def _holds(self, mark: Mark) -> bool:
         """Whether a mark is to be written: the end of a scan is not where a unit failed, or nothing is new."""

@@ -11,7 +11,7 @@ import pytest
 from gossip.operators.commit import COMMIT_INTERVAL, CommitLogic
 from gossip.operators.rounds import Rounds
 from gossip.schemas.memory import News
-from gossip.schemas.results import Mark, TargetEnd, UnitResult
+from gossip.schemas.results import Mark, PlanResult, TargetEnd, UnitResult
 from gossip.schemas.summary import Loss
 from tests.support.lake import unit
 
@@ -80,6 +80,11 @@ def result(kind: str, *, target: int = 0, losses: tuple[Loss, ...] = ()) -> Unit
     return UnitResult(target, record=unit(1, kind=kind), losses=list(losses))
 
 
+def planned(*losses: Loss) -> PlanResult:
+    """What the first target's plan says."""
+    return PlanResult(0, losses=list(losses), planned_units=0)
+
+
 def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
     """Results wait for the commit, which comes a second after the first of them, not after the last."""
     clock = _Clock()
@@ -118,7 +123,7 @@ def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
     assert memory.said == ["open", "add other", "add a"]
     assert len(list(logic.on_notify()[0])) == 2
     assert (rounds.running(0), rounds.running(1)) == (True, True)
-    logic.on_batch([result("b")])
+    logic.on_batch([planned(), result("b")])
     assert memory.said[-2:] == ["add b", "add covered"]
     out = list(logic.on_notify()[0])
     assert out[-1] is end
@@ -132,7 +137,7 @@ def test_the_next_round_counts_anew(memory: _Memory) -> None:
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
     for losses, lost in (((Loss("unreadable", "x"),), True), ((Loss("budget-time", "x"),), False)):
         rounds.begin(0)
-        logic.on_batch([TargetEnd(0, content_records=1, marks=0)])
+        logic.on_batch([planned(), TargetEnd(0, content_records=1, marks=0)])
         logic.on_notify()
         assert rounds.running(0)
         logic.on_batch([result("a", losses=losses)])
@@ -145,7 +150,7 @@ def test_twins_are_not_forgotten(memory: _Memory) -> None:
     rounds = Rounds(2, frozenset({0, 1}))
     rounds.begin(0)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
-    logic.on_batch([result("a"), TargetEnd(0, content_records=1, marks=0)])
+    logic.on_batch([planned(), result("a"), TargetEnd(0, content_records=1, marks=0)])
     logic.on_eof()
     assert memory.said == ["open", "add a", "commit", "drop"]
 
@@ -155,8 +160,8 @@ def test_an_end_without_records(memory: _Memory) -> None:
     rounds = Rounds(1)
     rounds.begin(0)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
-    logic.on_batch([TargetEnd(0, content_records=0, marks=0)])
-    assert [type(x) for x in logic.on_notify()[0]] == [TargetEnd]
+    logic.on_batch([planned(), TargetEnd(0, content_records=0, marks=0)])
+    assert [type(x) for x in logic.on_notify()[0]] == [PlanResult, TargetEnd]
     assert (memory.said, rounds.running(0)) == ([], False)
 
 
@@ -167,3 +172,26 @@ def test_who_is_to_know_is_told_what_failed(memory: _Memory) -> None:
     with pytest.raises(RuntimeError, match="no"):
         logic.on_batch([result("broken")])
     assert [str(err) for err in told] == ["no"]
+
+
+def test_an_end_does_not_overtake_its_plan(memory: _Memory) -> None:
+    """They come by different workers. Only the plan says that the target could not be read."""
+    rounds = Rounds(1)
+    rounds.begin(0)
+    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    plan, end = planned(Loss("unreadable", "target")), TargetEnd(0, content_records=0, marks=0)
+    logic.on_batch([end])
+    assert (logic.on_notify()[0], rounds.running(0)) == ([], True)
+    logic.on_batch([plan])
+    assert (logic.on_notify()[0], rounds.running(0), rounds.lost(0)) == ([plan, end], False, True)
+
+
+def test_a_unit_that_is_to_be_tried_again_is_a_loss_of_its_round(memory: _Memory) -> None:
+    """Also where its losses come apart from its record, as those of a unit with matches in a history do."""
+    rounds = Rounds(1)
+    rounds.begin(0)
+    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    placed = UnitResult(0, record=unit(1, outcome="failed_retryable", code="unreadable"))
+    logic.on_batch([planned(), placed, TargetEnd(0, content_records=1, marks=0)])
+    logic.on_notify()
+    assert (rounds.running(0), rounds.lost(0)) == (False, True)
