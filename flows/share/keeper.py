@@ -191,6 +191,7 @@ class Keeper:
         """Scan a target beside which two machines have died, and nothing else: a third death is then its own."""
         turns = self._work.turns
         if any(other.runs() for other in self.held.values()):
+            turns.let_all_begin()  # they may have got their turns just after another suspect
             return
         turns.hold_back()
         if self._work.rounds.quiet:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases
-from gossip.connectors.share.records import LaneRecord, machine_id, read_lane
+from gossip.connectors.share.records import LaneRecord, machine_id, read_lane, write_lane
 from gossip.flows.share.holding import ANNOUNCED_MAX
 from gossip.flows.share.keeper import Keeper, Work
 from gossip.operators.rounds import Rounds
@@ -46,6 +47,7 @@ class World:
         self.changes, given = self.turns.since(self.changes)
         self.running = list(given)
         for index in self.running:
+            assert self.turns.may_begin(index), "else the keeper would wait for ever"
             self.rounds.begin(index)
         return self.running
 
@@ -96,6 +98,13 @@ def test_a_killer_is_parked_after_three_deaths(killer: int, world: World) -> Non
     assert (lives[2][-1], world.keeper.finished) == ([killer], True)
     assert (list(world.record().parked), world.record().deaths) == ([f"r{killer:02d}"], {})
     assert {index for life in lives for step in life for index in step} == set(range(TARGETS))
+
+
+def test_an_innocent_between_two_suspects(world: World) -> None:
+    """Each suspect has the machine to itself, and what lies between them is not held back."""
+    write_lane(world.store, replace(LaneRecord.new(0), deaths={"r00": 2, "r02": 2}), None)
+    assert world.until_death(None)[:3] == [[0], [1], [2]]
+    assert (world.record().deaths, world.record().parked) == ({}, {})
 
 
 def test_turns_are_not_missed_by_a_slow_planner() -> None:
