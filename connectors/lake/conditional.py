@@ -18,7 +18,7 @@ from gossip.schemas.errors import GossipError, MisuseError
 
 _FIRST_ENTRY = f"_delta_log/{0:020d}.json"
 """All there is of a table without rows."""
-_NOT_IMPLEMENTED = re.compile(r"not ?(?:yet )?implemented", re.IGNORECASE)
+NOT_IMPLEMENTED = re.compile(r"not ?(?:yet )?implemented", re.IGNORECASE)
 
 
 class UnfitStoreError(MisuseError):
@@ -38,7 +38,7 @@ def require_conditional_writes(place: Storage) -> None:
             return
         what = "ignores"
     except GossipError as err:
-        if not _NOT_IMPLEMENTED.search(str(err.__cause__)):
+        if not NOT_IMPLEMENTED.search(str(err.__cause__)):
             raise
         what = "does not implement"
     finally:

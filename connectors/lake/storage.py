@@ -20,7 +20,7 @@ from gossip.schemas.errors import GossipError, MisuseError, PermanentError, Retr
 _REASON_CHARS_MAX = 300
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _DENIED = re.compile(r"permission denied|access[ _]?denied|forbidden|unauthorized|status 40[13]", re.IGNORECASE)
-_ABSENT = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
+NO_BUCKET = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
 """The store's own words. A bare 404 is what a gateway says of a store that is away, and a store of a lost file."""
 _PASSING = re.compile(
     r"time(?:d )?out|connect|no space left|quota|too many|slow ?down|generic \w+ error|error sending|resource busy",
@@ -129,7 +129,7 @@ def guarded(doing: str, where: str) -> Iterator[None]:
     except DeltaProtocolError as err:
         raise NewerFormatError(f"{where}: its Delta format is not supported ({reason(err)}); upgrade Gossip") from err
     except (DeltaError, OSError, pa.ArrowException) as err:
-        if _ABSENT.search(_said(err)):
+        if NO_BUCKET.search(_said(err)):
             raise LakeMissingError(f"{where}: no lake there, and no such bucket; check the name") from err
         raise classed(err, doing, where) from err
 

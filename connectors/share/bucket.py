@@ -9,13 +9,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from gossip.connectors.lake.storage import LakeMissingError, Storage, classed
+from gossip.connectors.lake.storage import NO_BUCKET, LakeMissingError, Storage, classed
 from gossip.connectors.share.client import client_of
 from gossip.connectors.share.profiles import NO_KEYS
 from gossip.connectors.share.store import Listed, Record, tag_after_failure
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 
-_NO_BUCKET = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
 _NO_RECORD = re.compile(r"NoSuchKey|BlobNotFound|blob does not exist")
 """The store's own words. A bare 404 is what a gateway says of a store that is away."""
 _users: set[int] = set()
@@ -106,7 +105,7 @@ class BucketStore:
     def _ours(self, err: Exception, doing: str) -> GossipError:
         from obstore import exceptions
 
-        if _NO_BUCKET.search(str(err)):
+        if NO_BUCKET.search(str(err)):
             return LakeMissingError(f"{self.shown}: no lake there, and no such bucket; check the name")
         if keyless := NO_KEYS.search(str(err)):
             return RetryableError(f"{self.shown}: cannot {doing}: {keyless[0]}; check it, or log in again")

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import re
 import secrets
 from contextlib import suppress
 from typing import NamedTuple, Protocol
 
-from gossip.connectors.lake.conditional import UnfitStoreError
+from gossip.connectors.lake.conditional import NOT_IMPLEMENTED, UnfitStoreError
 from gossip.schemas.errors import GossipError, RetryableError
-
-_NOT_IMPLEMENTED = re.compile(r"not ?(?:yet )?implemented", re.IGNORECASE)
 
 
 class OvertakenError(RetryableError):
@@ -85,7 +82,7 @@ def require_conditions(store: Store) -> None:
                 return
         what = "ignores"
     except GossipError as err:
-        if not _NOT_IMPLEMENTED.search(str(err.__cause__)):
+        if not NOT_IMPLEMENTED.search(str(err.__cause__)):
             raise
         what = "does not implement"
     finally:
