@@ -22,6 +22,8 @@ from tests.support.notes import assert_package_brings_scheme, assert_suite_passe
 from tests.support.unpacking import unpack
 
 RELEASES = sorted(folder.parent for folder in Path(__file__).parent.glob("*/offers.txt"))
+LAKE_FORMAT_2 = Path(__file__).parent / "0.1.0"
+"""The release whose lake needs an upgrade."""
 STEPS_MAX = 4
 """Commits of an upgrade from the oldest format, and one more."""
 CORRECTED = re.compile(
@@ -122,10 +124,9 @@ def test_a_baseline_holds(release: Path, tmp_path: Path) -> None:
     assert (ran.findings, ran.summary["suppressed"]["baseline"]) == ([], len(disk.old))
 
 
-@by_release
-def test_an_upgrade_that_was_stopped_goes_on(release: Path, tmp_path: Path) -> None:
+def test_an_upgrade_that_was_stopped_goes_on(tmp_path: Path) -> None:
     """After any of its steps, and in the middle of the long one: the rows are those of an upgrade in one go."""
-    ends = []
+    release, ends = LAKE_FORMAT_2, []
     for steps in range(STEPS_MAX):
         disk = Disk(release, tmp_path / str(steps))
         place = location(str(disk.folder / "state" / "lake"))
