@@ -19,7 +19,7 @@ from gossip.engine.identity import (
 from gossip.engine.redact import preview
 from gossip.engine.validators.private_key import as_saved
 from gossip.schemas.finding import Finding, Part, level_of
-from gossip.schemas.units import Place, Sighting
+from gossip.schemas.units import Place, RedactedMatch
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,18 +47,18 @@ class FindingMaker:
         self._version_id = lru_cache(1)(object_version_id)
         self._show_secrets = show_secrets
 
-    def sighting(
+    def redacted(
         self,
         match: Match,
         version: bytes,
         object_id: str,
         container: tuple[str, ...] = (),
-    ) -> Sighting:
+    ) -> RedactedMatch:
         """A match as it may leave the worker: hashed and redacted."""
         if container:
             version = _version_inside(version, container)
         secret_hash, unix_hash, shown = self._known(match.secret)
-        return Sighting(
+        return RedactedMatch(
             rule=match.rule,
             secret_hash=secret_hash,
             preview=shown,
@@ -95,68 +95,68 @@ class FindingMaker:
         hashed = self._hash(match.secret).hex()
         return Part(rule.id, hashed, preview(match.secret), match.line, match.column, match.start, match.end)
 
-    def path_sighting(self, rule: int, path: bytes, object_id: str, pending: tuple[int, ...]) -> Sighting:
+    def redacted_path(self, rule: int, path: bytes, object_id: str, pending: tuple[int, ...]) -> RedactedMatch:
         """What a rule without a regex reports: the document itself. Its hash is that of the path."""
         version = object_version_id(path + b"\0" + object_id.encode())
         certain = confidence(self._detector.rule_set.rules[rule], Evidence())
-        sighting = Sighting(rule, self._hash(path), "", 0, 0, 1, 1, 1, 1, version, object_id, pending, certain)
+        redacted = RedactedMatch(rule, self._hash(path), "", 0, 0, 1, 1, 1, 1, version, object_id, pending, certain)
         # Programs that ask for secrets count on a text in every finding.
-        return sighting._replace(secret=b"") if self._show_secrets else sighting
+        return redacted._replace(secret=b"") if self._show_secrets else redacted
 
-    def member_sightings(self, container: tuple[str, ...], document: Document) -> Iterator[Sighting]:
+    def member_redacted_matches(self, container: tuple[str, ...], document: Document) -> Iterator[RedactedMatch]:
         """The same for a member of an archive, by the end of its path, `!conf/a.p12`: in a history nobody knows yet
         where the archive lies.
         """
         path = b"".join(b"!" + name.encode("utf-8", "surrogateescape") for name in container)
         for rule, pending in self._detector.path_findings(path):
             version = self._version_id(_version_inside(document.version(), container))
-            sighting = self.path_sighting(rule, path, document.object_id, pending)
-            yield sighting._replace(version_id=version, container_path=container)
+            redacted = self.redacted_path(rule, path, document.object_id, pending)
+            yield redacted._replace(version_id=version, container_path=container)
 
-    def finding(self, sighting: Sighting, place: Place, target: str, item: bytes) -> Finding | None:
+    def finding(self, redacted: RedactedMatch, place: Place, target: str, item: bytes) -> Finding | None:
         """The finding at a place, None where the place makes it none."""
-        inside = sighting.container_path
-        if self._detector.place_rejects(sighting.rule, sighting.pending, place.path, place.commit, inside):
+        inside = redacted.container_path
+        if self._detector.place_rejects(redacted.rule, redacted.pending, place.path, place.commit, inside):
             return None
-        rule = self._detector.rule_set.rules[sighting.rule]
-        matched = match_id(self._tenant, item, rule.fingerprint, sighting.secret_hash)
-        length = max(1, sighting.end - sighting.start)
+        rule = self._detector.rule_set.rules[redacted.rule]
+        matched = match_id(self._tenant, item, rule.fingerprint, redacted.secret_hash)
+        length = max(1, redacted.end - redacted.start)
         # Once a ref leads to it, the same bytes are another occurrence: one with a place.
-        version = object_version_id(_NOWHERE + sighting.version_id) if place.unreachable else sighting.version_id
-        secret = sighting.secret
+        version = object_version_id(_NOWHERE + redacted.version_id) if place.unreachable else redacted.version_id
+        secret = redacted.secret
         return Finding(
-            finding_id=finding_id(self._tenant, item, rule.first_name, sighting.secret_hash).hex(),
-            occurrence_id=occurrence_id(matched, version, sighting.start, length).hex(),
+            finding_id=finding_id(self._tenant, item, rule.first_name, redacted.secret_hash).hex(),
+            occurrence_id=occurrence_id(matched, version, redacted.start, length).hex(),
             rule_id=rule.id,
             description=rule.description,
-            confidence=sighting.confidence,
-            level=level_of(sighting.confidence),
-            secret_hash=sighting.secret_hash.hex(),
-            preview=sighting.preview,
+            confidence=redacted.confidence,
+            level=level_of(redacted.confidence),
+            secret_hash=redacted.secret_hash.hex(),
+            preview=redacted.preview,
             target=target,
             path=display_path(place.path),
-            start=sighting.start,
-            end=sighting.end,
-            line=sighting.line,
-            column=sighting.column,
-            end_line=sighting.end_line,
-            end_column=sighting.end_column,
-            object_id=sighting.object_id,
+            start=redacted.start,
+            end=redacted.end,
+            line=redacted.line,
+            column=redacted.column,
+            end_line=redacted.end_line,
+            end_column=redacted.end_column,
+            object_id=redacted.object_id,
             commit=place.commit,
             author=place.author,
             email=place.email,
             date=place.date,
             unreachable=place.unreachable,
-            decode_path=sighting.decode_path,
-            container_path=sighting.container_path,
-            validation=sighting.validation,
-            facts=sighting.facts,
-            parts=sighting.parts,
+            decode_path=redacted.decode_path,
+            container_path=redacted.container_path,
+            validation=redacted.validation,
+            facts=redacted.facts,
+            parts=redacted.parts,
             rule_fingerprint=rule.fingerprint.hex(),
             tags=rule.tags,
             secret=None if secret is None else secret.decode("utf-8", "backslashreplace"),
-            characters=sighting.characters,
-            unix_hash=sighting.unix_hash.hex(),
+            characters=redacted.characters,
+            unix_hash=redacted.unix_hash.hex(),
             version_id=version.hex(),
             severity=rule.severity,
             first_rule_id=rule.first_name if rule.formerly else "",

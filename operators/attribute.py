@@ -2,7 +2,7 @@
 
 Three steps, because Bytewax has no cycles. `collect` (keyed by target) waits until all units of a target were scanned,
 then sends its history out as walk units, with the blobs to look for. `walk` runs them on any worker. `resolve` (keyed
-by target) joins the places with the sightings and makes findings.
+by target) joins the places with the redacted matches and makes findings.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def _walked(tools: Tools, unit: WalkUnit, path_wanted: Callable[[bytes], bool] |
 
 
 class CollectLogic(StatefulBatchLogic[Incoming, WalkBatch | Gathered, None]):
-    """Holds a target's history and sightings until its last unit was scanned."""
+    """Holds a target's history and redacted matches until its last unit was scanned."""
 
     def __init__(self, rounds: Rounds | None = None, workers: int = 1) -> None:
         self._rounds = rounds
@@ -102,12 +102,14 @@ class CollectLogic(StatefulBatchLogic[Incoming, WalkBatch | Gathered, None]):
                 self._units += value.totals.units
                 failed = value.record is None or value.record.outcome == "failed_retryable"
                 self._lost = self._lost or (bool(value.losses) and failed)
-                if value.sightings:
-                    self._sighted.append(Sighted(value.sightings, value.record))
+                if value.redacted_matches:
+                    self._sighted.append(Sighted(value.redacted_matches, value.record))
         plan = self._plan
         if plan is None or self._units < plan.units or len(self._histories) < plan.histories:
             return (), StatefulBatchLogic.RETAIN
-        wanted = frozenset(bytes.fromhex(sighting.object_id) for unit in self._sighted for sighting in unit.sightings)
+        wanted = frozenset(
+            bytes.fromhex(redacted.object_id) for unit in self._sighted for redacted in unit.redacted_matches
+        )
         walks = batches(self._histories, wanted, self._workers)
         gathered = Gathered(plan, tuple(self._sighted), not self._lost, len(walks))
         return [gathered, *walks], StatefulBatchLogic.DISCARD
@@ -131,7 +133,7 @@ def batches(histories: list[HistoryUnit], wanted: frozenset[bytes], workers: int
 
 
 class ResolveLogic(StatefulBatchLogic[Gathered | WalkResult, Results | Mark, None]):
-    """Joins a target's places with its sightings."""
+    """Joins a target's places with its redacted matches."""
 
     def __init__(self, worker: Worker) -> None:
         self._worker = worker

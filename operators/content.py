@@ -21,7 +21,7 @@ from gossip.schemas.observer import CONFIRM, READ
 from gossip.schemas.protocols import Document, Lineage, Skip
 from gossip.schemas.results import UnitResult
 from gossip.schemas.summary import Loss, Totals
-from gossip.schemas.units import ScanUnit, Sighting
+from gossip.schemas.units import RedactedMatch, ScanUnit
 
 
 def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
@@ -97,7 +97,7 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             return
         whole["content"] += 1
     counted = _Counted(document.chunks)
-    sightings: list[tuple[Match, tuple[str, ...]]] = []
+    redacted_matches: list[tuple[Match, tuple[str, ...]]] = []
     members: dict[tuple[str, ...], None] = {}
     scanned = 0
     try:
@@ -108,7 +108,7 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
                 # What one rule finds in one reading, another may have found in the other: they are compared by all.
                 detector = searched.detector if item.alone else tools.detector
                 matches = tools.observer.timed(CONFIRM, _scan_text)(detector, document, item, result)
-                sightings.extend((match, item.container) for match in matches)
+                redacted_matches.extend((match, item.container) for match in matches)
             elif isinstance(item, Left):
                 result.totals.skipped[item.reason] += 1
             else:
@@ -117,8 +117,8 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
         result.losses.append(Loss(_kind(err), document.name, str(err)))
     result.totals.bytes += counted.size
     result.totals.documents += bool(scanned)
-    if not _stands_in(counted.first, result) and sightings:
-        _report(tools, target, document, _chosen(tools, unit, sightings), result)
+    if not _stands_in(counted.first, result) and redacted_matches:
+        _report(tools, target, document, _chosen(tools, unit, redacted_matches), result)
     _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
         _by_path(tools, target, document, result)
@@ -133,11 +133,11 @@ def _stands_in(data: bytes, result: UnitResult) -> bool:
 
 
 def _chosen(
-    tools: Tools, unit: ScanUnit, sightings: list[tuple[Match, tuple[str, ...]]]
+    tools: Tools, unit: ScanUnit, redacted_matches: list[tuple[Match, tuple[str, ...]]]
 ) -> list[tuple[Match, tuple[str, ...]]]:
     """Each leak of a document once, if its rule was to look."""
     inside: dict[tuple[str, ...], list[Match]] = {}
-    for match, container in sightings:
+    for match, container in redacted_matches:
         inside.setdefault(container, []).append(match)
     return [
         (match, container)
@@ -229,17 +229,21 @@ def _report(
     tools: Tools, target: int, document: Document, matches: list[tuple[Match, tuple[str, ...]]], result: UnitResult
 ) -> None:
     version = document.version()
-    sightings = [tools.maker.sighting(match, version, document.object_id, container) for match, container in matches]
-    _place(tools, target, document, sightings, result)
+    redacted_matches = [
+        tools.maker.redacted(match, version, document.object_id, container) for match, container in matches
+    ]
+    _place(tools, target, document, redacted_matches, result)
 
 
-def _place(tools: Tools, target: int, document: Document, sightings: list[Sighting], result: UnitResult) -> None:
-    if document.place is None or not sightings:
-        result.sightings.extend(sightings)
+def _place(
+    tools: Tools, target: int, document: Document, redacted_matches: list[RedactedMatch], result: UnitResult
+) -> None:
+    if document.place is None or not redacted_matches:
+        result.redacted_matches.extend(redacted_matches)
         return
     place = document.place()
-    for sighting in sightings:
-        finding = tools.maker.finding(sighting, place, tools.name(target), tools.item(target))
+    for redacted in redacted_matches:
+        finding = tools.maker.finding(redacted, place, tools.name(target), tools.item(target))
         if finding is not None:
             result.findings.append(finding)
 
@@ -257,5 +261,5 @@ def _members_by_path(
     tools: Tools, unit: ScanUnit, document: Document, members: Iterable[tuple[str, ...]], result: UnitResult
 ) -> None:
     """The same for the members of an archive, if their rule was to look."""
-    named = (sighting for member in members for sighting in tools.maker.member_sightings(member, document))
+    named = (redacted for member in members for redacted in tools.maker.member_redacted_matches(member, document))
     _place(tools, unit.target, document, [one for one in named if unit.again is None or one.rule in unit.again], result)

@@ -1,4 +1,4 @@
-"""Making findings of the sightings in a history, once the walks have said where their blobs lie."""
+"""Making findings of the redacted matches in a history, once the walks have said where their blobs lie."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ from gossip.operators.worker import Tools
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.results import Mark, Result, UnitResult
-from gossip.schemas.units import BlobPlace, PlanReport, Sighting, WalkResult
+from gossip.schemas.units import BlobPlace, PlanReport, RedactedMatch, WalkResult
 
-SIGHTINGS_PER_RESULT = 256
+REDACTED_MATCHES_PER_RESULT = 256
 
 
 class Sighted(NamedTuple):
-    """The sightings of one unit, and its record, until they are placed."""
+    """The redacted matches of one unit, and its record, until they are placed."""
 
-    sightings: list[Sighting]
+    redacted_matches: list[RedactedMatch]
     record: UnitRecord | None
 
 
 @dataclass(frozen=True, slots=True)
 class Gathered:
-    """Every sighting of a target, and how many walk results will follow."""
+    """Every redacted match of a target, and how many walk results will follow."""
 
     plan: PlanReport
     units: tuple[Sighted, ...]
@@ -47,10 +47,15 @@ def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterat
     """
     before = tools.detector.suppressed.copy()
     places = _places(tools, gathered, walks)
-    sightings = [sighting for unit in gathered.units for sighting in unit.sightings if sighting.object_id in places]
-    sightings.sort(key=lambda sighting: places[sighting.object_id][0].order)
-    for at in range(0, len(sightings), SIGHTINGS_PER_RESULT):
-        found = [_placed(tools, gathered.target, each, places) for each in sightings[at : at + SIGHTINGS_PER_RESULT]]
+    redacted_matches = [
+        redacted for unit in gathered.units for redacted in unit.redacted_matches if redacted.object_id in places
+    ]
+    redacted_matches.sort(key=lambda redacted: places[redacted.object_id][0].order)
+    for at in range(0, len(redacted_matches), REDACTED_MATCHES_PER_RESULT):
+        found = [
+            _placed(tools, gathered.target, each, places)
+            for each in redacted_matches[at : at + REDACTED_MATCHES_PER_RESULT]
+        ]
         yield UnitResult(gathered.target, [finding for finding in found if finding is not None])
     result = _of_walks(tools, gathered.target, walks)
     result.totals.suppressed = tools.detector.suppressed - before
@@ -65,7 +70,7 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
     places = _places(tools, gathered, walks)
     results: list[Result | Mark] = []
     for unit in gathered.units:
-        found = [_placed(tools, gathered.target, sighting, places) for sighting in unit.sightings]
+        found = [_placed(tools, gathered.target, redacted, places) for redacted in unit.redacted_matches]
         result = UnitResult(gathered.target, [finding for finding in found if finding is not None])
         if unit.record is not None:
             result.findings = unit.record.findings + result.findings
@@ -92,7 +97,7 @@ def _places(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> dict[s
             places.setdefault(place.blob.hex(), []).append(place)
     for found in places.values():
         found.sort(key=lambda place: place.order)
-    objects = [sighting.object_id for unit in gathered.units for sighting in unit.sightings]
+    objects = [redacted.object_id for unit in gathered.units for redacted in unit.redacted_matches]
     rest = frozenset(bytes.fromhex(name) for name in objects if name not in places)
     if rest and not tools.config.reachable_only:
         for place in tools.history(gathered.target).places_beyond(rest):
@@ -101,9 +106,9 @@ def _places(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> dict[s
     return places
 
 
-def _placed(tools: Tools, target: int, sighting: Sighting, places: dict[str, list[BlobPlace]]) -> Finding | None:
-    for place in places.get(sighting.object_id, ()):
-        finding = tools.maker.finding(sighting, place.place, tools.name(target), tools.item(target))
+def _placed(tools: Tools, target: int, redacted: RedactedMatch, places: dict[str, list[BlobPlace]]) -> Finding | None:
+    for place in places.get(redacted.object_id, ()):
+        finding = tools.maker.finding(redacted, place.place, tools.name(target), tools.item(target))
         if finding is not None:
             return finding
     return None

@@ -30,7 +30,7 @@ def _scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
     result = memory.pending.find(unit.id, unit.target) if cached else None
     if result is None:
         result = scan_unit(worker.tools, unit)
-        if result.sightings and unit.again is None:
+        if result.redacted_matches and unit.again is None:
             memory.pending.keep(unit.id, result)
     result.record = worker.tools.records(unit.target).unit(unit, result, started)
     return result

@@ -226,8 +226,8 @@ class Tools:
         """What rules without a regex say about a document at a path."""
         found = []
         for rule, pending in self.detector.path_findings(path):
-            sighting = self.maker.path_sighting(rule, path, object_id, pending)
-            finding = self.maker.finding(sighting, place or Place(path), self.name(target), self.item(target))
+            redacted = self.maker.redacted_path(rule, path, object_id, pending)
+            finding = self.maker.finding(redacted, place or Place(path), self.name(target), self.item(target))
             if finding is not None:
                 found.append(finding)
         return found

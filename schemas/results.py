@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.schemas.finding import Finding
 from gossip.schemas.summary import Loss, Totals
-from gossip.schemas.units import PlanReport, Sighting
+from gossip.schemas.units import PlanReport, RedactedMatch
 
 if TYPE_CHECKING:
     from gossip.schemas.ledger import UnitRecord
@@ -41,16 +41,18 @@ class PlanResult(Result):
 class UnitResult(Result):
     """A unit was scanned, or its matches were placed."""
 
-    sightings: list[Sighting] = field(default_factory=list)
+    redacted_matches: list[RedactedMatch] = field(default_factory=list)
     """Matches that wait for their place in a history."""
     record: UnitRecord | None = None
     """What a remembered scan commits of the unit. Its findings are those of this result."""
 
     def for_writer(self) -> Result:
-        """What can be reported at once. The step that places sightings keeps this result, and its record with it."""
-        if not self.sightings:
+        """What can be reported at once. The step that places redacted matches keeps this result, and its record with
+        it.
+        """
+        if not self.redacted_matches:
             return self
-        secrets = frozenset(sighting.secret_hash.hex() for sighting in self.sightings)
+        secrets = frozenset(redacted.secret_hash.hex() for redacted in self.redacted_matches)
         findings = [] if self.record else self.findings
         return UnplacedResult(self.target, findings, self.losses, self.totals, secrets=secrets)
 

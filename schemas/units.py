@@ -117,7 +117,7 @@ class Place(NamedTuple):
     """No ref leads to the document. `path` is empty where no commit does either."""
 
 
-class Sighting(NamedTuple):
+class RedactedMatch(NamedTuple):
     """A match as it may leave its worker, before its place is known. Holds no secret bytes unless the user asked to see
     secrets.
     """

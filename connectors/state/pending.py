@@ -16,7 +16,7 @@ from typing import Any
 from gossip.schemas.finding import Part
 from gossip.schemas.results import UnitResult
 from gossip.schemas.summary import Totals
-from gossip.schemas.units import Sighting
+from gossip.schemas.units import RedactedMatch
 
 FOLDER = "pending"
 _BYTES = ("secret_hash", "version_id")
@@ -33,7 +33,7 @@ class Pending:
 
         A disk that is full is no error here.
         """
-        if result.findings or result.losses or any(sighting.secret is not None for sighting in result.sightings):
+        if result.findings or result.losses or any(redacted.secret is not None for redacted in result.redacted_matches):
             return
         path = os.path.join(self._folder, unit_id)
         beside = f"{path}.{os.getpid()}"
@@ -72,27 +72,27 @@ class Pending:
 
 
 def _plain(result: UnitResult) -> dict[str, Any]:
-    sightings = []
-    for sighting in result.sightings:
-        values = sighting._asdict()
+    redacted_matches = []
+    for redacted in result.redacted_matches:
+        values = redacted._asdict()
         # Without what only this run needs, what is kept has one form in all versions.
         del values["characters"], values["unix_hash"]
         for name in _BYTES:
             values[name] = values[name].hex()
-        sightings.append(values)
+        redacted_matches.append(values)
     return {
         "documents": result.totals.documents,
         "bytes": result.totals.bytes,
         "skipped": dict(result.totals.skipped),
         "suppressed": dict(result.totals.suppressed),
-        "sightings": sightings,
+        "sightings": redacted_matches,
     }
 
 
 def _result(values: dict[str, Any], target: int) -> UnitResult:
     return UnitResult(
         target,
-        sightings=[_sighting(each) for each in values["sightings"]],
+        redacted_matches=[_redacted(each) for each in values["sightings"]],
         totals=Totals(
             units=1,
             documents=values["documents"],
@@ -103,9 +103,9 @@ def _result(values: dict[str, Any], target: int) -> UnitResult:
     )
 
 
-def _sighting(values: dict[str, Any]) -> Sighting:
+def _redacted(values: dict[str, Any]) -> RedactedMatch:
     read: dict[str, Any] = {name: tuple(value) if isinstance(value, list) else value for name, value in values.items()}
     read |= {name: bytes.fromhex(values[name]) for name in _BYTES}
     read["facts"] = tuple((name, value) for name, value in values["facts"])
     read["parts"] = tuple(Part(*part) for part in values["parts"])
-    return Sighting(**read)
+    return RedactedMatch(**read)

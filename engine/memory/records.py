@@ -96,7 +96,7 @@ def missing_in(losses: Iterable[Loss]) -> dict[str, str] | None:
 
 
 def placed_record(record: UnitRecord, result: UnitResult, reach: str, *, all_placed: bool) -> UnitRecord:
-    """A unit's record once its sightings have become the result's findings.
+    """A unit's record once its redacted matches have become the result's findings.
 
     Where some have not, or only an unreachable place, a later history may lead to them: then the unit is done for this
     history only.

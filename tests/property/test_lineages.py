@@ -57,10 +57,10 @@ def scanned(target: Target, *, whole_blobs: bool) -> UnitResult:
     for unit in tools.source(0).plan():
         if isinstance(unit, ScanUnit):
             result = scan_unit(tools, unit)
-            total.sightings += result.sightings
+            total.redacted_matches += result.redacted_matches
             total.losses += result.losses
             total.totals.add(result.totals)
-    total.sightings.sort(key=repr)
+    total.redacted_matches.sort(key=repr)
     return total
 
 
@@ -98,7 +98,7 @@ def test_most_versions_of_a_long_file_are_not_read_whole(tmp_path: Path) -> None
     target = packed(tmp_path / "repo", versions)
     ours, wanted = scanned(target, whole_blobs=False), scanned(target, whole_blobs=True)
     assert (set(ours.totals.whole) <= {"no-delta", "base"}, ours.totals.whole.total() <= 20) == (True, True)
-    assert len(ours.sightings) == 100 * 101 // 2
+    assert len(ours.redacted_matches) == 100 * 101 // 2
     ours.totals.whole.clear()
     assert ours == wanted
 
@@ -113,5 +113,5 @@ def test_a_copy_past_the_end_of_the_base(tmp_path: Path) -> None:
     write_pack(tmp_path / "objects", [blob(base), made])
     target = Target("git", str(tmp_path), "t", (("mode", "history"),))
     ours, wanted = scanned(target, whole_blobs=False), scanned(target, whole_blobs=True)
-    assert ours.sightings == wanted.sightings
-    assert len(wanted.sightings) == 1
+    assert ours.redacted_matches == wanted.redacted_matches
+    assert len(wanted.redacted_matches) == 1

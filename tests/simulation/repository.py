@@ -95,8 +95,8 @@ class Forge:
     def there(self, tools: Tools) -> set[str]:
         """Ids of what refs lead to, found without a plan that remembers, a lake or a dataflow."""
         plan = list(tools.source(self.target.index).plan())
-        units = [Sighted(scan_unit(tools, unit).sightings, None) for unit in plan if isinstance(unit, ScanUnit)]
-        wanted = frozenset(bytes.fromhex(sighting.object_id) for unit in units for sighting in unit.sightings)
+        units = [Sighted(scan_unit(tools, unit).redacted_matches, None) for unit in plan if isinstance(unit, ScanUnit)]
+        wanted = frozenset(bytes.fromhex(redacted.object_id) for unit in units for redacted in unit.redacted_matches)
         walks = [walk_batch(tools, b) for b in batches([h for h in plan if isinstance(h, HistoryUnit)], wanted, 1)]
         report = plan[-1]
         assert isinstance(report, PlanReport)

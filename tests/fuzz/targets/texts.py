@@ -20,7 +20,7 @@ from gossip.engine.stream.redact import Span, redacted, stand_in
 from gossip.flows.watch.file import read_watch_file
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import UnitResult
-from gossip.schemas.units import Sighting
+from gossip.schemas.units import RedactedMatch
 from tests.fuzz.harness import target
 from tests.fuzz.targets.rules import folder
 
@@ -175,7 +175,9 @@ def pending() -> Pending:
     return made
 
 
-RESULT = UnitResult(0, sightings=[Sighting(0, b"\1" * 32, "ab", 0, 4, 1, 1, 1, 5, b"v", "id", (1,), 5, parts=())])
+RESULT = UnitResult(
+    0, redacted_matches=[RedactedMatch(0, b"\1" * 32, "ab", 0, 4, 1, 1, 1, 5, b"v", "id", (1,), 5, parts=())]
+)
 
 
 @target("pending", lambda: [("one", json.dumps(_plain(RESULT)).encode())], 2048)

@@ -7,13 +7,13 @@ from gossip.flows.run.baseline import Collected
 from gossip.flows.run.report import RunReport
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.results import UnitResult
-from gossip.schemas.units import Sighting, Target
+from gossip.schemas.units import RedactedMatch, Target
 from tests.unit.report.examples import finding
 
 
-def sighting(number: int) -> Sighting:
+def redacted(number: int) -> RedactedMatch:
     """A secret whose place is not known yet."""
-    return Sighting(0, bytes([number]) * 32, "abcd...(9)", 0, 9, 1, 1, 1, 10, bytes(32), "ab" * 20, (), 8)
+    return RedactedMatch(0, bytes([number]) * 32, "abcd...(9)", 0, 9, 1, 1, 1, 10, bytes(32), "ab" * 20, (), 8)
 
 
 def report() -> RunReport:
@@ -26,7 +26,7 @@ def test_secrets_of_a_history_count_before_their_places_are_known() -> None:
     """Each once, in however many blobs it is; a stopped run says how many have no place."""
     run = report()
     for numbers in ((1, 2), (2, 3)):
-        run.write(UnitResult(0, sightings=[sighting(number) for number in numbers]).for_writer())
+        run.write(UnitResult(0, redacted_matches=[redacted(number) for number in numbers]).for_writer())
     assert (run.summary.secrets, run.summary.findings) == (3, 0)
     run.write(UnitResult(0, [finding(1, secret_hash="01" * 32)]))
     assert (run.summary.secrets, run.summary.findings) == (3, 1)

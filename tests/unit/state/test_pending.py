@@ -10,20 +10,20 @@ from gossip.connectors.state.pending import Pending
 from gossip.schemas.finding import Part
 from gossip.schemas.results import UnitResult
 from gossip.schemas.summary import Loss, Totals
-from gossip.schemas.units import Sighting
+from gossip.schemas.units import RedactedMatch
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 
 def made(**changes: object) -> UnitResult:
-    """A result with a sighting of every field."""
-    sighting = Sighting(
+    """A result with a redacted match of every field."""
+    redacted = RedactedMatch(
         3, b"\1" * 32, "GSPT...(20)", 1, 21, 2, 3, 4, 5, b"\2" * 32, "ab" * 20, (7, 8), 9, "valid",
         (("account", "x"),), ("base64",), ("a\udcff.zip", "b"), (Part("other", "cd" * 32, "", 1, 2, 3, 4),),
     )  # fmt: skip
     values: dict[str, object] = {
-        "sightings": [sighting],
+        "sightings": [redacted],
         "totals": Totals(units=1, documents=2, bytes=3, skipped=Counter(binary=1), suppressed=Counter(entropy=4)),
     }
     return UnitResult(5, **(values | changes))  # type: ignore[arg-type]
@@ -42,8 +42,8 @@ def test_what_is_kept_is_found(tmp_path: Path) -> None:
 def test_secrets_and_losses_are_not_kept(tmp_path: Path) -> None:
     """A secret is never written; what was lost is tried again."""
     pending = Pending(str(tmp_path), "policy")
-    (sighting,) = made().sightings
-    pending.keep("unit", made(sightings=[sighting._replace(secret=b"x")]))
+    (redacted,) = made().redacted_matches
+    pending.keep("unit", made(redacted_matches=[redacted._replace(secret=b"x")]))
     pending.keep("unit", made(losses=[Loss("unreadable", "a")]))
     assert list(tmp_path.iterdir()) == []
 
@@ -62,8 +62,8 @@ def test_damage_is_a_miss(tmp_path: Path) -> None:
 def test_one_form_in_all_versions(tmp_path: Path) -> None:
     """What only reports of the same run need is not kept: an older or newer version reads the same fields."""
     pending = Pending(str(tmp_path), "policy")
-    (sighting,) = made().sightings
-    pending.keep("unit", made(sightings=[sighting._replace(characters=(7, 8))]))
+    (redacted,) = made().redacted_matches
+    pending.keep("unit", made(redacted_matches=[redacted._replace(characters=(7, 8))]))
     (stored,) = json.loads((tmp_path / "pending" / "policy" / "unit").read_bytes())["sightings"]
     assert list(stored) == [
         "rule", "secret_hash", "preview", "start", "end", "line", "column", "end_line", "end_column", "version_id",
