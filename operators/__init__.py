@@ -1,3 +1,3 @@
-"""Bytewax operators of the scan: lanes that plan, units that are scanned, blobs that are placed, results that are
+"""Bytewax operators of the scan: shards that plan, units that are scanned, blobs that are placed, results that are
 written.
 """

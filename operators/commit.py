@@ -1,6 +1,6 @@
-"""What a remembered scan adds before the writer: results of a target go through its commit lane.
+"""What a remembered scan adds before the writer: results of a target go through its commit shard.
 
-A finding is reported after it is durable. All lanes of a machine lie on one worker and commit together: about once a
+A finding is reported after it is durable. All shards of a machine lie on one worker and commit together: about once a
 second while there is something to commit, less often where commits are slow, and in the end.
 """
 
@@ -17,13 +17,13 @@ from bytewax.operators import StatefulBatchLogic
 
 from gossip.engine.memory.head import presence, unanswered
 from gossip.engine.memory.order import TargetProgress
-from gossip.engine.memory.records import lane_of
+from gossip.engine.memory.records import shard_of
 from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker, steady_now
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
-from gossip.schemas.memory import Lane, Memory, News
+from gossip.schemas.memory import Memory, News, Shard
 from gossip.schemas.observer import COMMIT, UNOBSERVED, Observer
 from gossip.schemas.protocols import Head
 from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
@@ -40,25 +40,25 @@ def commit(
 ) -> Stream[Result]:
     """The same results, each once what it says is durable, less findings that are not new.
 
-    `failed` is told at once what a lane raises: the runtime hides it behind the panic of its own threads.
+    `failed` is told at once what a shard raises: the runtime hides it behind the panic of its own threads.
 
     Exactly once without recovery: what is delivered again, in this run or a later one, is told by the ids in the lake.
     """
     keyed = op.key_on("to_lane", up, lambda _result: "lanes")
 
-    def lane(_state: None) -> PacedLogic[Result | Mark, Result]:
+    def shard(_state: None) -> PacedLogic[Result | Mark, Result]:
         logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.steady, worker.observer)
         logic.took = partial(worker.committed, worker.number)
         if worker.turns is not None:
             logic.tenure = worker.turns.tenure
         return PacedLogic(logic, worker.steady)
 
-    committed = op.stateful_batch("lane", keyed, lane)
+    committed = op.stateful_batch("lane", keyed, shard)
     return op.map("results", committed, lambda pair: pair[1])
 
 
 class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
-    """All lanes: commits records and marks in batches, hands results on once they are durable. `clock` is steady."""
+    """All shards: commits records and marks in batches, hands results on once they are durable. `clock` is steady."""
 
     def __init__(
         self,
@@ -71,8 +71,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
     ) -> None:
         self.took: Callable[[float], None] = lambda _seconds: None
         """Told how many seconds each commit took."""
-        self.tenure: Callable[[int], int] = lambda _lane: 0
-        """Differs for a lane once another machine may have had it."""
+        self.tenure: Callable[[int], int] = lambda _shard: 0
+        """Differs for a shard once another machine may have had it."""
         self._observer = observer
         self._memory = memory
         self._heads = heads
@@ -80,8 +80,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         self._failed = failed
         self._rounds = rounds
         self._clock = clock
-        self._lanes: dict[int, tuple[int, Lane]] = {}
-        """By number: the tenure for which a lane was opened, and the lane."""
+        self._shards: dict[int, tuple[int, Shard]] = {}
+        """By number: the tenure for which a shard was opened, and the shard."""
         self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
         self._waiting: list[Result] = []
         self._added: list[str] = []
@@ -90,7 +90,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         self._rested = clock()
 
     def on_batch(self, values: list[Result | Mark]) -> tuple[Iterable[Result], bool]:
-        """Take results. Raises what the lane does, on every path: the run ends then."""
+        """Take results. Raises what the shard does, on every path: the run ends then."""
         with reported(self._failed), self._observer.phase(COMMIT):
             for value in values:
                 self._take(value)
@@ -133,7 +133,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
 
     def _add(self, record: UnitRecord, progress: TargetProgress) -> News:
         progress.target_id = record.target_id
-        news = self._lane_of(record.target_id).add(record)
+        news = self._shard_of(record.target_id).add(record)
         self._added.append(record.unit_id)
         if news is None:
             return News([])
@@ -144,33 +144,33 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         """Give the mark that ends a scan its events: what has come to the target's head, or gone."""
         head, record = self._heads(mark.target), mark.record
         if head is not None:
-            record.events, whole = presence(head, self._lane_of(record.target_id).seen(record.target_id))
+            record.events, whole = presence(head, self._shard_of(record.target_id).seen(record.target_id))
             if not whole:
                 record.version = ""  # the state of no target, so the next scan looks again
             if losses := unanswered(head):
                 self._progress[mark.target].lost = True
                 self._waiting.append(Result(mark.target, losses=losses))
 
-    def _lane_of(self, target_id: str) -> Lane:
-        number = lane_of(target_id, self._memory.lanes)
+    def _shard_of(self, target_id: str) -> Shard:
+        number = shard_of(target_id, self._memory.shards)
         self._close_if_given(number)
-        if number not in self._lanes:  # most lanes have nothing to commit
-            self._lanes[number] = self.tenure(number), self._memory.lane(number)
-        return self._lanes[number][1]
+        if number not in self._shards:  # most shards have nothing to commit
+            self._shards[number] = self.tenure(number), self._memory.shard(number)
+        return self._shards[number][1]
 
     def _close_if_given(self, number: int) -> None:
-        """Forget a lane that this machine has given back. It does that only when all of its rounds have ended."""
-        if number in self._lanes and self._lanes[number][0] != self.tenure(number):
-            self._lanes.pop(number)[1].close()
+        """Forget a shard that this machine has given back. It does that only when all of its rounds have ended."""
+        if number in self._shards and self._shards[number][0] != self.tenure(number):
+            self._shards.pop(number)[1].close()
 
     def _commit(self) -> list[Result]:
         self._due = None
-        for number in list(self._lanes):
+        for number in list(self._shards):
             self._close_if_given(number)
-        if self._lanes:
+        if self._shards:
             started = self._clock()
             with reported(self._failed), self._observer.phase(COMMIT):
-                self._memory.commit(lane for _, lane in self._lanes.values())
+                self._memory.commit(shard for _, shard in self._shards.values())
             took = self._clock() - started
             self._rested = started + took + min(took * COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX)
             if self._waiting or self._added:
@@ -189,5 +189,5 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         if self._rounds is None:
             return
         if progress.target_id and target not in self._rounds.twins:
-            self._lane_of(progress.target_id).forget(progress.target_id)
+            self._shard_of(progress.target_id).forget(progress.target_id)
         self._rounds.end(target, lost=progress.lost)

@@ -209,9 +209,9 @@ class PartitionJudge:
     ) -> Finding | None:
         place = f"{self._partition}/{source.message.offset}{source.part}".encode()
         version = self._judging.topic.encode() + b"/" + place
-        redacted = self._maker.redacted(match, version, "", container)
+        hashed = self._maker.redacted(match, version, "", container)
         where = Place(place, date=date_text(source.message.timestamp))
-        finding = self._maker.finding(redacted, where, self._judging.target, self._judging.item)
+        finding = self._maker.finding(hashed, where, self._judging.target, self._judging.item)
         if finding is not None:
             result.findings.append(finding)
         return finding

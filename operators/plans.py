@@ -45,7 +45,7 @@ def _plan(worker: Worker, target: int) -> Iterator[Planned]:
 
 def known(worker: Worker, target: int) -> LedgerState:
     """What the ledger says of a target of a remembered scan. Raises errors of the storage."""
-    from gossip.engine.memory.records import lane_of
+    from gossip.engine.memory.records import shard_of
 
     assert worker.memory is not None
     recalled = worker.recalled.pop(target, None)
@@ -54,7 +54,7 @@ def known(worker: Worker, target: int) -> LedgerState:
     if recalled is not None:
         return recalled
     item = worker.tools.item(target).hex()
-    return worker.memory.known(item, lane_of(item, worker.memory.lanes))
+    return worker.memory.known(item, shard_of(item, worker.memory.shards))
 
 
 def unreadable(name: str, err: Exception) -> Loss:

@@ -17,7 +17,7 @@ class Turn(IntEnum):
     NONE = 0
     """It is not this machine's, or not yet."""
     FIRST = 1
-    """Follow it. No machine of the share had its lane before."""
+    """Follow it. No machine of the share had its shard before."""
     TAKEN_OVER = 2
     """Follow it, and look at the lake first."""
     PARKED = 3
@@ -30,9 +30,9 @@ class Turns:
     `once`: a target is scanned when its turn comes, and not followed after that.
     """
 
-    def __init__(self, targets: int, lanes: int, *, once: bool) -> None:
+    def __init__(self, targets: int, shards: int, *, once: bool) -> None:
         self.once = once
-        self._turns, self._tenures = shared_counters(targets), shared_counters(lanes)
+        self._turns, self._tenures = shared_counters(targets), shared_counters(shards)
         self._given_up = shared_counters(targets)
         self._log = shared_counters(2 * targets)
         """A ring of the targets whose turns have changed."""
@@ -74,10 +74,10 @@ class Turns:
         """Whether a target may be looked at, or its round begin."""
         return self._turns[target] != Turn.NONE and self._alone[0] in (0, target + 1)
 
-    def change_hands(self, lane: int) -> None:
-        """This machine gives a lane back: what it has read of it may be out of date from now on."""
-        self._tenures[lane] += 1
+    def change_hands(self, shard: int) -> None:
+        """This machine gives a shard back: what it has read of it may be out of date from now on."""
+        self._tenures[shard] += 1
 
-    def tenure(self, lane: int) -> int:
-        """How often a lane was given back."""
-        return self._tenures[lane]
+    def tenure(self, shard: int) -> int:
+        """How often a shard was given back."""
+        return self._tenures[shard]

@@ -108,7 +108,7 @@ class Finding(NamedTuple):
     severity: str = "high"
     """How bad a leak of this kind is, as the rule says: `low`, `medium`, `high` or `critical`."""
     former_id: str = ""
-    """The finding that stood here before, where a rule took other bytes for the secret. Only lanes know it."""
+    """The finding that stood here before, where a rule took other bytes for the secret. Only shards know it."""
     first_rule_id: str = ""
     """What the rule was called first, if it was renamed."""
     liveness: Liveness | None = None

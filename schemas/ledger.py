@@ -1,4 +1,4 @@
-"""What a commit lane is told about a unit, and the lattice of outcomes that the done-ledger keeps.
+"""What a commit shard is told about a unit, and the lattice of outcomes that the done-ledger keeps.
 
 A unit's rows join by the highest status, so that a late or repeated failure never hides content that was scanned.
 """
@@ -71,7 +71,7 @@ class Status(IntEnum):
 STATUS_OF_LABEL = {status.label: status for status in Status}
 
 Outcome = Literal["scanned", "skipped", "failed_permanent", "failed_retryable"]
-"""What the scan says. Whether `scanned` means clean is for the lane to say: it knows what earlier attempts found."""
+"""What the scan says. Whether `scanned` means clean is for the shard to say: it knows what earlier attempts found."""
 
 
 def new_run_id() -> str:
@@ -136,7 +136,7 @@ class Event:
 
 @dataclass(slots=True)
 class UnitRecord:
-    """Everything that a lane commits for one unit: its rows in `occurrences` and its row in `ledger`.
+    """Everything that a shard commits for one unit: its rows in `occurrences` and its row in `ledger`.
 
     `unit_id` names the same content in every run: it is made of the target, the object version or range, and what else
     tells units apart, but never of a position in a run. A unit's findings are complete in its record.
@@ -160,7 +160,7 @@ class UnitRecord:
     losses: list[Loss] = field(default_factory=list)
     started_at: datetime | None = None
     policy: str = ""
-    """Policy hash that its rows carry; empty: that of its lane's context."""
+    """Policy hash that its rows carry; empty: that of its shard's context."""
 
     def __post_init__(self) -> None:
         if not self.unit_id:
@@ -182,8 +182,8 @@ class UnitRecord:
 
 
 @dataclass(frozen=True, slots=True)
-class LaneContext:
-    """What all rows of a lane's execution share."""
+class ShardContext:
+    """What all rows of a shard's execution share."""
 
     tenant: str
     policy_hash: str

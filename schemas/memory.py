@@ -58,7 +58,7 @@ class News(NamedTuple):
     """Secrets that are left out because somebody has decided on them."""
 
 
-class Lane(Protocol):
+class Shard(Protocol):
     """Commits what a remembered scan did, exactly once. Errors of ours end the run."""
 
     def add(self, record: UnitRecord) -> News | None:
@@ -75,10 +75,10 @@ class Lane(Protocol):
 
 
 class Outbox(Protocol):
-    """Sends on what a lane commits, exactly once. Errors of ours end the run; what was not sent is sent by the next."""
+    """Sends on what a shard commits, exactly once. Errors of ours end the run; what was not sent is sent by the next."""
 
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
-        """Findings that the lane's commit of this number will add. Before the commit."""
+        """Findings that the shard's commit of this number will add. Before the commit."""
 
     def publish(self) -> None:
         """That commit is durable."""
@@ -103,21 +103,21 @@ class PendingResults(Protocol):
 class Memory(Protocol):
     """Where a remembered scan looks up and keeps what was done. Any process may have its own."""
 
-    lanes: int
+    shards: int
     """Fixed for the life of a state."""
 
     @property
     def pending(self) -> PendingResults:
         """The cache beside the lake."""
 
-    def known(self, target_id: str, lane: int) -> LedgerState:
+    def known(self, target_id: str, shard: int) -> LedgerState:
         """What is known of a target. Raises errors of ours."""
 
     def look_again(self) -> None:
         """Others have committed what the next questions are about."""
 
-    def commit(self, lanes: Iterable[Lane]) -> None:
-        """Make everything that was added to some lanes durable, in one commit."""
+    def commit(self, shards: Iterable[Shard]) -> None:
+        """Make everything that was added to some shards durable, in one commit."""
 
-    def lane(self, number: int) -> Lane:
-        """A lane to commit by; one process at a time may hold it."""
+    def shard(self, number: int) -> Shard:
+        """A shard to commit by; one process at a time may hold it."""

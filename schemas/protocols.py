@@ -68,7 +68,7 @@ Opened = Document | Skip | Loss
 
 
 class Source(Protocol):
-    """One target's content. Built in the lane that plans it and again on every worker that opens its units."""
+    """One target's content. Built in the shard that plans it and again on every worker that opens its units."""
 
     connector: str
     """Connector tag of item identity, at most 8 bytes."""

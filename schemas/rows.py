@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.finding import FINDING_FIELDS, Finding, Part
-from gossip.schemas.ledger import DETAIL_CHARS_MAX, LOSS_NAMES_MAX, Event, LaneContext, RunRecord, Status, UnitRecord
+from gossip.schemas.ledger import DETAIL_CHARS_MAX, LOSS_NAMES_MAX, Event, RunRecord, ShardContext, Status, UnitRecord
 from gossip.schemas.live import CheckRow, Facts
 from gossip.schemas.summary import Loss, Summary
 from gossip.schemas.tables import FORMER_ID, KIND_FOUND, LEDGER, OCCURRENCES, RUNS, TABLES, arrow_schema
@@ -35,14 +35,14 @@ Columns = dict[str, list[Any]]
 class Stamp(NamedTuple):
     """Where in the lake's history rows go."""
 
-    context: LaneContext
-    lane: str
+    context: ShardContext
+    shard: str
     seq: int
     now: datetime
 
 
 class Accepted(NamedTuple):
-    """A unit as a lane has decided to write it: only what the lake does not hold yet, and its row of the ledger."""
+    """A unit as a shard has decided to write it: only what the lake does not hold yet, and its row of the ledger."""
 
     record: UnitRecord
     findings: Sequence[Finding]
@@ -67,7 +67,7 @@ def occurrence_columns(units: Iterable[Accepted], stamp: Stamp) -> Columns:
         new: list[Finding | Event] = [*unit.findings, *unit.events]
         items.extend(new)
         owners.extend([unit.record] * len(new))
-    columns = _lane_columns(owners, stamp)
+    columns = _shard_columns(owners, stamp)
     count = len(items)
     columns["seen_at"] = [stamp.now] * count
     columns["kind"] = [KIND_FOUND if type(item) is Finding else item.kind for item in items]  # type: ignore[union-attr]
@@ -96,7 +96,7 @@ def _part_text(part: Part) -> str:
 def ledger_columns(units: Sequence[Accepted], stamp: Stamp) -> Columns:
     """Columns of `ledger` for a commit: one row a unit."""
     records = [unit.record for unit in units]
-    columns = _lane_columns(records, stamp)
+    columns = _shard_columns(records, stamp)
     for name in ("kind", "version", "documents", "bytes", "started_at"):
         columns[name] = [getattr(record, name) for record in records]
     columns["status"] = [unit.status.label for unit in units]
@@ -207,12 +207,12 @@ def loss_of(text: str) -> Loss:
     return Loss(kind, where.replace(_ESCAPED_END, _END), detail)
 
 
-def _lane_columns(owners: Sequence[UnitRecord], stamp: Stamp) -> Columns:
+def _shard_columns(owners: Sequence[UnitRecord], stamp: Stamp) -> Columns:
     count = len(owners)
     context = stamp.context
     return {
         "tenant": [context.tenant] * count,
-        "lane": [stamp.lane] * count,
+        "lane": [stamp.shard] * count,
         "seq": [stamp.seq] * count,
         "ordinal": list(range(count)),
         "run_id": [context.run_id] * count,

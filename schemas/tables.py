@@ -28,8 +28,8 @@ FORMER_ID = "former_id"
 
 META_TABLE = "gossip.table"
 META_VERSION = "gossip.version"
-META_LANES = "gossip.lanes"
-"""Of a lake that a share has begun: among how many lanes targets are divided."""
+META_SHARDS = "gossip.lanes"
+"""Of a lake that a share has begun: among how many shards targets are divided."""
 
 ColumnType = Literal["string", "int64", "bool", "timestamp", "strings"]
 """`timestamp` is microseconds, UTC; `strings` is a list of strings."""
@@ -51,10 +51,10 @@ class Column(NamedTuple):
     required: bool = False
 
 
-_LANE = (
+_SHARD = (
     Column("tenant", "string", "Name of the tenant; from the run's configuration.", required=True),
-    Column("lane", "string", "Commit lane that wrote the row; decides with `seq` in which order rows hold.", True),
-    Column("seq", "int64", "Number of the lane's commit, from 1, ascending without gaps.", True),
+    Column("lane", "string", "Commit shard that wrote the row; decides with `seq` in which order rows hold.", True),
+    Column("seq", "int64", "Number of the shard's commit, from 1, ascending without gaps.", True),
     Column("ordinal", "int64", "Position of the row in its commit, from 0.", True),
     Column("run_id", "string", "Run that wrote the row.", True),
     Column("unit_id", "string", "Unit of work that the row belongs to: the key of the ledger.", True),
@@ -65,9 +65,9 @@ _LANE = (
 
 OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column("kind", "string", "`found`, or an event: `retracted`, `restored`, `present`, `absent`.", True),
-    *_LANE,
+    *_SHARD,
     Column(
-        "seen_at", "timestamp", "When the lane took the row in: for `found`, first seen. Clock of the worker.", True
+        "seen_at", "timestamp", "When the shard took the row in: for `found`, first seen. Clock of the worker.", True
     ),
     Column("finding_id", "string", "The secret under its rule in its target: 64 hex digits. Null for rule events."),
     Column("occurrence_id", "string", "This place of the secret: 64 hex digits. Null for rule events."),
@@ -110,7 +110,7 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
 )
 
 LEDGER_COLUMNS: tuple[Column, ...] = (
-    *_LANE,
+    *_SHARD,
     Column("kind", "string", "What the unit is; from its source: `files`, `pack`, `walk`, ...", True),
     Column("version", "string", "Object version or range that the unit covers; from its source.", True),
     Column(
@@ -132,7 +132,7 @@ LEDGER_COLUMNS: tuple[Column, ...] = (
     Column("loss_counts", "string", "The same by kind: a JSON object of counts.", True),
     Column("loss_names", "strings", "The first losses, each as `kind: where: why`."),
     Column("started_at", "timestamp", "When work on the unit began. Clock of the worker that scanned it."),
-    Column("recorded_at", "timestamp", "When the lane took the row in.", True),
+    Column("recorded_at", "timestamp", "When the shard took the row in.", True),
 )
 
 RUNS_COLUMNS: tuple[Column, ...] = (

@@ -1,6 +1,6 @@
 """Findings of a scan or a watch as events on a topic.
 
-With a state, the lake is the truth and the topic follows it. A lane writes what a commit will add to the lake into a
+With a state, the lake is the truth and the topic follows it. A shard writes what a commit will add to the lake into a
 file first, its outbox; then it commits; then it sends the events, in one transaction with the token of that file, which
 is stored beside the offset of a consumer group. Whoever opens the outbox again asks the group whether the token is
 there, and the lake whether the commit is, and so knows what is to be sent: nothing comes twice, nothing is left out.
@@ -143,8 +143,8 @@ def staged(findings: Iterable[Finding]) -> list[Staged]:
     return [(name, (event.key or b"").decode(), (event.value or b"").decode()) for name, event in events]
 
 
-class LaneSender:
-    """Sends the events of one lane, each commit's in a transaction with a token. Making one fences the last one of
+class ShardSender:
+    """Sends the events of one shard, each commit's in a transaction with a token. Making one fences the last one of
     the same name. Raises errors of ours.
     """
 
@@ -161,7 +161,7 @@ class LaneSender:
 
         address = self._to.topic.address
         outgoing = [Outgoing(key.encode(), value.encode(), EVENT_HEADERS, -1) for _, key, value in events]
-        # The offset is no place in the topic: the token beside it is what counts. A group of its own for each lane.
+        # The offset is no place in the topic: the token beside it is what counts. A group of its own for each shard.
         position = {self._place(): OffsetAndMetadata(0, token, -1)}
         with self._to.kafka_errors():
             self._hook("before-send")
@@ -195,9 +195,9 @@ class LaneSender:
 
 
 class Outbox:
-    """What one lane of a state folder sends. `written` says what the lake has of a commit.
+    """What one shard of a state folder sends. `written` says what the lake has of a commit.
 
-    Opening it sends what an earlier execution had committed and not sent. One execution at a time may hold a lane's;
+    Opening it sends what an earlier execution had committed and not sent. One execution at a time may hold a shard's;
     the next one fences it. Fault model: the process may end at any instruction.
     """
 
@@ -205,17 +205,17 @@ class Outbox:
         self,
         to: EventTopic,
         folder: str,
-        lane: int,
+        shard: int,
         written: Callable[[int, int], set[str]],
         hook: Callable[[str], None] = lambda _point: None,
     ) -> None:
         self._to = to
-        self._lane = lane
+        self._shard = shard
         folder = os.path.join(folder, FOLDER)
         os.makedirs(folder, exist_ok=True)
-        self._path = os.path.join(folder, f"lane-{lane:04d}.json")
+        self._path = os.path.join(folder, f"lane-{shard:04d}.json")
         self._staged: tuple[str, list[Staged]] | None = None
-        self._sender = LaneSender(to, f"gossip-{_own_id(folder)}-{lane:04d}", hook)
+        self._sender = ShardSender(to, f"gossip-{_own_id(folder)}-{shard:04d}", hook)
         try:
             self._recover(written)
         except BaseException:
@@ -254,15 +254,15 @@ class Outbox:
                 said = json.load(file)
         except FileNotFoundError:
             return
-        there = written(self._lane, said["seq"])
+        there = written(self._shard, said["seq"])
         events = [event for event in said["events"] if event[0] in there]
         if events and self._sender.last_token() != said["token"]:
             self._sender.send(said["token"], events)
         os.unlink(self._path)
 
 
-def staged_lanes(folder: str) -> list[int]:
-    """Lanes of a state folder that may have something left to send."""
+def staged_shards(folder: str) -> list[int]:
+    """Shards of a state folder that may have something left to send."""
     try:
         names = os.listdir(os.path.join(folder, FOLDER))
     except FileNotFoundError:
@@ -280,6 +280,6 @@ def _own_id(folder: str) -> str:
         with open(beside, "w", encoding="ascii") as file:
             file.write(secrets.token_hex(_ID_BYTES))
         with contextlib.suppress(FileExistsError):
-            os.link(beside, path)  # whichever lane is first
+            os.link(beside, path)  # whichever shard is first
         os.unlink(beside)
     raise PermanentError(f"{path}: cannot be made")

@@ -65,7 +65,7 @@ CHECKS: tuple[tuple[str, str, str], ...] = (
     ),
     (
         "seq-gap",
-        "the commit numbers of a lane do not run from 1 without gaps",
+        "the commit numbers of a shard do not run from 1 without gaps",
         (
             "SELECT lane AS id FROM (SELECT lane, seq FROM occurrence_rows UNION SELECT lane, seq FROM ledger_rows) "
             "GROUP BY lane HAVING min(seq) <> 1 OR max(seq) <> count(*)"

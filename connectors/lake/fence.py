@@ -1,6 +1,6 @@
-"""A lane's two tables, behind its fence.
+"""A shard's two tables, behind its fence.
 
-Numbers only fence: both tables must stand at the number that this lane last saw there, or another execution lives, and
+Numbers only fence: both tables must stand at the number that this shard last saw there, or another execution lives, and
 this one stops. Of two that commit in one instant, one goes on.
 """
 
@@ -21,22 +21,22 @@ if TYPE_CHECKING:
 
 
 class FencedError(PermanentError):
-    """Another execution commits on this lane. Stop this one; what it had not committed is done again by the other."""
+    """Another execution commits on this shard. Stop this one; what it had not committed is done again by the other."""
 
 
 class FencedTables:
-    """`occurrences` and `ledger` as one execution writes to them on one lane. Made where they are not there."""
+    """`occurrences` and `ledger` as one execution writes to them on one shard. Made where they are not there."""
 
-    def __init__(self, location: Tables, lane: str) -> None:
-        self.lane = lane
+    def __init__(self, location: Tables, shard: str) -> None:
+        self.shard = shard
         self.occurrences = location.table(OCCURRENCES, create=True)
         self.ledger = location.table(LEDGER, create=True)
-        self.seen = {table.name: table.lane_version(lane) for table in (self.occurrences, self.ledger)}
-        """The lane's last commit in either table, as far as this execution knows."""
+        self.seen = {table.name: table.shard_version(shard) for table in (self.occurrences, self.ledger)}
+        """The shard's last commit in either table, as far as this execution knows."""
 
     def keep_promises(self) -> None:
         """End the commit of an execution that died between its two writes."""
-        for seq, rows in _unkept(self.occurrences, self.ledger, self.lane):
+        for seq, rows in _unkept(self.occurrences, self.ledger, self.shard):
             write({self: seq}, self.ledger, rows)
 
     @property
@@ -45,67 +45,67 @@ class FencedTables:
         return max(self.seen.values()) + 1
 
     def moved(self, table: LakeTable) -> str:
-        """What says that somebody else has committed on this lane, in a table as it was last seen; else empty."""
-        found, seen = table.lane_version(self.lane), self.seen[table.name]
+        """What says that somebody else has committed on this shard, in a table as it was last seen; else empty."""
+        found, seen = table.shard_version(self.shard), self.seen[table.name]
         return "" if found == seen else f"{table.shown} is at commit {found}, not {seen}"
 
     def fenced(self, why: str) -> FencedError:
         """The error to raise where another execution was noticed."""
         return FencedError(
-            f"lane {self.lane}: another execution writes to it ({why}; ours was {self.seq}); end all executions on "
+            f"shard {self.shard}: another execution writes to it ({why}; ours was {self.seq}); end all executions on "
             "this state folder, then start one; nothing is lost"
         )
 
 
-def check(lanes: Sequence[FencedTables], table: LakeTable) -> None:
-    """Raise FencedError if anybody else has committed on one of some lanes. Whoever does after this meets our write."""
+def check(shards: Sequence[FencedTables], table: LakeTable) -> None:
+    """Raise FencedError if anybody else has committed on one of some shards. Whoever does after this meets our write."""
     table.refresh()
-    for lane in lanes:
-        if why := lane.moved(table):
-            raise lane.fenced(why)
+    for shard in shards:
+        if why := shard.moved(table):
+            raise shard.fenced(why)
 
 
 def write(seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, promise: Columns | None = None) -> None:
-    """Append to one of the two tables for some lanes, each under a number: for all of them, or for none.
+    """Append to one of the two tables for some shards, each under a number: for all of them, or for none.
 
     Raises FencedError, and errors of the storage.
     """
     from deltalake.exceptions import CommitFailedError
 
     try:
-        table.write(rows, {lane.lane: seq for lane, seq in seqs.items()}, promise)
+        table.write(rows, {shard.shard: seq for shard, seq in seqs.items()}, promise)
     except CommitFailedError as err:
         check(list(seqs), table)
         raise RetryableError(f"{table.shown}: a commit lost its turn to other writers; try again") from err
-    for lane, seq in seqs.items():
-        lane.seen[table.name] = seq
+    for shard, seq in seqs.items():
+        shard.seen[table.name] = seq
 
 
 def ledger_rows(
-    location: Tables, columns: tuple[str, ...], lane: str, where: Mapping[str, str | int]
+    location: Tables, columns: tuple[str, ...], shard: str, where: Mapping[str, str | int]
 ) -> Iterator[tuple[Any, ...]]:
-    """Values of some columns in the ledger's rows of a lane that have what `where` says, those included that it was
+    """Values of some columns in the ledger's rows of a shard that have what `where` says, those included that it was
     promised and has not got. Raises LakeMissingError and errors of the storage.
     """
     ledger = location.table(LEDGER)  # first: what is written from here on is seen once
-    yield from ledger.rows(columns, lane, where)
-    for _, rows in _unkept(location.table(OCCURRENCES), ledger, lane):
+    yield from ledger.rows(columns, shard, where)
+    for _, rows in _unkept(location.table(OCCURRENCES), ledger, shard):
         wanted = zip(*(rows[name] for name in where), strict=True)
         for there, row in zip(wanted, zip(*(rows[name] for name in columns), strict=True), strict=True):
             if there == tuple(where.values()):
                 yield row
 
 
-def half_committed(location: Tables, lanes: Iterable[str]) -> list[str]:
-    """Those of some lanes whose last commit has not come to the ledger. To build such a lane is to end the commit."""
+def half_committed(location: Tables, shards: Iterable[str]) -> list[str]:
+    """Those of some shards whose last commit has not come to the ledger. To build such a shard is to end the commit."""
     with suppress(LakeMissingError):
         found, told = location.table(OCCURRENCES), location.table(LEDGER)
-        # Each question reads a log, and most lanes were never written to.
-        return [lane for lane in lanes if (last := found.lane_version(lane)) and last > told.lane_version(lane)]
+        # Each question reads a log, and most shards were never written to.
+        return [shard for shard in shards if (last := found.shard_version(shard)) and last > told.shard_version(shard)]
     return []
 
 
-def _unkept(occurrences: LakeTable, ledger: LakeTable, lane: str) -> list[tuple[int, Columns]]:
+def _unkept(occurrences: LakeTable, ledger: LakeTable, shard: str) -> list[tuple[int, Columns]]:
     """What the ledger was promised and has not got, each with the number of its commit."""
-    written = ledger.lane_version(lane)
-    return occurrences.promises(lane, written) if occurrences.lane_version(lane) > written else []
+    written = ledger.shard_version(shard)
+    return occurrences.promises(shard, written) if occurrences.shard_version(shard) > written else []

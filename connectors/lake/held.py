@@ -1,4 +1,4 @@
-"""The rows of lanes, read once and held in memory: a scan asks several things about each of a lane's targets."""
+"""The rows of shards, read once and held in memory: a scan asks several things about each of a shard's targets."""
 
 from __future__ import annotations
 
@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-LANE_BYTES_MAX = 32 << 20
-"""Of one lane's rows. Those of a larger one are read for each question, some columns at a time."""
+SHARD_BYTES_MAX = 32 << 20
+"""Of one shard's rows. Those of a larger one are read for each question, some columns at a time."""
 HELD_BYTES_MAX = 64 << 20
-"""Of all lanes of a table, and as much of its small files; what was not asked for longest goes first."""
+"""Of all shards of a table, and as much of its small files; what was not asked for longest goes first."""
 SMALL_FILE_BYTES = 1 << 20
-"""Such a file is read whole, and serves each of its lanes."""
+"""Such a file is read whole, and serves each of its shards."""
 
 
 class Files(Protocol):
     """The files of a table."""
 
-    def sizes(self, *, lane: str | None = None) -> dict[str, int]:
-        """Bytes of the files that may hold rows of a lane."""
+    def sizes(self, *, shard: str | None = None) -> dict[str, int]:
+        """Bytes of the files that may hold rows of a shard."""
 
     def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
         """The rows of some files in batches, each after the name of its file."""
@@ -29,7 +29,7 @@ class Files(Protocol):
 
 class _Held(NamedTuple):
     number: int
-    """The lane's last commit: as long as that stays, so do its rows, in whatever files."""
+    """The shard's last commit: as long as that stays, so do its rows, in whatever files."""
     files: frozenset[str]
     batches: list[Any] | None
     """None: too many."""
@@ -40,37 +40,37 @@ class HeldRows:
 
     def __init__(self, table: Files) -> None:
         self._table = table
-        self._lanes: OrderedDict[str, tuple[int, _Held]] = OrderedDict()
+        self._shards: OrderedDict[str, tuple[int, _Held]] = OrderedDict()
         self._files: OrderedDict[str, tuple[int, list[Any]]] = OrderedDict()
         """Both: each thing after its bytes."""
 
-    def of(self, lane: str, number: int) -> list[Any] | None:
-        """All rows of a lane that stands at a commit, as `pyarrow.RecordBatch`es; None where they are too many."""
-        size, held = self._lanes.pop(lane, (0, _Held(-1, frozenset(), [])))
+    def of(self, shard: str, number: int) -> list[Any] | None:
+        """All rows of a shard that stands at a commit, as `pyarrow.RecordBatch`es; None where they are too many."""
+        size, held = self._shards.pop(shard, (0, _Held(-1, frozenset(), [])))
         if held.number != number and held.batches is not None:
-            files = self._table.sizes(lane=lane)
+            files = self._table.sizes(shard=shard)
             read, batches = (held.files, held.batches) if held.files <= files.keys() else (frozenset(), [])
             new = {name: size for name, size in files.items() if name not in read}
-            held = _Held(number, frozenset(files), self._with(batches, new, lane))
+            held = _Held(number, frozenset(files), self._with(batches, new, shard))
             size = _bytes(held.batches or ())
-        self._lanes[lane] = size, held
-        _trim(self._lanes)
+        self._shards[shard] = size, held
+        _trim(self._shards)
         return held.batches
 
-    def _with(self, batches: list[Any], files: dict[str, int], lane: str) -> list[Any] | None:
-        """Some batches and a lane's rows in more files, as one batch."""
+    def _with(self, batches: list[Any], files: dict[str, int], shard: str) -> list[Any] | None:
+        """Some batches and a shard's rows in more files, as one batch."""
         import pyarrow as pa
         import pyarrow.compute as pc
 
         large = {name: size for name, size in files.items() if size > SMALL_FILE_BYTES}
         small = self._small({name: size for name, size in files.items() if name not in large})
         found, size = list(batches), _bytes(batches)
-        for read in (small, self._table.read(large, pc.field("lane") == lane)):
+        for read in (small, self._table.read(large, pc.field("lane") == shard)):
             for _, batch in read:
-                if (own := batch.filter(pc.equal(batch["lane"], lane))).num_rows:
+                if (own := batch.filter(pc.equal(batch["lane"], shard))).num_rows:
                     found.append(own)
                     size += own.nbytes
-                if size > LANE_BYTES_MAX:
+                if size > SHARD_BYTES_MAX:
                     return None
         return pa.Table.from_batches(found).combine_chunks().to_batches() if found else []
 

@@ -1,6 +1,6 @@
-"""What a table's log says of lanes: their numbers and their files, read once for all of them.
+"""What a table's log says of shards: their numbers and their files, read once for all of them.
 
-The Delta library tells the number of one lane by reading the log since its last checkpoint, anew for each question.
+The Delta library tells the number of one shard by reading the log since its last checkpoint, anew for each question.
 https://github.com/delta-io/delta/blob/master/PROTOCOL.md#transaction-identifiers
 """
 
@@ -25,16 +25,16 @@ _READS_AT_ONCE = 16
 
 
 class DataFile(NamedTuple):
-    """A Parquet file of a table, and the range of its lanes where its writer has noted that."""
+    """A Parquet file of a table, and the range of its shards where its writer has noted that."""
 
     name: str
     size: int
     first: str | None
     last: str | None
 
-    def may_hold(self, lane: str) -> bool:
-        """Whether it may have rows of a lane. Writers may cut the ends of a range short."""
-        return self.first is None or self.last is None or (self.first <= lane and lane[: len(self.last)] <= self.last)
+    def may_hold(self, shard: str) -> bool:
+        """Whether it may have rows of a shard. Writers may cut the ends of a range short."""
+        return self.first is None or self.last is None or (self.first <= shard and shard[: len(self.last)] <= self.last)
 
 
 def listed(delta: DeltaTable) -> list[DataFile]:
@@ -49,8 +49,8 @@ def listed(delta: DeltaTable) -> list[DataFile]:
     return [DataFile(unquote(path), *rest) for path, *rest in zip(*columns, strict=True)]
 
 
-class LaneNumbers:
-    """The last commit of each lane in one table. Where the log is not as our writers leave it, the library is asked."""
+class ShardNumbers:
+    """The last commit of each shard in one table. Where the log is not as our writers leave it, the library is asked."""
 
     def __init__(self, location: Storage, table: str) -> None:
         self._location = location
@@ -59,12 +59,12 @@ class LaneNumbers:
         self._numbers: dict[str, int] | None = {}
         """At that version of the table; None where they could not be read."""
 
-    def of(self, delta: DeltaTable, lane: str) -> int:
-        """The number of a lane in the table as `delta` sees it, 0 for none. Raises what the library does."""
+    def of(self, delta: DeltaTable, shard: str) -> int:
+        """The number of a shard in the table as `delta` sees it, 0 for none. Raises what the library does."""
         version = delta.version()
         if version != self._version:
             self._numbers, self._version = self._at(version), version
-        return (delta.transaction_version(lane) or 0) if self._numbers is None else self._numbers.get(lane, 0)
+        return (delta.transaction_version(shard) or 0) if self._numbers is None else self._numbers.get(shard, 0)
 
     def written(self, version: int, numbers: Mapping[str, int]) -> None:
         """A commit of ours has brought the table to a version: if none came between, it need not be read."""

@@ -146,7 +146,7 @@ def verify(place: Location, holds_secret: Callable[[str], bool] | None = None) -
                 violations.append(Violation(check, meaning, count, tuple(map(str, ids))))
         if holds_secret is not None:
             violations.extend(_texts_with_secrets(connection, holds_secret))
-        violations.extend(_lanes_ahead(connection, found))
+        violations.extend(_shards_ahead(connection, found))
         (occurrences,) = _one(connection, "SELECT count(*) FROM occurrences")
         (units,) = _one(connection, "SELECT count(*) FROM ledger")
     return Verified(occurrences, units, len(CHECKS) + 4, tuple(violations))
@@ -209,16 +209,16 @@ def _texts_with_secrets(connection: Any, holds_secret: Callable[[str], bool]) ->
     return found
 
 
-def _lanes_ahead(connection: Any, found: dict[str, LakeTable]) -> list[Violation]:
-    """Lanes whose last commit, as the log has it, is not the last that the rows have: rows were lost or added."""
+def _shards_ahead(connection: Any, found: dict[str, LakeTable]) -> list[Violation]:
+    """Shards whose last commit, as the log has it, is not the last that the rows have: rows were lost or added."""
     wrong: list[str] = []
     for name, rows in ((OCCURRENCES, "occurrence_rows"), (LEDGER, "ledger_rows")):
         if name not in found:
             continue
-        for lane, last in connection.execute(
+        for shard, last in connection.execute(
             f"SELECT lane, max(seq) FROM {rows} GROUP BY lane ORDER BY lane"
         ).fetchall():
-            if found[name].lane_version(lane) < last:
-                wrong.append(f"{name}:{lane}")
-    meaning = "the rows of a lane have a commit number that its log does not have"
+            if found[name].shard_version(shard) < last:
+                wrong.append(f"{name}:{shard}")
+    meaning = "the rows of a shard have a commit number that its log does not have"
     return [Violation("seq-unlogged", meaning, len(wrong), tuple(wrong[:IDS_NAMED_MAX]))] if wrong else []

@@ -8,10 +8,10 @@ import os
 from gossip.connectors.lake.conditional import require_conditional_writes
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS
 from gossip.connectors.lake.storage import Storage, guarded
-from gossip.schemas.tables import META_LANES, META_TABLE, META_VERSION, TABLE_VERSION, TABLES, arrow_schema
+from gossip.schemas.tables import META_SHARDS, META_TABLE, META_VERSION, TABLE_VERSION, TABLES, arrow_schema
 
 
-def make_table(location: Storage, name: str, lanes: int | None = None) -> None:
+def make_table(location: Storage, name: str, shards: int | None = None) -> None:
     """Make a table that is not there; with `lanes`, one for a share. The first of a lake at a URI raises
     UnfitStoreError where the store is.
     """
@@ -34,7 +34,7 @@ def make_table(location: Storage, name: str, lanes: int | None = None) -> None:
             location.table_uri(name),
             arrow_schema(name),
             mode="ignore",
-            configuration=settings | ({META_LANES: str(lanes)} if lanes else {}),
+            configuration=settings | ({META_SHARDS: str(shards)} if shards else {}),
             storage_options=dict(location.options),
             # The library would try again, and make the table anew on top of the other one's.
             commit_properties=CommitProperties(max_commit_retries=0),

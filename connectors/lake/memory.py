@@ -12,8 +12,8 @@ from itertools import chain
 from typing import TYPE_CHECKING, cast
 
 from gossip.connectors.lake.fence import half_committed, ledger_rows
-from gossip.connectors.lake.lane import CommitLane, commit_together
 from gossip.connectors.lake.opened import OpenedTables
+from gossip.connectors.lake.shard import CommitShard, commit_together
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.verdicts import Verdicts
 from gossip.engine.identity import match_id, tenant_id
@@ -22,8 +22,8 @@ from gossip.engine.memory.policies import LedgerRow, Running, Standing, standing
 from gossip.engine.memory.records import Records
 from gossip.engine.memory.target import TargetMemory
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, LaneContext, UnitRecord
-from gossip.schemas.memory import Lane, LedgerState, News, PendingResults
+from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
+from gossip.schemas.memory import LedgerState, News, PendingResults, Shard
 from gossip.schemas.protocols import Seen
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
 
@@ -48,8 +48,8 @@ class LakeMemory:
     def __init__(  # noqa: PLR0913 - all that a state holds
         self,
         location: Location,
-        context: LaneContext,
-        lanes: int,
+        context: ShardContext,
+        shards: int,
         pending: PendingResults,
         *,
         unparked: Mapping[str, int] | None = None,
@@ -59,7 +59,7 @@ class LakeMemory:
         self._outbox = outbox
         self.location = location
         self.context = context
-        self.lanes = lanes
+        self.shards = shards
         self.pending = pending
         self._unparked = dict(unparked or {})
         self._running = running
@@ -78,24 +78,24 @@ class LakeMemory:
         """Others have committed what the next questions are about."""
         self.tables.look_again()
 
-    def known(self, target_id: str, lane: int) -> LedgerState:
+    def known(self, target_id: str, shard: int) -> LedgerState:
         """What the ledger says of a target under this run's rules; nothing where there is no lake yet."""
         if target_id in self._asked:  # its last round was committed by whatever process
             self.look_again()
         self._asked.add(target_id)
-        stands, rows = self.stands(target_id, lane)
+        stands, rows = self.stands(target_id, shard)
         return ledger_state(rows, stands, self._unparked)
 
-    def stands(self, target_id: str, lane: int) -> tuple[Standing, list[LedgerRow]]:
+    def stands(self, target_id: str, shard: int) -> tuple[Standing, list[LedgerRow]]:
         """Where a target stands: the same whoever asks, until the run ends. And its rows in the ledger."""
-        rows = list(self._rows(target_id, lane))
+        rows = list(self._rows(target_id, shard))
         return standing(rows, self.context, self._running), rows
 
-    def _rows(self, target_id: str, lane: int) -> Iterator[LedgerRow]:
+    def _rows(self, target_id: str, shard: int) -> Iterator[LedgerRow]:
         named = ("policy_hash", "unit_id", "kind", "status", "attempts", "version", "loss_names", "findings")
         columns = ("seq", "ordinal", *named)
         with suppress(LakeMissingError):
-            rows = ledger_rows(self.tables, columns, lane_name(lane), self._of_target(target_id))
+            rows = ledger_rows(self.tables, columns, shard_name(shard), self._of_target(target_id))
             for seq, ordinal, *rest in rows:
                 row = LedgerRow((seq, ordinal), *rest)
                 yield row._replace(losses=row.losses or [])
@@ -103,12 +103,12 @@ class LakeMemory:
     def _of_target(self, target_id: str) -> dict[str, str | int]:
         return {"tenant": self.context.tenant, "target_id": target_id}
 
-    def found(self, target_id: str, lane: int, columns: tuple[str, ...]) -> Iterator[tuple[Any, ...]]:
+    def found(self, target_id: str, shard: int, columns: tuple[str, ...]) -> Iterator[tuple[Any, ...]]:
         """Values of some columns of a target's occurrences and events, of all policies, in no order."""
         with suppress(LakeMissingError):
-            yield from self.tables.table(OCCURRENCES).rows(columns, lane_name(lane), self._of_target(target_id))
+            yield from self.tables.table(OCCURRENCES).rows(columns, shard_name(shard), self._of_target(target_id))
 
-    def seen(self, target_id: str, lane: int, buffered: Columns) -> Iterator[Seen]:
+    def seen(self, target_id: str, shard: int, buffered: Columns) -> Iterator[Seen]:
         """Each occurrence of a target once, whatever the policy, with what was last said about it."""
         named = ("occurrence_id", "finding_id", "path", "object_id", "start", "end", "container_path")
         columns = (*named, "rule_fingerprint", "secret_hash", "kind", "seq", "ordinal")
@@ -116,7 +116,7 @@ class LakeMemory:
         later = zip(*(buffered[name] for name in columns), strict=True)
         told: dict[str, tuple[tuple[int, int], bool]] = {}
         found: dict[str, tuple[Any, ...]] = {}
-        for *where, kind, seq, ordinal in chain(self.found(target_id, lane, columns), later):
+        for *where, kind, seq, ordinal in chain(self.found(target_id, shard, columns), later):
             if kind == KIND_FOUND:
                 found[where[0]] = tuple(where)
             elif kind in (KIND_PRESENT, KIND_ABSENT):
@@ -127,52 +127,52 @@ class LakeMemory:
             match = match_id(tenant, item, bytes.fromhex(mark), bytes.fromhex(secret))
             yield Seen._make((*place, tuple(container or ()), present, match))
 
-    def lane(self, number: int) -> RememberedLane:
-        """The lane of a number. Creates the lake where there is none."""
-        return RememberedLane(self, number)
+    def shard(self, number: int) -> RememberedShard:
+        """The shard of a number. Creates the lake where there is none."""
+        return RememberedShard(self, number)
 
-    def commit(self, lanes: Iterable[Lane]) -> None:
-        """Make all that was added to some of its lanes durable. Raises FencedError and errors of the storage."""
-        commit_together(cast("RememberedLane", lane).commits for lane in lanes)
+    def commit(self, shards: Iterable[Shard]) -> None:
+        """Make all that was added to some of its shards durable. Raises FencedError and errors of the storage."""
+        commit_together(cast("RememberedShard", shard).commits for shard in shards)
         self.verdicts.end_pause()
 
-    def settle(self, lanes: Iterable[int] | None = None) -> None:
-        """End the commits that a killed run began on some lanes (default: all). Nobody else may have them open: who is
+    def settle(self, shards: Iterable[int] | None = None) -> None:
+        """End the commits that a killed run began on some shards (default: all). Nobody else may have them open: who is
         between its two writes is fenced by this.
         """
         self.look_again()
-        for name in half_committed(self.tables, map(lane_name, range(self.lanes) if lanes is None else lanes)):
-            CommitLane(self.tables, name, self.context)
+        for name in half_committed(self.tables, map(shard_name, range(self.shards) if shards is None else shards)):
+            CommitShard(self.tables, name, self.context)
 
     def outbox(self, number: int) -> Outbox | None:
-        """Where what a lane commits is sent to; None for nowhere. What is left of earlier runs is sent first."""
+        """Where what a shard commits is sent to; None for nowhere. What is left of earlier runs is sent first."""
         return None if self._outbox is None else self._outbox(number, self.written)
 
     def written(self, number: int, seq: int) -> set[str]:
-        """Ids of the occurrences of a lane's commit; none where it is not there."""
+        """Ids of the occurrences of a shard's commit; none where it is not there."""
         with suppress(LakeMissingError):
-            found = self.location.table(OCCURRENCES)  # opened anew: a lane may be between its look and its write
+            found = self.location.table(OCCURRENCES)  # opened anew: a shard may be between its look and its write
             where: dict[str, str | int] = {"seq": seq, "kind": KIND_FOUND}
-            return {name for (name,) in found.rows(("occurrence_id",), lane_name(number), where)}
+            return {name for (name,) in found.rows(("occurrence_id",), shard_name(number), where)}
         return set()
 
 
-def lane_name(number: int) -> str:
-    """What the lake's rows call a lane."""
+def shard_name(number: int) -> str:
+    """What the lake's rows call a shard."""
     return f"lane-{number:04d}"
 
 
-class RememberedLane:
-    """A `Lane`: a commit lane, and what it knows of each target whose records it is given."""
+class RememberedShard:
+    """A `Shard`: a commit shard, and what it knows of each target whose records it is given."""
 
     def __init__(self, memory: LakeMemory, number: int) -> None:
         self._memory = memory
         self._number = number
         outbox = memory.outbox(number)  # first: what it has to send is of the lake as earlier runs left it
-        self.commits = CommitLane(memory.tables, lane_name(number), memory.context, outbox=outbox)
-        if (lanes := self.commits.tables.occurrences.lanes) not in (None, memory.lanes):
+        self.commits = CommitShard(memory.tables, shard_name(number), memory.context, outbox=outbox)
+        if (shards := self.commits.tables.occurrences.shards) not in (None, memory.shards):
             raise MisuseError(
-                f"{memory.location.shown}: machines share this lake, in {lanes} lanes; write to it with a share, as "
+                f"{memory.location.shown}: machines share this lake, in {shards} shards; write to it with a share, as "
                 "docs/run/machines.md shows"
             )
         self._targets: dict[str, TargetMemory] = {}

@@ -20,7 +20,7 @@ from gossip.connectors.lake.table import COMMIT_RETRIES_MAX, LakeTable
 
 _TRANSACTION = "compaction"
 _ORDER = ("lane", "target_id")
-"""Of the rows in a merged file: who asks for one lane is led to its row groups by their statistics."""
+"""Of the rows in a merged file: who asks for one shard is led to its row groups by their statistics."""
 _GROUPS = 128
 """Of a file, where the sizes below allow it. More would spare few rows, and each reader reads the list of them all."""
 _GROUP_ROWS_MIN, _GROUP_ROWS_MAX = 2048, 16_384

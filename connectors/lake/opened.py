@@ -22,7 +22,7 @@ class Tables(Protocol):
 
 
 class OpenedTables:
-    """Not shared between threads: nobody may refresh a table between a lane's look at it and its write."""
+    """Not shared between threads: nobody may refresh a table between a shard's look at it and its write."""
 
     def __init__(self, location: Tables) -> None:
         self._location = location

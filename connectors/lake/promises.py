@@ -10,32 +10,32 @@ from typing import Any
 from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import LEDGER
 
-_LANES, _PROMISE = "gossip.lanes", "gossip.promise"
-_LANE, _SEQ = "gossip.lane", "gossip.seq"
-"""In the place of `_LANES`, in commits of versions that wrote one lane at a time."""
+_SHARDS, _PROMISE = "gossip.lanes", "gossip.promise"
+_SHARD, _SEQ = "gossip.lane", "gossip.seq"
+"""In the place of `_SHARDS`, in commits of versions that wrote one shard at a time."""
 
 
 def promising(rows: Columns, numbers: Mapping[str, int]) -> dict[str, str]:
-    """What the log says of a commit of some lanes, each with its number."""
+    """What the log says of a commit of some shards, each with its number."""
     import pyarrow as pa
 
     table, sink = arrow_table(LEDGER, rows), pa.BufferOutputStream()
     with pa.ipc.new_stream(sink, table.schema, options=pa.ipc.IpcWriteOptions(compression="zstd")) as writer:
         writer.write_table(table)
-    return {_LANES: json.dumps(numbers), _PROMISE: b64encode(sink.getvalue()).decode()}
+    return {_SHARDS: json.dumps(numbers), _PROMISE: b64encode(sink.getvalue()).decode()}
 
 
-def number_in(said: Mapping[str, Any], lane: str) -> int:
-    """The number under which a commit promises a lane something; 0 where it does not."""
-    if said.get(_LANE) == lane:
+def number_in(said: Mapping[str, Any], shard: str) -> int:
+    """The number under which a commit promises a shard something; 0 where it does not."""
+    if said.get(_SHARD) == shard:
         return int(said[_SEQ])
-    return int(json.loads(said.get(_LANES, "{}")).get(lane, 0))
+    return int(json.loads(said.get(_SHARDS, "{}")).get(shard, 0))
 
 
-def promised(said: Mapping[str, Any], lane: str) -> Columns:
-    """What a commit promises one of its lanes."""
+def promised(said: Mapping[str, Any], shard: str) -> Columns:
+    """What a commit promises one of its shards."""
     import pyarrow as pa
 
     columns = pa.ipc.open_stream(b64decode(said[_PROMISE])).read_all().to_pydict()
-    own = [at for at, name in enumerate(columns["lane"]) if name == lane]
+    own = [at for at, name in enumerate(columns["lane"]) if name == shard]
     return {name: [values[at] for at in own] for name, values in columns.items()}

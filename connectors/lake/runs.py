@@ -26,7 +26,7 @@ def write_run(location: Location, run: RunRecord, summary: Summary) -> bool:
 
     table = location.table(RUNS, create=True)
     app_id = _app_id(run.run_id)
-    if table.lane_version(app_id):
+    if table.shard_version(app_id):
         return False
     try:
         table.write(run_columns(run, summary), {app_id: 1})
@@ -38,7 +38,7 @@ def write_run(location: Location, run: RunRecord, summary: Summary) -> bool:
 def has_run(location: Location, run_id: str) -> bool:
     """Whether the row of a run is there. Raises errors of ours."""
     try:
-        return bool(location.table(RUNS).lane_version(_app_id(run_id)))
+        return bool(location.table(RUNS).shard_version(_app_id(run_id)))
     except LakeMissingError:
         return False
 

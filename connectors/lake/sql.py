@@ -1,6 +1,6 @@
 """The views of the lake in SQL, over the tables' rows (`occurrence_rows`, `ledger_rows`, and so on).
 
-Rows of a target come through one lane, so that (seq, ordinal) orders all that is said about it. `moment`, in
+Rows of a target come through one shard, so that (seq, ordinal) orders all that is said about it. `moment`, in
 the view `history`, is both in one number.
 """
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.fence import half_committed, ledger_rows
-from gossip.connectors.lake.lane import CommitLane
+from gossip.connectors.lake.shard import CommitShard
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.engine.identity import unit_id
 from gossip.schemas.tables import LEDGER, OCCURRENCES
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from gossip.connectors.lake.location import Location
-    from gossip.schemas.ledger import LaneContext, UnitRecord
+    from gossip.schemas.ledger import ShardContext, UnitRecord
     from gossip.schemas.stream import Stored
 
 _ID_CHARS = 12
@@ -31,8 +31,8 @@ def lake_id(location: Location) -> str:
     return " ".join(str(location.table(name, create=True).delta.metadata().id) for name in (OCCURRENCES, LEDGER))
 
 
-class StreamLane:
-    """A `StreamLedger`: the lane of one partition. `read` understands the version of its ledger rows.
+class StreamShard:
+    """A `StreamLedger`: the shard of one partition. `read` understands the version of its ledger rows.
 
     Positions hold for every policy: with other rules a stream goes on, it does not begin again.
     """
@@ -40,7 +40,7 @@ class StreamLane:
     def __init__(
         self,
         location: Location,
-        context: LaneContext,
+        context: ShardContext,
         target_id: str,
         partition: int,
         read: Callable[[str], Stored],
@@ -50,7 +50,7 @@ class StreamLane:
         self._target_id = target_id
         self._name = f"stream-{target_id[:_ID_CHARS]}-{partition}"
         self._read = read
-        self._lane: CommitLane | None = None
+        self._shard: CommitShard | None = None
         self._seq = 0
         """Of the commit that holds the position which was read."""
 
@@ -73,15 +73,15 @@ class StreamLane:
 
     def write(self, record: UnitRecord) -> None:
         """Commit one unit. Raises FencedError and errors of the storage."""
-        lane = self._open()
-        name = unit_id(bytes.fromhex(self._target_id), record.kind, f"{record.unit_id}/{lane.tables.seq}".encode())
-        lane.add(replace(record, unit_id=name.hex()))
-        lane.commit()
-        lane.written.forget([(self._context.policy_hash, name.hex())])
+        shard = self._open()
+        name = unit_id(bytes.fromhex(self._target_id), record.kind, f"{record.unit_id}/{shard.tables.seq}".encode())
+        shard.add(replace(record, unit_id=name.hex()))
+        shard.commit()
+        shard.written.forget([(self._context.policy_hash, name.hex())])
 
-    def _open(self) -> CommitLane:
-        if self._lane is None:
-            self._lane = CommitLane(self._location, self._name, self._context)
-            if self._lane.tables.seq > self._seq + 1:
-                raise self._lane.tables.fenced(f"it was read at commit {self._seq}")
-        return self._lane
+    def _open(self) -> CommitShard:
+        if self._shard is None:
+            self._shard = CommitShard(self._location, self._name, self._context)
+            if self._shard.tables.seq > self._seq + 1:
+                raise self._shard.tables.fenced(f"it was read at commit {self._seq}")
+        return self._shard

@@ -1,4 +1,4 @@
-"""One Delta table of the lake: create, append under a lane's number, read back."""
+"""One Delta table of the lake: create, append under a shard's number, read back."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from gossip.connectors.lake.held import HeldRows
-from gossip.connectors.lake.log import DataFile, LaneNumbers, listed
+from gossip.connectors.lake.log import DataFile, ShardNumbers, listed
 from gossip.connectors.lake.making import make_table
 from gossip.connectors.lake.promises import number_in, promised, promising
 from gossip.connectors.lake.renaming import NAMING, renamed
@@ -19,7 +19,7 @@ from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import (
     FORMER_ID,
     KIND_FOUND,
-    META_LANES,
+    META_SHARDS,
     META_TABLE,
     META_VERSION,
     TABLE_VERSION,
@@ -37,7 +37,7 @@ _APPEND_ONLY = "delta.appendOnly"
 _UPGRADES_MAX = 10
 """Steps of an upgrade, those included that others forestalled."""
 COMMIT_RETRIES_MAX = 100
-"""Other lanes may take the log's next number; each of them takes a few milliseconds."""
+"""Other shards may take the log's next number; each of them takes a few milliseconds."""
 _RECENT_COMMITS = (8, 64, 1000, None)
 """How far back a promise that was not kept is looked for: mostly it is among the last, and the log may be long."""
 _CLEANUP_COMMITS = 100
@@ -56,7 +56,7 @@ class LakeTable:
         self.location = location
         self.name = name
         self.delta = delta
-        self._numbers = LaneNumbers(location, name)
+        self._numbers = ShardNumbers(location, name)
         self._held: HeldRows | None = None
         self._listed: tuple[int, list[DataFile]] = -1, []
         """A version of the table, and its files."""
@@ -112,9 +112,9 @@ class LakeTable:
         return int(self.delta.metadata().configuration[META_VERSION])
 
     @property
-    def lanes(self) -> int | None:
-        """Among how many lanes targets are divided, where the table was made for a share."""
-        said = self.delta.metadata().configuration.get(META_LANES)
+    def shards(self) -> int | None:
+        """Among how many shards targets are divided, where the table was made for a share."""
+        said = self.delta.metadata().configuration.get(META_SHARDS)
         return None if said is None else int(said)
 
     def upgrade(self) -> None:
@@ -145,10 +145,10 @@ class LakeTable:
         with guarded("read its log", self.shown):
             self.delta.update_incremental()
 
-    def lane_version(self, lane: str) -> int:
-        """Number of the last commit of a lane, 0 where there is none."""
+    def shard_version(self, shard: str) -> int:
+        """Number of the last commit of a shard, 0 where there is none."""
         with guarded("read its log", self.shown):
-            return self._numbers.of(self.delta, lane)
+            return self._numbers.of(self.delta, shard)
 
     def write(self, columns: Columns, numbers: Mapping[str, int], promise: Columns | None = None) -> None:
         """As `append`, from columns of Python values. `promise`: rows that the ledger is to get under the same numbers;
@@ -156,22 +156,22 @@ class LakeTable:
         """
         self.append(arrow_table(self.name, columns), numbers, {} if promise is None else promising(promise, numbers))
 
-    def promises(self, lane: str, after: int) -> list[tuple[int, Columns]]:
-        """What commits of a lane with numbers above `after` promised the ledger, oldest first, each with its number."""
-        wanted = range(after + 1, self.lane_version(lane) + 1)
+    def promises(self, shard: str, after: int) -> list[tuple[int, Columns]]:
+        """What commits of a shard with numbers above `after` promised the ledger, oldest first, each with its number."""
+        wanted = range(after + 1, self.shard_version(shard) + 1)
         found: dict[int, Mapping[str, Any]] = {}
         with guarded("read its log", self.shown):
             for limit in _RECENT_COMMITS:
                 if len(found) < len(wanted):
                     log = self.delta.history(limit)
-                    found = {seq: said for said in log if (seq := number_in(said, lane)) in wanted}
-        return [(seq, promised(found[seq], lane)) for seq in sorted(found)]
+                    found = {seq: said for said in log if (seq := number_in(said, shard)) in wanted}
+        return [(seq, promised(found[seq], shard)) for seq in sorted(found)]
 
     def append(self, rows: Any, numbers: Mapping[str, int], said: Mapping[str, str] | None = None) -> None:
-        """Commit a `pyarrow.Table`, durably when this returns, together with a number for each of some lanes, and with
+        """Commit a `pyarrow.Table`, durably when this returns, together with a number for each of some shards, and with
         what is `said` in the table's log.
 
-        Raises CommitFailedError where another commit of one of these lanes came after the last refresh.
+        Raises CommitFailedError where another commit of one of these shards came after the last refresh.
         """
         import pyarrow as pa
         from deltalake import CommitProperties, PostCommitHookProperties, Transaction, WriterProperties, write_deltalake
@@ -188,7 +188,7 @@ class LakeTable:
                 writer_properties=WriterProperties(compression="ZSTD"),
                 commit_properties=CommitProperties(
                     custom_metadata=dict(said or {}),
-                    app_transactions=[Transaction(lane, seq) for lane, seq in numbers.items()],
+                    app_transactions=[Transaction(shard, seq) for shard, seq in numbers.items()],
                     max_commit_retries=COMMIT_RETRIES_MAX,
                 ),
                 # None: as the table's own settings say.
@@ -223,23 +223,23 @@ class LakeTable:
                 commit_properties=CommitProperties(max_commit_retries=0),
             )
 
-    def sizes(self, *, lane: str | None = None) -> dict[str, int]:
+    def sizes(self, *, shard: str | None = None) -> dict[str, int]:
         """Bytes of the Parquet files, by their paths in the table's folder: other writers may use subfolders. Those
         that cannot hold rows of `lane` are left out.
         """
         if self._listed[0] != self.delta.version():
             with guarded("list its files", self.shown):
                 self._listed = self.delta.version(), listed(self.delta)
-        return {file.name: file.size for file in self._listed[1] if lane is None or file.may_hold(lane)}
+        return {file.name: file.size for file in self._listed[1] if shard is None or file.may_hold(shard)}
 
-    def files(self, *, lane: str | None = None) -> list[str]:
+    def files(self, *, shard: str | None = None) -> list[str]:
         """The paths of these files."""
-        return list(self.sizes(lane=lane))
+        return list(self.sizes(shard=shard))
 
-    def dataset(self, *, lane: str | None = None) -> Any:
+    def dataset(self, *, shard: str | None = None) -> Any:
         """A `pyarrow.dataset.Dataset` of the rows, in Gossip's columns."""
         # No column beside `lane` decides which files are read: Parquet's own statistics do the rest.
-        return self.dataset_of(self.files(lane=lane), arrow_schema(self.name))
+        return self.dataset_of(self.files(shard=shard), arrow_schema(self.name))
 
     def dataset_of(self, names: Sequence[str], schema: Any) -> Any:
         """One over some files, read through pyarrow's own file system, and cast from whatever types they have."""
@@ -255,7 +255,7 @@ class LakeTable:
             )
 
     def hold_rows(self) -> None:
-        """From now on, read the rows of a lane once."""
+        """From now on, read the rows of a shard once."""
         self._held = HeldRows(self)
 
     def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
@@ -275,34 +275,34 @@ class LakeTable:
     def rows(
         self,
         columns: Sequence[str],
-        lane: str | None,
+        shard: str | None,
         where: Mapping[str, str | int | list[str]],
         without: Collection[str] = (),
     ) -> Iterator[tuple[Any, ...]]:
-        """Values of some columns in the rows of a lane that have what `where` says (of a list, one of it), in no order;
-        `without` units.
+        """Values of some columns in the rows of a shard that have what `where` says (of a list, one of it), in no
+        order; `without` units.
 
         `lane` None: of all. The table is read as it was opened, or last written.
         """
         import pyarrow as pa
         import pyarrow.compute as pc
 
-        condition = pc.scalar(True) if lane is None else pc.field("lane") == lane
+        condition = pc.scalar(True) if shard is None else pc.field("lane") == shard
         for name, value in where.items():
             condition &= pc.field(name).isin(value) if isinstance(value, list) else pc.field(name) == value
         known = pa.array(without, pa.string()) if without else None
-        for batch in self.batches(list(columns), lane, condition):
+        for batch in self.batches(list(columns), shard, condition):
             rest = batch if known is None else batch.filter(pc.invert(pc.is_in(batch["unit_id"], value_set=known)))
             yield from zip(*(rest[name].to_pylist() for name in columns), strict=True)
 
     def batches(
-        self, columns: Sequence[str] | None = None, lane: str | None = None, condition: Any = None
+        self, columns: Sequence[str] | None = None, shard: str | None = None, condition: Any = None
     ) -> Iterator[Any]:
         """The rows that meet a condition (default: all) as `pyarrow.RecordBatch`es of some columns (default: all)."""
-        held = None if lane is None or self._held is None else self._held.of(lane, self.lane_version(lane))
+        held = None if shard is None or self._held is None else self._held.of(shard, self.shard_version(shard))
         if held is None:
             found = self._guarded(
-                self.dataset(lane=lane).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS)
+                self.dataset(shard=shard).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS)
             )
         else:
             found = (batch.filter(condition).select(columns) for batch in held)

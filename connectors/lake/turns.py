@@ -1,4 +1,4 @@
-"""Appending to a table that has no lanes, beside whatever else writes to the lake.
+"""Appending to a table that has no shards, beside whatever else writes to the lake.
 
 All its rows share one Delta transaction id, whose number rises by one a commit. Of two writers at once one loses the
 race, looks again and takes the next number: the rows of both are kept, and everybody sees the same last one, whatever
@@ -34,7 +34,7 @@ def append_in_turn(
     from deltalake.exceptions import CommitFailedError
 
     for turn in range(TURNS_MAX):
-        seq = table.lane_version(table.name) + 1
+        seq = table.shard_version(table.name) + 1
         columns = columns_of(seq)
         hook("before")
         try:

@@ -1,4 +1,4 @@
-"""What a lane has written, so that nothing is written twice.
+"""What a shard has written, so that nothing is written twice.
 
 What a replay repeats is told by ids alone, never by commit numbers: epochs fall differently on a replay, so numbers
 would repeat or drop rows.
@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.table import LakeTable
 from gossip.schemas.errors import PermanentError
-from gossip.schemas.ledger import STATUS_OF_LABEL, LaneContext, UnitRecord, status_of
+from gossip.schemas.ledger import STATUS_OF_LABEL, ShardContext, UnitRecord, status_of
 from gossip.schemas.rows import Accepted
 from gossip.schemas.tables import KIND_FOUND
 
@@ -29,9 +29,9 @@ class _Past(NamedTuple):
 
 
 class Written:
-    """The units of a lane that are done, and the rows of those that are not. Loading reads its part of both tables."""
+    """The units of a shard that are done, and the rows of those that are not. Loading reads its part of both tables."""
 
-    def __init__(self, tables: FencedTables, context: LaneContext) -> None:
+    def __init__(self, tables: FencedTables, context: ShardContext) -> None:
         self._tables = tables
         self._context = context
         self._done: set[Key] = set()
@@ -74,7 +74,7 @@ class Written:
         return forgotten
 
     def _load(self, policy: str) -> None:
-        """Read what the lane has done under a policy, before it writes anything under it."""
+        """Read what the shard has done under a policy, before it writes anything under it."""
         self._loaded.add(policy)
         done: set[str] = set()
         tried: dict[str, int] = {}
@@ -96,12 +96,12 @@ class Written:
     def _rows(
         self, table: LakeTable, policy: str, columns: tuple[str, ...], without: set[str] | None = None
     ) -> Iterator[tuple[Any, ...]]:
-        """Values of some columns in the lane's rows of this tenant and a policy, but for those of units in `without`.
+        """Values of some columns in the shard's rows of this tenant and a policy, but for those of units in `without`.
 
         What others add later is for the fence to see.
         """
         where = {"tenant": self._context.tenant, "policy_hash": policy}
-        return table.rows(columns, self._tables.lane, where, without or ())
+        return table.rows(columns, self._tables.shard, where, without or ())
 
 
 def _new(keys: set[Key], key: Key) -> bool:

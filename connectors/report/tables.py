@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from gossip.schemas.ledger import LaneContext, RunRecord, Status, UnitRecord
+from gossip.schemas.ledger import RunRecord, ShardContext, Status, UnitRecord
 from gossip.schemas.live import CheckRow, Said
 from gossip.schemas.rows import (
     Accepted,
@@ -37,7 +37,7 @@ def scan_tables(findings: list[Finding], summary: Summary, now: datetime) -> dic
     ]
     if units:
         units[0].record.documents, units[0].record.bytes = summary.documents, summary.bytes
-    context = LaneContext("default", summary.policy_hash, "", _SCAN)
+    context = ShardContext("default", summary.policy_hash, "", _SCAN)
     stamp = Stamp(context, _SCAN, 1, now)
     run = RunRecord(_SCAN, context.tenant, "", "", (), now - timedelta(seconds=summary.seconds), now)
     return {

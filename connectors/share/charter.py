@@ -15,8 +15,8 @@ from gossip.connectors.share.store import OvertakenError, Store, require_conditi
 from gossip.schemas.errors import MisuseError
 
 FORMAT = 1
-LANES = 256
-"""Of a lake that a share begins. No more machines than lanes have work."""
+SHARDS = 256
+"""Of a lake that a share begins. No more machines than shards have work."""
 _FILE = "share.json"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _DIFFERENCES = {
@@ -39,7 +39,8 @@ class Charter:
     targets: str = ""
     """A digest."""
     to: str = ""
-    lanes: int = LANES
+    lanes: int = SHARDS
+    """The number of shards, under the name that the stored format has for it."""
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     """Of a scan's run too."""
     begun: str = field(default_factory=lambda: datetime.now(UTC).isoformat())
@@ -64,13 +65,13 @@ def read_charter(store: Store) -> Charter | None:
         return Charter(**said)
 
 
-def agreed(store: Store, own: Charter, lanes: Callable[[], int] = lambda: LANES) -> Charter:
-    """The terms of a share: if it is new, `own` with the lake's `lanes`. Raises MisuseError where they differ, and
+def agreed(store: Store, own: Charter, shards: Callable[[], int] = lambda: SHARDS) -> Charter:
+    """The terms of a share: if it is new, `own` with the lake's `shards`. Raises MisuseError where they differ, and
     errors of ours.
     """
     found = read_charter(store)
     if found is None:
-        own = replace(own, lanes=lanes())
+        own = replace(own, lanes=shards())
         require_conditions(store)
         with suppress(OvertakenError):
             store.put(_FILE, json.dumps(asdict(own), indent=1).encode(), None)

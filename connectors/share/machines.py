@@ -24,6 +24,7 @@ class MachineRecord:
     lease: float
     """Seconds after which it counts as gone, unless it has written again."""
     lanes: int
+    """The number of shards, under the name that the stored format has for it."""
     targets: int
     """These two of the whole share, by its list; the next three are its own work."""
     rounds: int = 0

@@ -1,4 +1,4 @@
-"""The outbox of a lane that machines share: what is staged lies in the share, so that any of them can send it.
+"""The outbox of a shard that machines share: what is staged lies in the share, so that any of them can send it.
 
 A machine that was taken for dead may go on at any moment. So no staging replaces another, none is removed before its
 commit is decided, and the topic's group holds the number of the last commit that was sent, whoever sent it.
@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import closing
 
-from gossip.connectors.kafka.events import EventTopic, LaneSender, Staged, staged
+from gossip.connectors.kafka.events import EventTopic, ShardSender, Staged, staged
 from gossip.connectors.share.records import decoded, encoded, name_of
 from gossip.connectors.share.store import Store
 from gossip.schemas.finding import Finding
@@ -20,20 +20,20 @@ from gossip.schemas.finding import Finding
 class SharedOutbox:
     """An `Outbox`. `share`: its id; `written` says what the lake has of a commit. Methods raise errors of ours.
 
-    It is connected only while it sends: a machine may hold hundreds of lanes.
+    It is connected only while it sends: a machine may hold hundreds of shards.
     """
 
     def __init__(
-        self, to: EventTopic, store: Store, share: str, lane: int, written: Callable[[int, int], set[str]]
+        self, to: EventTopic, store: Store, share: str, shard: int, written: Callable[[int, int], set[str]]
     ) -> None:
         self._to = to
         self._store = store
-        self._lane = lane
+        self._shard = shard
         self._written = written
-        self._name = f"gossip-{share}-{name_of(lane)}"
-        self._folder = f"outbox/{name_of(lane)}"
+        self._name = f"gossip-{share}-{name_of(shard)}"
+        self._folder = f"outbox/{name_of(shard)}"
         self._resumed = False
-        self._staged: tuple[LaneSender, int, str, list[Staged]] | None = None
+        self._staged: tuple[ShardSender, int, str, list[Staged]] | None = None
 
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
         """What the lake's next commit, of this number, will add. What earlier holders left is sent first."""
@@ -43,7 +43,7 @@ class SharedOutbox:
         if events := staged(self._to.wanted(findings)):
             name = f"{self._folder}/{seq}-{secrets.token_hex(8)}"
             # Connected before the commit: whoever finds that in the lake and sends its events fences this sender.
-            self._staged = LaneSender(self._to, self._name), seq, name, events
+            self._staged = ShardSender(self._to, self._name), seq, name, events
             self._store.put(name, encoded({"events": events}), None)
 
     def publish(self) -> None:
@@ -66,9 +66,9 @@ class SharedOutbox:
         for name in self._store.listed(self._folder):
             stagings[int(name.partition("-")[0])].append(f"{self._folder}/{name}")
         for seq, names in sorted(stagings.items()):
-            there = self._written(self._lane, seq)
+            there = self._written(self._shard, seq)
             if events := {event[0]: event for name in names for event in self._read(name) if event[0] in there}:
-                with closing(LaneSender(self._to, self._name)) as sender:
+                with closing(ShardSender(self._to, self._name)) as sender:
                     if int(sender.last_token() or 0) < seq:
                         sender.send(str(seq), list(events.values()))
             for name in names if there or seq < decided_below else ():

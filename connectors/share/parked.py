@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import replace
 
-from gossip.connectors.share.records import TENANT, decoded, encoded, read_lane, write_lane
+from gossip.connectors.share.records import TENANT, decoded, encoded, read_shard, write_shard
 from gossip.connectors.share.store import OvertakenError, Store
 from gossip.engine.shards import shard as transitions
 
@@ -32,18 +32,18 @@ def unpark_units(store: Store, attempts: Mapping[str, int]) -> None:
             return
 
 
-def unpark_targets(store: Store, lane: int, names: Collection[str]) -> None:
-    """Let targets of a lane be scanned again, by its holder or by the next one. Raises errors of ours."""
+def unpark_targets(store: Store, shard: int, names: Collection[str]) -> None:
+    """Let targets of a shard be scanned again, by its holder or by the next one. Raises errors of ours."""
     while True:
-        record, tag = read_lane(store, lane)
+        record, tag = read_shard(store, shard)
         chosen = [name for name in record.parked if name in names]
         if not chosen:
             return
-        shard = record.shard
-        if shard.terminal:
-            shard = transitions.unpark(shard, TENANT, int(time.time() * 1000), 1).shard
+        state = record.shard
+        if state.terminal:
+            state = transitions.unpark(state, TENANT, int(time.time() * 1000), 1).shard
         parked = {name: why for name, why in record.parked.items() if name not in chosen}
-        again = replace(record, shard=shard, parked=parked, deaths={**record.deaths, **dict.fromkeys(chosen, 0)})
+        again = replace(record, shard=state, parked=parked, deaths={**record.deaths, **dict.fromkeys(chosen, 0)})
         with suppress(OvertakenError):
-            write_lane(store, again, tag)
+            write_shard(store, again, tag)
             return

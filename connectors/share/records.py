@@ -1,4 +1,4 @@
-"""A lane's record in a share, and what all records have in common: they are JSON, and no two writes are alike."""
+"""A shard's record in a share, and what all records have in common: they are JSON, and no two writes are alike."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def decoded(store: Store, name: str, data: bytes) -> Iterator[dict[str, Any]]:
 
 
 @dataclass(frozen=True, slots=True)
-class LaneRecord:
-    """Who has a lane, and how far it is. Targets are known by their names; the shard's cursor is one of them."""
+class ShardRecord:
+    """Who has a shard, and how far it is. Targets are known by their names; the shard's cursor is one of them."""
 
     shard: Shard
     under_way: tuple[str, ...] = ()
@@ -54,11 +54,11 @@ class LaneRecord:
     """Targets that are left out until somebody unparks them, and why."""
 
     @classmethod
-    def new(cls, lane: int) -> LaneRecord:
-        """Of a lane that nobody had yet."""
-        return cls(Shard(TENANT, RUN, lane, ShardSpec(EVERYTHING)))
+    def new(cls, shard: int) -> ShardRecord:
+        """Of a shard that nobody had yet."""
+        return cls(Shard(TENANT, RUN, shard, ShardSpec(EVERYTHING)))
 
-    def after_death(self) -> LaneRecord:
+    def after_death(self) -> ShardRecord:
         """Its holder has died: that counts against all that was under way."""
         counted = {name: self.deaths.get(name, 0) + 1 for name in self.under_way}
         return replace(self, under_way=(), deaths={**self.deaths, **counted})
@@ -94,9 +94,9 @@ class LaneRecord:
         )
 
 
-def name_of(lane: int) -> str:
-    """What a lane's record is called in its folder."""
-    return f"{lane:04d}"
+def name_of(shard: int) -> str:
+    """What a shard's record is called in its folder."""
+    return f"{shard:04d}"
 
 
 def machine_id(owner: int) -> str:
@@ -105,20 +105,20 @@ def machine_id(owner: int) -> str:
 
 
 def key_of(name: str) -> bytes:
-    """A target's place among those of its lane."""
+    """A target's place among those of its shard."""
     return name.encode("utf-8", "surrogateescape")
 
 
-def read_lane(store: Store, lane: int) -> tuple[LaneRecord, str | None]:
-    """A lane's record with its tag; None for that of a lane that nobody had yet. Raises errors of ours."""
-    name = f"{FOLDER}/{name_of(lane)}"
+def read_shard(store: Store, shard: int) -> tuple[ShardRecord, str | None]:
+    """A shard's record with its tag; None for that of a shard that nobody had yet. Raises errors of ours."""
+    name = f"{FOLDER}/{name_of(shard)}"
     found = store.get(name)
     if found is None:
-        return LaneRecord.new(lane), None
+        return ShardRecord.new(shard), None
     with decoded(store, name, found.data) as said:
         status = ShardStatus[said["status"].upper()]
-        shard = replace(
-            LaneRecord.new(lane).shard,
+        state = replace(
+            ShardRecord.new(shard).shard,
             status=status,
             park_reason=ParkReason.TOO_MANY_ERRORS if status is ShardStatus.PARKED else None,
             fence=int(said["fence"]),
@@ -126,9 +126,9 @@ def read_lane(store: Store, lane: int) -> tuple[LaneRecord, str | None]:
             cursor=Cursor(said["cursor"] and key_of(said["cursor"])),
         )
         targets = (dict(said[part]) for part in ("deaths", "tried", "parked"))
-        return LaneRecord(shard, tuple(said["under_way"]), *targets), found.tag
+        return ShardRecord(state, tuple(said["under_way"]), *targets), found.tag
 
 
-def write_lane(store: Store, record: LaneRecord, tag: str | None) -> str:
+def write_shard(store: Store, record: ShardRecord, tag: str | None) -> str:
     """Store a record if the one there still has the tag; returns the new tag. Raises OvertakenError, errors of ours."""
     return store.put(f"{FOLDER}/{name_of(record.shard.id)}", record.data(), tag)

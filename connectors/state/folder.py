@@ -1,6 +1,6 @@
 """The state folder: what kind of state it is, the tenant's key, which units may be tried again, and who holds it.
 
-    format.json   version of the format, number of lanes, id of the tenant's key, place of the lake
+    format.json   version of the format, number of shards, id of the tenant's key, place of the lake
     tenant.key    64 hex digits, readable by the owner alone; not there where the key comes from elsewhere
     unparked.json attempts that are forgiven, by unit; its lock is held while it is written
     lock          held by the processes of the run that uses the folder; names the first of them
@@ -37,8 +37,8 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
 
 FORMAT_VERSION = 1
-LANES = 16
-"""Commit lanes of a new state. One target has one lane, so this bounds the targets that commit at once."""
+SHARDS = 16
+"""Commit shards of a new state. One target has one shard, so this bounds the targets that commit at once."""
 LOCK_WAIT_SECONDS = 5.0
 """How long processes of a run that was killed may take to notice it and go."""
 
@@ -53,7 +53,7 @@ class State:
 
     folder: str
     lake: Location
-    lanes: int
+    shards: int
     tenant_key: bytes = field(repr=False)
     unparked: Mapping[str, int] = field(default_factory=dict)
 
@@ -209,7 +209,7 @@ def _made(folder: str, key: bytes | None, lake: str | None) -> dict[str, Any]:
         key = _key_in(folder)
     made = {
         "format": FORMAT_VERSION,
-        "lanes": LANES,
+        "lanes": SHARDS,
         "tenant_key_id": tenant_key_id(key).hex(),
         "lake": _shown(lake) if lake else "",
     }

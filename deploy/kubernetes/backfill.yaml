@@ -49,7 +49,7 @@ spec:
       restartPolicy: Never
       serviceAccountName: gossip-backfill
       automountServiceAccountToken: false
-      # A scan commits what is under way in 10 s, and gives its lanes back.
+      # A scan commits what is under way in 10 s, and gives its shards back.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true

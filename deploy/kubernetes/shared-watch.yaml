@@ -30,7 +30,7 @@ metadata:
   labels: {app.kubernetes.io/name: gossip-shared-watch}
 spec:
   replicas: 3
-  # One pod at a time, and the new one first: whoever gets a lane fetches its repositories anew, and the default of 25%
+  # One pod at a time, and the new one first: whoever gets a shard fetches its repositories anew, and the default of 25%
   # would have many do so at once. https://kubernetes.io/docs/concepts/workloads/controllers/deployment/
   strategy:
     type: RollingUpdate
@@ -48,7 +48,7 @@ spec:
     spec:
       serviceAccountName: gossip-shared-watch
       automountServiceAccountToken: false
-      # A watch commits what is under way in 10 s, and gives its lanes back.
+      # A watch commits what is under way in 10 s, and gives its shards back.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true

@@ -38,7 +38,7 @@ class TargetProgress:
     def __init__(self) -> None:
         self.target_id = ""
         self.found = 0
-        """Occurrences that the lane took."""
+        """Occurrences that the shard took."""
         self.lost = False
         """Something could not be read that another round may be able to read."""
         self._unfinished = False
@@ -49,7 +49,7 @@ class TargetProgress:
         self._held: list[Result | Mark] = []
 
     def arrive(self, item: Result | Mark) -> Iterator[Result | Mark]:
-        """All that may go to the lane now that this has come, in order. Hand each on before asking for the next."""
+        """All that may go to the shard now that this has come, in order. Hand each on before asking for the next."""
         self._held.append(item)
         while (due := next(filter(self.is_due, self._held), None)) is not None:
             self._held.remove(due)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.identity import scan_policy
 from gossip.engine.memory.rule_changes import Sheet, names_of, read_sheet, to_run_again
-from gossip.schemas.ledger import KIND_HEAD, KIND_RULES, LaneContext
+from gossip.schemas.ledger import KIND_HEAD, KIND_RULES, ShardContext
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
@@ -114,7 +114,7 @@ class Standing:
         return regime is None or regime.sheet.has(fingerprint)
 
 
-def standing(rows: Iterable[LedgerRow], context: LaneContext, running: Running | None) -> Standing:
+def standing(rows: Iterable[LedgerRow], context: ShardContext, running: Running | None) -> Standing:
     """Where a target stands, given its rows of kinds `rules` and `head` in any order; `running` None: rules of other
     policies are of no use. Raises PermanentError for rows that cannot be read.
     """

@@ -20,9 +20,9 @@ PASSING_LOSSES = frozenset({"changed", "missing-object", "unreadable", "vanished
 _OBJECT_ID = re.compile("[0-9a-f]{40}|[0-9a-f]{64}")
 
 
-def lane_of(target_id: str, lanes: int) -> int:
-    """The commit lane of a target: always the same one."""
-    return int(target_id[:8], 16) % lanes
+def shard_of(target_id: str, shards: int) -> int:
+    """The commit shard of a target: always the same one."""
+    return int(target_id[:8], 16) % shards
 
 
 class Records(NamedTuple):

@@ -1,4 +1,4 @@
-"""What a lane knows of one target while it commits: a place of a secret has one row that holds, whichever unit came
+"""What a shard knows of one target while it commits: a place of a secret has one row that holds, whichever unit came
 upon it first.
 
 One content comes in two units where storage was arranged anew: a repository was packed, a file was touched, a blob came

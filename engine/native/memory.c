@@ -24,7 +24,7 @@ static uint64_t folded(uint64_t one, uint64_t other) {
     return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
-/* Two lanes of the step of wyhash (https://github.com/wangyi-fudan/wyhash): one chooses the slot, and 63 bits of both
+/* Two shards of the step of wyhash (https://github.com/wangyi-fudan/wyhash): one chooses the slot, and 63 bits of both
  * are kept in it. `first` and `second` are hashed too; they must tell the size. */
 Key key_of(const Memory *memory, const char *text, size_t size, uint64_t first, uint64_t second) {
     const uint64_t *key = memory->head;

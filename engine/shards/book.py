@@ -1,4 +1,4 @@
-"""The runs and shards that one owner keeps: a lane in its state, or a simulation.
+"""The runs and shards that one owner keeps: a shard in its state, or a simulation.
 
 The transitions are pure; the book finds the records for them, keeps limits, checks what they made against the
 invariants, and stores all of it or nothing. It has no clock and no lock: one thread uses it, and hands it the time.

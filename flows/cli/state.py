@@ -39,9 +39,9 @@ def _state(state: str | None, uri: str | None) -> str:
     "-f", "--format", "fmt", type=click.Choice(["text", "json"]), default="text", show_default=True, help="Of stdout."
 )
 def status(state: str | None, uri: str | None, share: str | None, fmt: str, options: tuple[str, ...]) -> None:
-    """Show what a state remembers: targets, lanes, units done, failed and parked, and the last run.
+    """Show what a state remembers: targets, shards, units done, failed and parked, and the last run.
 
-    With --share: the machines and their rates, the lanes that are free, held and done, and what is parked.
+    With --share: the machines and their rates, the shards that are free, held and done, and what is parked.
     """
     from gossip.connectors.report.display import json_utf8
     from gossip.connectors.report.terminal import columns_of, wrapped

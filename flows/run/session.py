@@ -12,7 +12,7 @@ from gossip.engine.identity import scan_policy
 from gossip.engine.memory.rule_changes import sheet_of
 from gossip.flows.run.keys import given_key
 from gossip.schemas.errors import GossipError, MisuseError
-from gossip.schemas.ledger import LaneContext, RunRecord, new_run_id
+from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id
 from gossip.schemas.rows import encodable
 from gossip.schemas.tables import OCCURRENCES
 
@@ -37,7 +37,7 @@ _NO_KEY = bytes(32)
 class Session:
     """One run on a state. Nothing of the Delta library may be used in this process before the run has forked."""
 
-    context: LaneContext
+    context: ShardContext
     memory: LakeMemory
     pending: Pending
 
@@ -61,14 +61,14 @@ class Session:
         options = scan_policy(_NO_KEY, config.policy_text()).hex()
         wordless = detector.wordless if config.decode == "anchors" else frozenset[int]()
         running = Running(rules, sheet_of(rules, wordless), options)
-        self.context = LaneContext(config.tenant, policy, rules.digest.hex(), self._run_id)
+        self.context = ShardContext(config.tenant, policy, rules.digest.hex(), self._run_id)
         state = self.state
         note_folders(state.folder, _whole_paths(config.targets))
         self.pending = Pending(state.folder, policy)
         self.memory = LakeMemory(
             state.lake,
             self.context,
-            state.lanes,
+            state.shards,
             self.pending,
             unparked=state.unparked,
             running=running,
@@ -81,7 +81,7 @@ class Session:
             return None
         from gossip.connectors.kafka.events import Outbox
 
-        return lambda lane, written: Outbox(to, folder, lane, written)
+        return lambda shard, written: Outbox(to, folder, shard, written)
 
     def send_rest(self) -> None:
         """Send events that earlier runs had committed and not sent. Raises errors of ours.
@@ -90,15 +90,15 @@ class Session:
         """
         if self._to is None:
             return
-        from gossip.connectors.kafka.events import staged_lanes
+        from gossip.connectors.kafka.events import staged_shards
         from gossip.flows.process.child import run_in_child
 
         def send() -> None:
-            for lane in lanes:
-                self.memory.outbox(lane)
+            for shard in shards:
+                self.memory.outbox(shard)
 
-        lanes = staged_lanes(self.state.folder)
-        if lanes:
+        shards = staged_shards(self.state.folder)
+        if shards:
             run_in_child(send)
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
@@ -144,7 +144,7 @@ def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
 
 @contextmanager
 def held_state(
-    folder: str, key: bytes | None, lake: str | None, storage: Iterable[str], lanes: int | None = None
+    folder: str, key: bytes | None, lake: str | None, storage: Iterable[str], shards: int | None = None
 ) -> Iterator[State]:
     """Hold a state folder, made if it is not there, with its lake. Raises MisuseError.
 
@@ -158,11 +158,11 @@ def held_state(
     key, options = given_key(key), storage_options(storage)
     with held(folder):
         if lake is not None and not is_state(folder):
-            _refuse_unfit_store(location(lake, options), lanes)
+            _refuse_unfit_store(location(lake, options), shards)
         yield open_state(folder, key=key, lake=lake, options=options)
 
 
-def _refuse_unfit_store(lake: Location, lanes: int | None) -> None:
+def _refuse_unfit_store(lake: Location, shards: int | None) -> None:
     """Begin a lake at a URI before a new state is bound to it. Raises MisuseError for a store that cannot hold one."""
     from gossip.connectors.lake.conditional import UnfitStoreError
     from gossip.connectors.lake.making import make_table
@@ -171,7 +171,7 @@ def _refuse_unfit_store(lake: Location, lanes: int | None) -> None:
 
     def begin() -> None:
         try:
-            make_table(lake, OCCURRENCES, lanes)
+            make_table(lake, OCCURRENCES, shards)
         except GossipError as err:  # the run meets any other again, and a service has patience with it
             if isinstance(err, UnfitStoreError):
                 raise

@@ -114,7 +114,7 @@ def _remembered(named: ScanConfig, typed: ScanOptions, session: Session) -> Data
         "their targets": config.targets,
         "their tenant key": tenant_key_id(config.tenant_key),
         "their rules or options": session.context.policy_hash,
-        "their lake": (session.state.lake.uri, session.state.lanes),
+        "their lake": (session.state.lake.uri, session.state.shards),
     }
     if cluster.processes > 1:
         session.context = session.memory.context = replace(session.context, run_id=_run_id(session, settings))
@@ -145,7 +145,7 @@ def _run_id(session: Session, settings: Settings) -> str:
 class _RunWriter(DirectWriter):
     """Writes the report, and ends the run in the lake once every target has ended.
 
-    The runtime also closes its writer when it is interrupted or a step fails. Lanes may be open elsewhere then.
+    The runtime also closes its writer when it is interrupted or a step fails. Shards may be open elsewhere then.
     """
 
     def __init__(self, report: RunReport, session: Session) -> None:

@@ -79,7 +79,7 @@ def _reporters(
     session: Session | None,
     listing: Reporter | None,
 ) -> list[Reporter]:
-    """The outputs; with a state, lanes send events themselves."""
+    """The outputs; with a state, shards send events themselves."""
     from gossip.connectors.report import open_reporter
 
     changes = options.staged or options.since is not None or options.state is not None

@@ -191,7 +191,7 @@ class Metrics:
     def _commit_page(self, page: _Page) -> None:
         count, seconds, last = (0, 0.0, 0.0) if self._commits is None else self._commits.totals()
         total = {(): self._before[0] + count}, {(): round(self._before[1] + seconds, 6)}
-        page.add("gossip_commits_total", "counter", "Commits of lanes: each ends an epoch of a lane.", total[0])
+        page.add("gossip_commits_total", "counter", "Commits of shards to the lake.", total[0])
         page.add("gossip_commit_seconds_total", "counter", "Seconds that commits took.", total[1])
         page.one("gossip_commit_last_seconds", "gauge", "The longest of the workers' last commits.", round(last, 6))
 

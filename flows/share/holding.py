@@ -1,6 +1,6 @@
-"""One lane while this machine holds it: which of its targets wait, run and have ended, and what its record is to say.
+"""One shard while this machine holds it: which of its targets wait, run and have ended, and what its record is to say.
 
-A target is written down as under way before it begins, so that whoever takes the lane from a dead machine knows what
+A target is written down as under way before it begins, so that whoever takes the shard from a dead machine knows what
 may have killed it.
 """
 
@@ -11,7 +11,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from gossip.connectors.share.records import LaneRecord, key_of
+from gossip.connectors.share.records import ShardRecord, key_of
 from gossip.engine.limits import FAILURES_BEFORE_PARK
 from gossip.operators.taking_turns import KILLS
 from gossip.operators.turns import Turn
@@ -30,15 +30,15 @@ UNREAD = "could not be read in full"
 
 
 class Holding:
-    """The first round of each target of a lane; in a watch, planners go on by themselves after that.
+    """The first round of each target of a shard; in a watch, planners go on by themselves after that.
 
-    What a scan cannot read is left to the lane's next holder, after a `pause` in seconds; the third time it is parked.
+    What a scan cannot read is left to the shard's next holder, after a `pause` in seconds; the third time it is parked.
     """
 
     def __init__(self, machine: str, targets: Iterable[Target], rounds: Rounds, turns: Turns, pause: float) -> None:
         self.turn = Turn.FIRST
         """What its targets are given."""
-        self.record: LaneRecord | None = None
+        self.record: ShardRecord | None = None
         """As it was last stored."""
         self.leaving: float | None = None
         """Since when its planners were told to let go."""
@@ -58,8 +58,8 @@ class Holding:
         self._unread: set[str] = set()
         """Those of them that are to be tried again."""
 
-    def begin(self, record: LaneRecord) -> LaneRecord:
-        """Find out what is left to do of a lane that is claimed. Returns the record to store."""
+    def begin(self, record: ShardRecord) -> ShardRecord:
+        """Find out what is left to do of a shard that is claimed. Returns the record to store."""
         cursor = record.shard.cursor.key or b""
         self._left_out = {index for index, name in self._names.items() if name in record.parked}
         self._waiting = deque(
@@ -72,7 +72,7 @@ class Holding:
         parked = {name: why for name, why in record.parked.items() if name in own}
         return self.noted(replace(record, deaths=deaths, parked=parked))
 
-    def noted(self, record: LaneRecord) -> LaneRecord:
+    def noted(self, record: ShardRecord) -> ShardRecord:
         """The record with what has ended, and with what is under way or may begin before it is stored again."""
         deaths = {name: count for name, count in record.deaths.items() if name not in self._ended}
         parked = {**record.parked, **{name: why for name, why in self._ended.items() if why}}
@@ -84,7 +84,7 @@ class Holding:
         names = (*begun, *(name for name in soon if name == self.accused or not record.suspects(name)))
         return replace(record, under_way=tuple(dict.fromkeys(names)), deaths=deaths, tried=tried, parked=parked)
 
-    def stored(self, record: LaneRecord) -> None:
+    def stored(self, record: ShardRecord) -> None:
         """The record was written. It may say that somebody has unparked a target."""
         self.record, self._ended, self._unread = record, {}, set()
         again = {index for index in self._left_out if self._names[index] not in record.parked}
@@ -119,7 +119,7 @@ class Holding:
 
     @property
     def load(self) -> int:
-        """Targets that keep the machine busy. Pauses count: one that cannot read anything must not take all lanes."""
+        """Targets that keep the machine busy. Pauses count: one that cannot read anything must not take all shards."""
         rounds = self._rounds
         scanning = (
             rounds.current(t) < n or (rounds.current(t) == n and rounds.scanning(t)) for t, n in self._running.items()

@@ -1,4 +1,4 @@
-"""The keeper of a machine's leases: it claims lanes as the machine gets through them, gives their targets to the
+"""The keeper of a machine's leases: it claims shards as the machine gets through them, gives their targets to the
 planners, renews, and completes or releases.
 
 It has a process of its own, which lives as long as one cluster: no slow output holds up a renewal, and the libraries
@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from gossip.connectors.share.leases import Leases
-from gossip.connectors.share.records import LaneRecord
+from gossip.connectors.share.records import ShardRecord
 from gossip.flows.process.errors import error_of
 from gossip.flows.share.holding import Holding
 from gossip.operators.turns import Turn
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 RENEWALS = 3
 """In the time of one lease."""
 LOOK_SECONDS = 2.0
-"""Between two looks for a free lane, of a machine that could do more."""
+"""Between two looks for a free shard, of a machine that could do more."""
 _REQUESTS_AT_ONCE = 16
 _WINDOW_MORE_MAX = 64
 _CLAIMING_SECONDS = 0.2
@@ -45,18 +45,18 @@ _WITHDRAWAL_SECONDS = 0.2
 class Work:
     """What a keeper hands out, and what it asks of its machine."""
 
-    lanes: Mapping[int, Sequence[Target]]
+    shards: Mapping[int, Sequence[Target]]
     rounds: Rounds
     turns: Turns
     window: int
     """Targets that are fetched and scanned at once; where they are quickly done, as many more as end in a second."""
     lease: float
     hungry: Callable[[], bool] = lambda: True
-    """Whether so few units wait that the machine is not better left without another lane."""
+    """Whether so few units wait that the machine is not better left without another shard."""
     near: Callable[[Target], bool] = lambda _target: False
     """Whether a target's mirror is here."""
-    settle: Callable[[int], None] = lambda _lane: None
-    """Ends what a lane's earlier holders have left: a half-written commit, events that were not sent."""
+    settle: Callable[[int], None] = lambda _shard: None
+    """Ends what a shard's earlier holders have left: a half-written commit, events that were not sent."""
     scanned: Callable[[Target], None] = lambda _target: None
     """Is told of a scan's target that has ended."""
     say: Callable[[str], None] = lambda _text: None
@@ -68,10 +68,10 @@ class Keeper:
     def __init__(self, machine: str, leases: Leases, work: Work, clock: Callable[[], float] = time.monotonic) -> None:
         self.held: dict[int, Holding] = {}
         self.living: Sequence[str] = [machine]
-        self.quota = len(work.lanes)
-        """Lanes that this machine is to hold at most."""
+        self.quota = len(work.shards)
+        """Shards that this machine is to hold at most."""
         self.finished = False
-        """All lanes of a scan have ended, on whatever machine."""
+        """All shards of a scan have ended, on whatever machine."""
         self.completed = 0
         self._machine, self._leases, self._work, self._clock = machine, leases, work, clock
         self._requests = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
@@ -90,19 +90,19 @@ class Keeper:
         return self._work.turns.once or not all(each.done and each.leaving is None for each in self.held.values())
 
     def renew(self) -> None:
-        """Move the deadlines of all lanes."""
+        """Move the deadlines of all shards."""
         self._for_each(self._write, self.held)
 
     def step(self) -> None:
         """Do what has become possible."""
         now = self._clock()
-        for lane, holding in list(self.held.items()):
+        for shard, holding in list(self.held.items()):
             for target in holding.follow(now):
                 self._work.scanned(target)
-            if lane in self._settling and self._settling[lane].done():
-                self._settled(lane)
-            if lane not in self._settling:
-                self._let_go(lane, holding, now)
+            if shard in self._settling and self._settling[shard].done():
+                self._settled(shard)
+            if shard not in self._settling:
+                self._let_go(shard, holding, now)
         if self._work.rounds.stopping or not self._suspect_has_ended():
             return
         staying = [holding for holding in self.held.values() if holding.leaving is None]
@@ -113,55 +113,55 @@ class Keeper:
                 break
 
     def close(self, *, crashed: bool) -> None:
-        """Give all lanes back, as far as the store lets: the cluster has ended. `crashed`: a worker of it has died."""
+        """Give all shards back, as far as the store lets: the cluster has ended. `crashed`: a worker of it has died."""
 
-        def release(lane: int) -> None:
-            holding = self.held[lane]
+        def release(shard: int) -> None:
+            holding = self.held[shard]
             holding.follow(self._clock())
 
-            def change(record: LaneRecord) -> LaneRecord:
+            def change(record: ShardRecord) -> ShardRecord:
                 noted = holding.noted(record)
                 return noted.after_death() if crashed else replace(noted, under_way=())
 
             with suppress(GossipError):  # its lease will end
-                self._leases.release(lane, change, holding.cursor())
+                self._leases.release(shard, change, holding.cursor())
 
         self._for_each(release, self.held)
 
-    def _for_each(self, do: Callable[[int], None], lanes: Iterable[int]) -> None:
-        begun = [self._requests.submit(do, lane) for lane in lanes]
+    def _for_each(self, do: Callable[[int], None], shards: Iterable[int]) -> None:
+        begun = [self._requests.submit(do, shard) for shard in shards]
         for error in [each.exception() for each in begun]:
             if error is not None:
                 raise error
 
-    def _settled(self, lane: int) -> None:
-        """The lane is of no use where settling has failed: that ends the cluster."""
-        if (error := self._settling.pop(lane).exception()) is not None:
+    def _settled(self, shard: int) -> None:
+        """The shard is of no use where settling has failed: that ends the cluster."""
+        if (error := self._settling.pop(shard).exception()) is not None:
             raise error_of(error) from error
 
-    def _settle(self, lane: int) -> None:
-        self._settling[lane] = self._settler.submit(self._work.settle, lane)
+    def _settle(self, shard: int) -> None:
+        self._settling[shard] = self._settler.submit(self._work.settle, shard)
 
-    def _write(self, lane: int) -> None:
-        holding = self.held[lane]
-        holding.stored(self._leases.renew(lane, holding.noted, holding.cursor()))
+    def _write(self, shard: int) -> None:
+        holding = self.held[shard]
+        holding.stored(self._leases.renew(shard, holding.noted, holding.cursor()))
 
-    def _let_go(self, lane: int, holding: Holding, now: float) -> None:
-        """Complete a scan's lane whose targets have ended; release a watch's that was withdrawn, once it is quiet."""
+    def _let_go(self, shard: int, holding: Holding, now: float) -> None:
+        """Complete a scan's shard whose targets have ended; release a watch's that was withdrawn, once it is quiet."""
         work = self._work
         if work.turns.once and holding.done:
             if holding.turn is Turn.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
                 holding.turn = Turn.NONE
-                self._settle(lane)
+                self._settle(shard)
                 return
-            self._leases.complete(lane, holding.noted, holding.cursor())
+            self._leases.complete(shard, holding.noted, holding.cursor())
             self.completed += 1
         elif holding.leaving is not None and now > holding.leaving + _WITHDRAWAL_SECONDS and holding.quiet:
-            self._leases.release(lane, lambda record: replace(holding.noted(record), under_way=()))
+            self._leases.release(shard, lambda record: replace(holding.noted(record), under_way=()))
         else:
             return
-        del self.held[lane]
-        work.turns.change_hands(lane)
+        del self.held[shard]
+        work.turns.change_hands(shard)
         if not self.held:
             self._look_due = 0.0
 
@@ -171,8 +171,8 @@ class Keeper:
         self._ends.extend([now] * (self._load - load))
         room = self._work.window + sum(end > now - 1 for end in self._ends) - load
         self._load = load
-        for lane, holding in self.held.items():
-            if lane in self._settling:
+        for shard, holding in self.held.items():
+            if shard in self._settling:
                 room -= 1
                 continue
             while room > 0 and (name := holding.next_name) is not None:
@@ -181,7 +181,7 @@ class Keeper:
                     self._try_alone(holding, name)
                     return False
                 if name not in holding.record.under_way:
-                    self._write(lane)
+                    self._write(shard)
                 holding.give_turn(holding.take_next())
                 room, self._load = room - 1, self._load + 1
         self._work.turns.let_all_begin()
@@ -208,42 +208,42 @@ class Keeper:
         return self._alone is None
 
     def _claim(self, now: float) -> bool:
-        """Try the next free lane; whether there was one."""
-        lane = next(self._free, None)
-        if lane is None and now >= self._look_due:
+        """Try the next free shard; whether there was one."""
+        shard = next(self._free, None)
+        if shard is None and now >= self._look_due:
             self._look_due = now + min(LOOK_SECONDS, self._work.lease / RENEWALS)
             self._leases.look()
             self._free = self._candidates()
-            lane = next(self._free, None)
-        if lane is None:
+            shard = next(self._free, None)
+        if shard is None:
             return False
         work = self._work
-        holding = Holding(self._machine, work.lanes[lane], work.rounds, work.turns, work.lease / RENEWALS)
-        claim = self._leases.claim(lane, holding.begin)
+        holding = Holding(self._machine, work.shards[shard], work.rounds, work.turns, work.lease / RENEWALS)
+        claim = self._leases.claim(shard, holding.begin)
         if claim is None:  # another machine is working its way through these
             self._free = self._candidates()
             return True
         holding.stored(claim.record)
-        self.held[lane] = holding
+        self.held[shard] = holding
         if claim.had:
             holding.turn = Turn.TAKEN_OVER
-            self._settle(lane)
+            self._settle(shard)
         if claim.expired:
-            work.say(f"lane {lane} is taken over from a machine that fell silent")
+            work.say(f"shard {shard} is taken over from a machine that fell silent")
         return True
 
     def _candidates(self) -> Iterator[int]:
-        """Free lanes: first those whose mirrors are here, then those that cost no request to ask about.
+        """Free shards: first those whose mirrors are here, then those that cost no request to ask about.
 
-        Each machine goes on from a lane of its own choice: they seldom meet, and the lanes in a commit's file lie
+        Each machine goes on from a shard of its own choice: they seldom meet, and the shards in a commit's file lie
         close together, so that readers of others can pass it by.
         """
         leases, work = self._leases, self._work
-        lanes = sorted(work.lanes.keys() - self.held.keys())
-        first = random.choice([at for at, lane in enumerate(lanes) if leases.untouched(lane)] or [0])  # noqa: S311
-        lanes = lanes[first:] + lanes[:first]
-        lanes.sort(key=lambda lane: (not work.near(work.lanes[lane][0]), not leases.untouched(lane)))
-        for lane in lanes:
-            if leases.free(lane) and not leases.record(lane).leaves_to_others(self._machine, self.living):
-                yield lane
-        self.finished = work.turns.once and not self.held and all(map(leases.ended, work.lanes))
+        shards = sorted(work.shards.keys() - self.held.keys())
+        first = random.choice([at for at, shard in enumerate(shards) if leases.untouched(shard)] or [0])  # noqa: S311
+        shards = shards[first:] + shards[:first]
+        shards.sort(key=lambda shard: (not work.near(work.shards[shard][0]), not leases.untouched(shard)))
+        for shard in shards:
+            if leases.free(shard) and not leases.record(shard).leaves_to_others(self._machine, self.living):
+                yield shard
+        self.finished = work.turns.once and not self.held and all(map(leases.ended, work.shards))

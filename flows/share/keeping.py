@@ -31,7 +31,7 @@ class Standing(NamedTuple):
     unparked: bool = False
     """Somebody has forgiven units their attempts since the cluster began."""
     parked: tuple[str, ...] | None = None
-    """Once all lanes of a scan have ended: the targets that were left out, by whatever machine."""
+    """Once all shards of a scan have ended: the targets that were left out, by whatever machine."""
 
 
 class Closing(NamedTuple):
@@ -53,7 +53,7 @@ class Member:
 
 
 class Keeping:
-    """Runs until the machine says `Closing`. Raises what ends the cluster: a lost lane, a store that stays away."""
+    """Runs until the machine says `Closing`. Raises what ends the cluster: a lost shard, a store that stays away."""
 
     def __init__(self, member: Member, work: Work, pipe: Connection) -> None:
         self._member, self._work, self._pipe = member, work, pipe
@@ -67,7 +67,7 @@ class Keeping:
         self._said = (0, 0)
 
     def run(self, failed: Callable[[BaseException], None]) -> None:
-        """`failed` is told what ends the cluster; the lanes are given back all the same, once it has ended."""
+        """`failed` is told what ends the cluster; the shards are given back all the same, once it has ended."""
         try:
             while not self._pipe.poll(self._pause()):
                 self._try_step()
@@ -103,7 +103,7 @@ class Keeping:
         self._away = None
         self._tell(completed=self._keeper.completed)
         if self._keeper.finished and self._standing.parked is None:
-            self._tell(parked=tuple(name for lane in self._work.lanes for name in self._leases.parked(lane)))
+            self._tell(parked=tuple(name for shard in self._work.shards for name in self._leases.parked(shard)))
             self._work.rounds.stop()
 
     def _beat(self) -> None:
@@ -116,15 +116,15 @@ class Keeping:
         if work.turns.once:
             return
         self._tell(unparked=read_unparked(self._member.store)[1] != self._member.unparked)
-        keeper.quota = len(work.lanes) // machines + (place < len(work.lanes) % machines)
+        keeper.quota = len(work.shards) // machines + (place < len(work.shards) % machines)
         if place == 0:
             self._presence.forget_the_dead()
         if (machines, keeper.quota) != self._said:
             self._said = machines, keeper.quota
-            work.say(f"{counted(machines, 'machine')}: this one takes {keeper.quota} of {len(work.lanes)} lanes")
+            work.say(f"{counted(machines, 'machine')}: this one takes {keeper.quota} of {len(work.shards)} shards")
 
     def _record(self) -> MachineRecord:
-        return replace(self._member.record(), lanes=len(self._work.lanes))
+        return replace(self._member.record(), lanes=len(self._work.shards))
 
     def _tell(self, **changed: object) -> None:
         standing = self._standing._replace(**changed)  # type: ignore[arg-type]

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.making import make_table
-from gossip.connectors.share.charter import LANES, Charter, agreed, folder_of
-from gossip.connectors.share.leases import LostLaneError
+from gossip.connectors.share.charter import SHARDS, Charter, agreed, folder_of
+from gossip.connectors.share.leases import LostShardError
 from gossip.connectors.share.machines import MachineRecord
 from gossip.connectors.share.opening import store_of
 from gossip.connectors.share.parked import read_unparked
@@ -29,7 +29,7 @@ from gossip.flows.run.keys import open_tenant_key
 from gossip.flows.share.keeper import Work
 from gossip.flows.share.keeping import Closing, Keeping, Member, Standing
 from gossip.flows.share.session import SCAN, SharedSession
-from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_lane
+from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
 from gossip.operators.shared import shared_counters
 from gossip.operators.turns import Turns
 from gossip.schemas.errors import MisuseError
@@ -46,10 +46,10 @@ if TYPE_CHECKING:
     from gossip.schemas.results import Result
 
 _CLOSING_SECONDS = 5.0
-"""For giving the lanes back. What is not given back by then is taken when its lease has ended."""
+"""For giving the shards back. What is not given back by then is taken when its lease has ended."""
 _UNITS_WAITING = 4
-"""For each process: with so many, a machine takes no other lane."""
-_OVERTAKEN = (FencedError.__name__, LostLaneError.__name__)
+"""For each process: with so many, a machine takes no other shard."""
+_OVERTAKEN = (FencedError.__name__, LostShardError.__name__)
 
 
 class Machine:
@@ -79,13 +79,13 @@ class Machine:
         state, store = self._state, self._store
         topic = to.topic.address.topic if to is not None and kind == SCAN else ""
 
-        def lanes() -> int:
-            make_table(state.lake, OCCURRENCES, LANES)
-            return state.lake.table(OCCURRENCES).lanes or folder.LANES
+        def shards() -> int:
+            make_table(state.lake, OCCURRENCES, SHARDS)
+            return state.lake.table(OCCURRENCES).shards or folder.SHARDS
 
         def ask() -> tuple[Charter, dict[str, int], str | None]:
             own = Charter(kind, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
-            return agreed(store, own, lanes), *read_unparked(store)
+            return agreed(store, own, shards), *read_unparked(store)
 
         try:
             charter, unparked, self._unparked = run_in_child(ask, _load_libraries)
@@ -94,11 +94,11 @@ class Machine:
         if not self._joined:
             self._joined = True
             self._say(
-                f"joined the share {self.settings.name} as {socket.gethostname()}; its lake has {charter.lanes} lanes"
+                f"joined the share {self.settings.name} as {socket.gethostname()}; its lake has {charter.lanes} shards"
             )
             if state.tenant_key == open_tenant_key():
                 self._say(OPEN_KEY)
-        return SharedSession(replace(state, lanes=charter.lanes, unparked=unparked), to, store, charter)
+        return SharedSession(replace(state, shards=charter.lanes, unparked=unparked), to, store, charter)
 
     @contextmanager
     def keeping(
@@ -108,7 +108,7 @@ class Machine:
 
         To be overtaken by another machine is a failure of that cluster alone.
         """
-        worker.turns = Turns(len(worker.config.targets), session.state.lanes, once=once)
+        worker.turns = Turns(len(worker.config.targets), session.state.shards, once=once)
         ours, theirs = multiprocessing.Pipe()
 
         def failed(err: BaseException) -> None:
@@ -128,7 +128,7 @@ class Machine:
         except ClusterError as err:
             crashed = not err.kind
             if err.kind in _OVERTAKEN:
-                raise ClusterError("another machine has taken over a lane of this one", kind=err.kind) from err
+                raise ClusterError("another machine has taken over a shard of this one", kind=err.kind) from err
             raise
         finally:
             with ours, suppress(OSError):
@@ -162,7 +162,7 @@ class Machine:
         assert worker.turns is not None
         units = worker.waiting_units
         return Work(
-            by_lane(looks.named.targets, session.state.lanes),
+            by_shard(looks.named.targets, session.state.shards),
             worker.rounds,
             worker.turns,
             window=2 * units.workers + 2,

@@ -1,4 +1,4 @@
-"""`gossip scan --share`: one cluster after the other, until all lanes have ended on whatever machine."""
+"""`gossip scan --share`: one cluster after the other, until all shards have ended on whatever machine."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import counted, size_of
-from gossip.connectors.share.charter import LANES
+from gossip.connectors.share.charter import SHARDS
 from gossip.connectors.state.folder import is_state
 from gossip.engine.memory.records import PASSING_LOSSES
 from gossip.flows.process.child import run_in_child
@@ -69,7 +69,7 @@ def run_shared_scan(options: ScanOptions) -> int:
         known = baseline_of(own)
         to = topic_of(named, own, known)
         key = shared_key(tenant_key_of(own.tenant_key_file), folder)
-        state = held.enter_context(held_state(folder, key, own.lake, own.storage_options, LANES))
+        state = held.enter_context(held_state(folder, key, own.lake, own.storage_options, SHARDS))
         if known is not None:
             known.check_key(state.tenant_key, options.state)
         config = replace(named, tenant_key=state.tenant_key)

@@ -1,4 +1,4 @@
-"""A remembered run on a machine of a share: its outbox lies there, and it settles only its own lanes."""
+"""A remembered run on a machine of a share: its outbox lies there, and it settles only its own shards."""
 
 from __future__ import annotations
 
@@ -47,20 +47,20 @@ class SharedSession(Session):
         return partial(SharedOutbox, self._to, self._store, self._share)
 
     def send_rest(self) -> None:
-        """Nothing: that is done lane by lane, by `settle`."""
+        """Nothing: that is done shard by shard, by `settle`."""
 
-    def settle(self, lane: int) -> None:
-        """End what earlier holders have left of a lane that is this machine's. Raises errors of ours."""
-        self.memory.settle([lane])
+    def settle(self, shard: int) -> None:
+        """End what earlier holders have left of a shard that is this machine's. Raises errors of ours."""
+        self.memory.settle([shard])
         if (outbox := self._outbox()) is not None:
-            outbox(lane, self.memory.written).send_rest()
+            outbox(shard, self.memory.written).send_rest()
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
         """Write the row of a watch's cluster. Raises errors of the storage."""
         self.write_run(summary)
 
     def end_scan(self, own: Summary, parked: int) -> None:
-        """All lanes have ended: end the whole run, unless another machine has. Raises as `end` does."""
+        """All shards have ended: end the whole run, unless another machine has. Raises as `end` does."""
         self.pending.clear()
         if has_run(self.state.lake, self._run_id):
             return

@@ -11,7 +11,7 @@ from gossip.connectors.state.folder import has_key
 from gossip.engine.findings import item_of
 from gossip.engine.identity import scan_policy
 from gossip.engine.limits import KEY_BYTES_MAX
-from gossip.engine.memory.records import lane_of
+from gossip.engine.memory.records import shard_of
 from gossip.flows.run.keys import given_key, open_tenant_key
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import open_source
@@ -67,11 +67,11 @@ def digest_of(targets: Iterable[Target]) -> str:
     return scan_policy(bytes(32), ascii(sorted((target.name, target.options) for target in targets)).encode()).hex()
 
 
-def by_lane(targets: Iterable[Target], lanes: int) -> dict[int, list[Target]]:
-    """The targets of each lane that has any. They are as they were named: remote ones are not fetched."""
+def by_shard(targets: Iterable[Target], shards: int) -> dict[int, list[Target]]:
+    """The targets of each shard that has any. They are as they were named: remote ones are not fetched."""
     found = defaultdict(list)
     for target in targets:
-        found[lane_of(_item(target).hex(), lanes)].append(target)
+        found[shard_of(_item(target).hex(), shards)].append(target)
     return dict(found)
 
 
@@ -79,5 +79,5 @@ def _item(target: Target) -> bytes:
     try:
         source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
         return item_of(source.connector, source.instance)
-    except (GossipError, OSError):  # its round will say why, and any lane is good for that
+    except (GossipError, OSError):  # its round will say why, and any shard is good for that
         return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))

@@ -1,4 +1,4 @@
-"""`gossip status --share` and `gossip unpark --share`: machines, lanes, rates, and what is parked."""
+"""`gossip status --share` and `gossip unpark --share`: machines, shards, rates, and what is parked."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
-    from gossip.connectors.share.records import LaneRecord
+    from gossip.connectors.share.records import ShardRecord
     from gossip.connectors.share.store import Store
 
 _REQUESTS_AT_ONCE = 16
@@ -32,17 +32,17 @@ _REQUESTS_AT_ONCE = 16
 def read_share(lake: Location, name: str) -> dict[str, Any]:
     """The status of a share, as JSON can hold it. Raises MisuseError and the store's errors."""
     store, charter = _opened(lake, name)
-    lanes, listed = _lanes(store), store.listed(machines.FOLDER)
+    shards, listed = _shards(store), store.listed(machines.FOLDER)
     with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
         said = dict(zip(listed, pool.map(partial(machines.read_machine, store), listed), strict=True))
     now = time.time()
     holders = Counter(
-        records.machine_id(r.shard.hold.owner) for r in lanes if r.shard.hold and r.shard.leased(int(now * 1000))
+        records.machine_id(r.shard.hold.owner) for r in shards if r.shard.hold and r.shard.leased(int(now * 1000))
     )
     rows = [_machine(key, record, holders[key], listed[key].modified, now) for key, record in said.items() if record]
     newest = max((key for key, record in said.items() if record), key=lambda key: listed[key].modified, default=None)
-    whole: dict[str, Any] = asdict(said[newest]) if newest else {"lanes": len(lanes), "targets": None}  # type: ignore[arg-type]
-    held, done = holders.total(), sum(record.shard.terminal for record in lanes)
+    whole: dict[str, Any] = asdict(said[newest]) if newest else {"lanes": len(shards), "targets": None}  # type: ignore[arg-type]
+    held, done = holders.total(), sum(record.shard.terminal for record in shards)
     return {
         "lake": lake.shown,
         "share": name,
@@ -52,19 +52,19 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
         "targets": whole["targets"],
         "lanes": {"free": max(whole["lanes"] - held - done, 0), "held": held, "done": done},
         "machines": sorted(rows, key=lambda row: (row["name"], row["id"])),
-        "parked_targets": dict(sorted(pair for record in lanes for pair in record.parked.items())),
+        "parked_targets": dict(sorted(pair for record in shards for pair in record.parked.items())),
         "parked_units": sorted(parked_units(lake, read_unparked(store)[0])),
     }
 
 
-def _machine(key: str, record: machines.MachineRecord, lanes: int, written: float, now: float) -> dict[str, Any]:
+def _machine(key: str, record: machines.MachineRecord, shards: int, written: float, now: float) -> dict[str, Any]:
     silent = now - written > record.lease + machines.STAMP_SECONDS
     return {
         "id": key,
         "name": record.name,
         "state": "left" if record.left else "silent" if silent else "running",
         "last_seen": f"{datetime.fromtimestamp(written, UTC):%Y-%m-%dT%H:%M:%SZ}",
-        "lanes": lanes,
+        "lanes": shards,
         "rounds": record.rounds,
         "bytes": record.bytes,
         "findings": record.findings,
@@ -74,16 +74,16 @@ def _machine(key: str, record: machines.MachineRecord, lanes: int, written: floa
 
 def share_lines(status: dict[str, Any]) -> Iterator[str]:
     """A share's status as lines for people."""
-    lanes, targets = status["lanes"], status["targets"]
+    shards, targets = status["lanes"], status["targets"]
     of = "" if targets is None else f" of {counted(targets, 'target')}"
     yield f"Share {status['share']}: a {status['kind']}{of}, begun {status['begun'][:19]}Z"
     yield f"Lake: {visible(status['lake'])}"
-    done = f", {lanes['done']} done" if status["kind"] == SCAN else ""
-    yield f"Lanes: {lanes['free']} free, {lanes['held']} held{done}"
+    done = f", {shards['done']} done" if status["kind"] == SCAN else ""
+    yield f"Shards: {shards['free']} free, {shards['held']} held{done}"
     states = Counter(machine["state"] for machine in status["machines"])
     yield f"Machines: {', '.join(f'{count} {state}' for state, count in sorted(states.items())) or 'none'}"
     for machine in status["machines"]:
-        state = counted(machine["lanes"], "lane")
+        state = counted(machine["lanes"], "shard")
         if machine["state"] != "running":
             state = f"{machine['state']}, last seen {machine['last_seen']}"
         seconds = max(machine["seconds"], 1)
@@ -106,15 +106,15 @@ def unpark_share(lake: Location, name: str, chosen: Iterable[str]) -> str:
     """Unpark the targets and units that are named, or all; says what was done. Raises as `read_share` does."""
     store, charter = _opened(lake, name)
     units = parked_units(lake, read_unparked(store)[0])
-    lanes = {target: record.shard.id for record in _lanes(store) for target in record.parked}
-    named = set(chosen) or {*units, *lanes}
-    if unknown := sorted(named - units.keys() - lanes.keys()):
+    shards = {target: record.shard.id for record in _shards(store) for target in record.parked}
+    named = set(chosen) or {*units, *shards}
+    if unknown := sorted(named - units.keys() - shards.keys()):
         listing = command("status", "--lake", lake.shown, "--share", name)
         raise MisuseError(f"{unknown[0]}: not parked in the share {name}; `{listing}` lists what is")
-    units, targets = {unit: units[unit] for unit in named & units.keys()}, named & lanes.keys()
+    units, targets = {unit: units[unit] for unit in named & units.keys()}, named & shards.keys()
     unpark_units(store, units)
-    for lane in sorted({lanes[target] for target in targets}):
-        unpark_targets(store, lane, targets)
+    for shard in sorted({shards[target] for target in targets}):
+        unpark_targets(store, shard, targets)
     when = " when the scan is run again" if charter.kind == SCAN else ""
     return f"{counted(len(targets), 'target')} and {counted(len(units), 'unit')} will be tried again{when}"
 
@@ -127,7 +127,7 @@ def _opened(lake: Location, name: str) -> tuple[Store, Charter]:
     return store, charter
 
 
-def _lanes(store: Store) -> list[LaneRecord]:
+def _shards(store: Store) -> list[ShardRecord]:
     numbers = sorted(int(name) for name in store.listed(records.FOLDER) if name.isdecimal())
     with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
-        return [record for record, _ in pool.map(partial(records.read_lane, store), numbers)]
+        return [record for record, _ in pool.map(partial(records.read_shard, store), numbers)]

@@ -19,7 +19,7 @@ from gossip.connectors.kafka.client import FencedError, NoTopicError
 from gossip.connectors.kafka.group import Member
 from gossip.connectors.kafka.lookout import Lookout
 from gossip.connectors.kafka.positions import PositionKeeper, read_version
-from gossip.connectors.lake.fence import FencedError as LaneFencedError
+from gossip.connectors.lake.fence import FencedError as ShardFencedError
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError
@@ -136,11 +136,11 @@ class StreamService(Service):
         return Member(self._plan.route.client, self._members_group)
 
     def _ledger(self, partition: int) -> StreamLedger:
-        from gossip.connectors.lake.stream import StreamLane
+        from gossip.connectors.lake.stream import StreamShard
 
         assert self._session is not None
         location, context = self._session.state.lake, self._session.context
-        return StreamLane(location, context, self._plan.judging.item.hex(), partition, read_version)
+        return StreamShard(location, context, self._plan.judging.item.hex(), partition, read_version)
 
     def _decided(self) -> Callable[[], frozenset[str]]:
         """What people have decided about the stream's secrets."""
@@ -248,7 +248,7 @@ class StreamService(Service):
 
     def _failed(self, writer: ResultWriter, err: BaseException) -> None:
         """In a worker."""
-        if isinstance(err, FencedError | LaneFencedError):
+        if isinstance(err, FencedError | ShardFencedError):
             self._fenced[0] = 1
         writer.failed(err)
 

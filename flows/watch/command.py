@@ -6,7 +6,7 @@ from functools import partial
 
 from gossip.connectors.objects.access import use_options
 from gossip.connectors.report import open_reporter
-from gossip.connectors.share.charter import LANES
+from gossip.connectors.share.charter import SHARDS
 from gossip.connectors.state.folder import is_state
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.lake_names import storage_options
@@ -29,14 +29,14 @@ def run_watch(options: WatchOptions) -> int:
     settings = load_settings(options.config)
     if not options.quiet:
         log_waits(partial(log, level="warning"))
-    key, lake, lanes = tenant_key_of(options.tenant_key_file), options.lake or settings.lake, None
+    key, lake, shards = tenant_key_of(options.tenant_key_file), options.lake or settings.lake, None
     if settings.share is not None:
         if lake is None and not is_state(options.state):
             raise MisuseError(f"{options.config}: share: give lake too, a bucket or a folder that all machines reach")
-        key, lanes = shared_key(key, options.state), LANES
+        key, shards = shared_key(key, options.state), SHARDS
     with (
         served(options.metrics, quiet=options.quiet) as page,
-        held_state(options.state, key, lake, options.storage_options, lanes) as state,
+        held_state(options.state, key, lake, options.storage_options, shards) as state,
     ):
         reporters: list[Reporter] = [open_reporter(None, path) for path in options.outputs]
         reporters.append(open_reporter(options.fmt, None, debug=options.debug))

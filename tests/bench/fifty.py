@@ -71,7 +71,7 @@ def bill(fleet: Fleet) -> dict[str, tuple[float, float]]:
 
 def report(backfill: Fleet, watch: Fleet) -> Iterator[str]:
     """The lines of the output."""
-    terms, sizes = backfill.terms, [one.size / MB for lane in backfill.lanes.values() for one in lane]
+    terms, sizes = backfill.terms, [one.size / MB for shard in backfill.shards.values() for one in shard]
     yield f"{terms.repositories:,} repositories: mean {fmean(sizes):.0f} MB, largest {max(sizes):,.0f} MB"
     yield f"{terms.machines} machines of {assumed.PROCESSES} processes; {terms.latency:g} ms a request"
     yield (

@@ -12,7 +12,7 @@ from math import exp, inf
 from statistics import NormalDist
 
 from gossip.connectors.git.packs.plan import UNIT_BYTES
-from gossip.connectors.share.charter import LANES
+from gossip.connectors.share.charter import SHARDS
 from gossip.flows.service.background import UPKEEP_SECONDS
 from gossip.flows.share.holding import ANNOUNCED_MAX
 from gossip.flows.share.keeper import LOOK_SECONDS, RENEWALS
@@ -60,7 +60,7 @@ class Round:
     """A repository that is to be scanned."""
 
     index: int
-    lane: int
+    shard: int
     size: float
     seen: float = 0.0
     """When the look began that found its push."""
@@ -73,17 +73,17 @@ class Fleet:
         self.terms, self.watch = terms, watch
         self.world = World(terms.latency / 1000, terms.seed)
         self.logs = [(Log(), Log()) for _ in range(terms.tables)]
-        self.lanes: dict[int, list[Round]] = {}
+        self.shards: dict[int, list[Round]] = {}
         # Quantiles, in any order: drawn sizes would have another sum and another largest one for each seed.
         ranks = self.world.random.sample(range(terms.repositories), terms.repositories)
         for index, rank in enumerate(ranks):
             size = min(exp(SIZES.inv_cdf((rank + 0.5) / terms.repositories)) * MB, SIZE_MAX)
-            lane = self.world.random.randrange(LANES)
-            self.lanes.setdefault(lane, []).append(Round(index, lane, size))
+            shard = self.world.random.randrange(SHARDS)
+            self.shards.setdefault(shard, []).append(Round(index, shard, size))
         self.tags: Counter[int] = Counter()
-        """By lane: how often its record was written."""
-        self.left = len(self.lanes)
-        """Lanes that are not complete."""
+        """By shard: how often its record was written."""
+        self.left = len(self.shards)
+        """Shards that are not complete."""
         self.spent: dict[str, float] = dict.fromkeys(STATES, 0.0)
         """Seconds of all machines."""
         self.bulk = dict(self.spent)
@@ -162,7 +162,7 @@ class Machine:
         self.load = 0
         """Rounds whose end the commit step has not taken yet: these fill the window."""
         self.open: Counter[int] = Counter()
-        """By lane: rounds that are not committed."""
+        """By shard: rounds that are not committed."""
         self.leasing = False
         self.scanned = 0.0
         self._fetching = 0
@@ -171,14 +171,14 @@ class Machine:
         """When all will be that is planned."""
         self._opened: set[int] = set()
         self._taken: list[Round] = []
-        self._lanes: set[int] = set()
+        self._shards: set[int] = set()
         """Those with rows for the next commit."""
         self._rested = 0.0
         self._verdicts_due = True
 
     @property
     def hungry_at(self) -> float:
-        """From when on so few units wait that another lane may be claimed."""
+        """From when on so few units wait that another shard may be claimed."""
         return self._scanned_at - _UNITS_WAITING * UNIT_BYTES / SCAN_RATE
 
     def states(self) -> Counter[str]:
@@ -194,7 +194,7 @@ class Machine:
     def begin(self, one: Round) -> None:
         """It is a round's turn."""
         self.load += 1
-        self.open[one.lane] += 1
+        self.open[one.shard] += 1
         self.world.start(self._fetch(one))
 
     def _fetch(self, one: Round) -> Steps:
@@ -208,7 +208,7 @@ class Machine:
         """`LakeMemory.known`, which looks again at both tables for a target that it was asked for before."""
         for view in worker.views:
             yield from view.look(PLANNERS, again=self.fleet.watch)
-        yield from worker.views[1].rows(one.lane)
+        yield from worker.views[1].rows(one.shard)
         self.world.start(self._scan(one))
 
     def _scan(self, one: Round) -> Steps:
@@ -221,23 +221,23 @@ class Machine:
         self.workers[0].do(READ, self._take(one))
 
     def _take(self, one: Round) -> Steps:
-        """`RememberedLane`: it is opened once, and reads what the lake has of each target."""
+        """`RememberedShard`: it is opened once, and reads what the lake has of each target."""
         for view in self.workers[0].views:
-            yield from view.look(COMMITTER, again=one.lane not in self._opened)
-            yield from view.rows(one.lane)
-        self._opened.add(one.lane)
+            yield from view.look(COMMITTER, again=one.shard not in self._opened)
+            yield from view.rows(one.shard)
+        self._opened.add(one.shard)
         if self._verdicts_due:  # a table that is not there: nobody has decided anything
             self._verdicts_due = False
             yield self.world.ask(COMMITTER, 2, puts=1, gets=1)
         self.load -= 1
         self._taken.append(one)
-        self._add(one.lane)
+        self._add(one.shard)
         self.world.fire(self.changed)
 
-    def _add(self, lane: int) -> None:
-        if not self._lanes:
+    def _add(self, shard: int) -> None:
+        if not self._shards:
             self.world.start(self._when_due(), max(COMMIT_INTERVAL.total_seconds(), self._rested - self.world.now))
-        self._lanes.add(lane)
+        self._shards.add(shard)
 
     def _when_due(self) -> Steps:
         self.workers[0].do(COMMIT, self._commit())
@@ -245,19 +245,19 @@ class Machine:
 
     def _commit(self) -> Steps:
         world, fleet, began = self.world, self.fleet, self.world.now
-        lanes, self._lanes = frozenset(self._lanes), set()
-        yield from commit(self.workers[0].views, lanes)
+        shards, self._shards = frozenset(self._shards), set()
+        yield from commit(self.workers[0].views, shards)
         took = world.now - began
         fleet.commits.append(took)
         fleet.minutes[int(world.now // 60)] += 1
         self._rested = world.now + min(took * COMMIT_PAUSE_TIMES, fleet.terms.pause_max)
         self._verdicts_due = True
         for one in self._taken:
-            self.open[one.lane] -= 1
+            self.open[one.shard] -= 1
             fleet.ended.append(world.now - one.seen)
         self._taken.clear()
         if self._scanning:  # the units of a large one are committed while it goes on
-            self._add(self._scanning[0].lane)
+            self._add(self._scanning[0].shard)
         world.fire(self.changed)
 
 
@@ -267,11 +267,11 @@ class Keeper:
     def __init__(self, machine: Machine) -> None:
         self._machine, self._fleet, self._world = machine, machine.fleet, machine.world
         self._held: dict[int, deque[Round]] = {}
-        """By lane: the rounds that wait."""
+        """By shard: the rounds that wait."""
         self._announced: Counter[int] = Counter()
         self._listed: dict[int, int] = {}
         self._read: dict[int, int] = {}
-        """Both: tags by lane."""
+        """Both: tags by shard."""
         self._free: Iterator[int] = iter(())
         self._look_due = self._alarm = 0.0
 
@@ -279,12 +279,12 @@ class Keeper:
         """`Keeper.step`, whenever something has changed."""
         fleet, machine, world = self._fleet, self._machine, self._world
         world.start(self._beat())
-        lanes, machines = len(fleet.lanes), len(fleet.machines)
-        quota = lanes // machines + (machine.number < lanes % machines) if fleet.watch else lanes
+        shards, machines = len(fleet.shards), len(fleet.machines)
+        quota = shards // machines + (machine.number < shards % machines) if fleet.watch else shards
         while fleet.left:
-            for lane in [n for n, waiting in self._held.items() if not (waiting or machine.open[n] or fleet.watch)]:
-                yield from self._write(lane)
-                del self._held[lane]
+            for shard in [n for n, waiting in self._held.items() if not (waiting or machine.open[n] or fleet.watch)]:
+                yield from self._write(shard)
+                del self._held[shard]
                 fleet.left -= 1
             yield from self._give_turns()
             if machine.load < fleet.terms.window and len(self._held) < quota:
@@ -300,69 +300,69 @@ class Keeper:
         yield from ()
 
     def _ask(self, puts: int = 0, gets: int = 0) -> Steps:
-        self._machine.leasing = bool(self._held) or len(self._listed) < len(self._fleet.lanes)
+        self._machine.leasing = bool(self._held) or len(self._listed) < len(self._fleet.shards)
         yield self._world.ask(LEASES, puts + gets, puts, gets)
         self._machine.leasing = False
 
-    def _stored(self, lane: int) -> None:
-        self._fleet.tags[lane] += 1
-        self._read[lane] = self._fleet.tags[lane]
-        self._announced[lane] = ANNOUNCED_MAX
+    def _stored(self, shard: int) -> None:
+        self._fleet.tags[shard] += 1
+        self._read[shard] = self._fleet.tags[shard]
+        self._announced[shard] = ANNOUNCED_MAX
 
-    def _write(self, lane: int) -> Steps:
-        self._stored(lane)
+    def _write(self, shard: int) -> Steps:
+        self._stored(shard)
         yield from self._ask(puts=1)
 
     def _beat(self) -> Steps:
         """Renewals, a sign of life, the list of machines, and in a watch what was unparked."""
         while self._fleet.left:
-            for lane in self._held:
-                self._stored(lane)
+            for shard in self._held:
+                self._stored(shard)
             self._world.ask(LEASES, 0, puts=len(self._held) + 2, gets=self._fleet.watch)
             yield LEASE_SECONDS / RENEWALS
 
     def _give_turns(self) -> Steps:
-        for lane, waiting in self._held.items():
+        for shard, waiting in self._held.items():
             while waiting and self._machine.load < self._fleet.terms.window:
-                if not self._announced[lane]:
-                    yield from self._write(lane)
-                self._announced[lane] -= 1
+                if not self._announced[shard]:
+                    yield from self._write(shard)
+                self._announced[shard] -= 1
                 self._machine.begin(waiting.popleft())
 
     def _claim(self) -> Generator[float | Signal, None, bool]:
-        """Whether there was a lane to try."""
+        """Whether there was a shard to try."""
         fleet = self._fleet
-        if (lane := next(self._free, None)) is None and self._world.now >= self._look_due:
+        if (shard := next(self._free, None)) is None and self._world.now >= self._look_due:
             self._look_due = self._world.now + LOOK_SECONDS
             yield from self._look()
-            if (lane := next(self._free, None)) is None:  # it reads every record that has changed
+            if (shard := next(self._free, None)) is None:  # it reads every record that has changed
                 changed = self._listed.items() - self._read.items()
                 self._read.update(changed)
                 yield from self._ask(gets=len(changed))
-        if lane is None:
+        if shard is None:
             return False
         yield from self._ask(puts=1)
-        if lane in fleet.tags:
+        if shard in fleet.tags:
             yield from self._ask(gets=1)
             yield from self._look()
             return True
-        self._stored(lane)
-        self._held[lane] = deque(() if fleet.watch else fleet.lanes[lane])
+        self._stored(shard)
+        self._held[shard] = deque(() if fleet.watch else fleet.shards[shard])
         if fleet.watch:
-            self._world.start(self._pushes(lane))
+            self._world.start(self._pushes(shard))
         return True
 
     def _look(self) -> Steps:
-        """Untouched lanes, from one of its own choice on."""
+        """Untouched shards, from one of its own choice on."""
         yield from self._ask(puts=1)
         self._listed = dict(self._fleet.tags)
-        lanes = sorted(self._fleet.lanes.keys() - self._listed.keys())
-        first = self._world.random.randrange(len(lanes) or 1)
-        self._free = iter(lanes[first:] + lanes[:first])
+        shards = sorted(self._fleet.shards.keys() - self._listed.keys())
+        first = self._world.random.randrange(len(shards) or 1)
+        self._free = iter(shards[first:] + shards[:first])
 
-    def _pushes(self, lane: int) -> Steps:
+    def _pushes(self, shard: int) -> Steps:
         """The looks that find one; the others ask nothing of the store."""
-        targets, random = self._fleet.lanes[lane], self._world.random
+        targets, random = self._fleet.shards[shard], self._world.random
         while self._fleet.terms.pushed:
             yield random.expovariate(len(targets) * self._fleet.terms.pushed / INTERVAL)
-            self._machine.begin(Round(random.choice(targets).index, lane, PUSH_BYTES, self._world.now))
+            self._machine.begin(Round(random.choice(targets).index, shard, PUSH_BYTES, self._world.now))

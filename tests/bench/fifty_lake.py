@@ -82,7 +82,7 @@ class World:
 
 
 class File(NamedTuple):
-    """A Parquet file: the commit that added it, and the lanes that its statistics cannot rule out."""
+    """A Parquet file: the commit that added it, and the shards that its statistics cannot rule out."""
 
     version: int
     low: int
@@ -98,24 +98,24 @@ class Log:
     checkpoint: int = -1
     files: list[File] = field(default_factory=list)
     last: dict[int, int] = field(default_factory=dict)
-    """By lane: the version of its last commit."""
+    """By shard: the version of its last commit."""
 
 
 class View:
-    """A table as one process has opened it: `LakeTable` with its `LaneNumbers` and `HeldRows`."""
+    """A table as one process has opened it: `LakeTable` with its `ShardNumbers` and `HeldRows`."""
 
     def __init__(self, world: World, log: Log) -> None:
         self.version = -1
         self._world, self._log = world, log
         self._checkpoint = self._numbers = -1
         self._until = -1.0
-        self._lanes: dict[int, int] = {}
-        """By lane: the version at which its rows were read."""
+        self._shards: dict[int, int] = {}
+        """By shard: the version at which its rows were read."""
         self._held: set[int] = set()
         """Files, by version."""
 
     def look(self, purpose: str, *, again: bool) -> Steps:
-        """`OpenedTables.table`, and a question for a lane's number."""
+        """`OpenedTables.table`, and a question for a shard's number."""
         if again or self._world.now > self._until:
             self._until = self._world.now + VIEW_SECONDS_MAX
             yield from self.refresh(purpose)
@@ -134,7 +134,7 @@ class View:
         yield ask(purpose, serial + 2 * (version > since), gets=serial + 2 * (version - since))
 
     def numbers(self, purpose: str) -> Steps:
-        """`LaneNumbers`: a HEAD and a GET for each entry, beside what the library has read."""
+        """`ShardNumbers`: a HEAD and a GET for each entry, beside what the library has read."""
         known, serial, self._numbers = self._numbers, 0, self.version
         if known == self.version:
             return
@@ -143,18 +143,18 @@ class View:
         entries = self.version - known
         yield self._world.ask(purpose, serial + 2 * ceil(entries / _READS_AT_ONCE), gets=serial + 2 * entries)
 
-    def rows(self, lane: int) -> Steps:
-        """`HeldRows.of`: files that may hold a lane and were not read yet. A merged one is read for each lane."""
-        read = self._lanes.get(lane, -1)
-        if read >= 0 and not read < self._log.last.get(lane, -1) <= self.version:
+    def rows(self, shard: int) -> Steps:
+        """`HeldRows.of`: files that may hold a shard and were not read yet. A merged one is read for each shard."""
+        read = self._shards.get(shard, -1)
+        if read >= 0 and not read < self._log.last.get(shard, -1) <= self.version:
             return
-        self._lanes[lane] = self.version
-        new = [f for f in self._log.files if read < f.version <= self.version and f.low <= lane <= f.high]
+        self._shards[shard] = self.version
+        new = [f for f in self._log.files if read < f.version <= self.version and f.low <= shard <= f.high]
         files = sum(f.version not in self._held for f in new)
         self._held.update(f.version for f in new if not f.merged)
         yield self._world.ask(ROWS, 2 * ceil(files / FILES_AT_ONCE), gets=2 * files)
 
-    def append(self, low: int, high: int, lanes: frozenset[int] = frozenset(), replaced: int = 0) -> Steps:
+    def append(self, low: int, high: int, shards: frozenset[int] = frozenset(), replaced: int = 0) -> Steps:
         """`LakeTable.append` of a file, in the place of the first `replaced` ones.
 
         An attempt lists the log, reads the entries that it has missed **one after the other** to look for conflicts,
@@ -177,7 +177,7 @@ class View:
         version = log.version = log.version + 1
         log.files[:replaced] = []
         log.files.append(File(version, low, high, merged=replaced > 0))
-        log.last.update(dict.fromkeys(lanes, version))
+        log.last.update(dict.fromkeys(shards, version))
         yield from self.refresh(COMMITS, version)
         if self._numbers == version - 1:
             self._numbers = version
@@ -187,12 +187,12 @@ class View:
             yield world.ask(CHECKPOINTS, 2, puts=1, gets=1)
 
 
-def commit(views: tuple[View, View], lanes: frozenset[int]) -> Steps:
+def commit(views: tuple[View, View], shards: frozenset[int]) -> Steps:
     """`commit_together`: both tables are checked, then both are written."""
     for view in views:
         yield from view.look(COMMITTER, again=True)
     for view in views:
-        yield from view.append(min(lanes), max(lanes), lanes)
+        yield from view.append(min(shards), max(shards), shards)
 
 
 def compact(world: World, log: Log) -> Steps:

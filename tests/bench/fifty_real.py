@@ -17,17 +17,17 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES
-from gossip.connectors.lake.memory import lane_name
+from gossip.connectors.lake.memory import shard_name
 from gossip.connectors.lake.merging import merge_files
 from gossip.connectors.lake.opened import OpenedTables
 from gossip.schemas.tables import LEDGER
 from tests.bench.fifty_lake import PLANNERS, Log, Steps, View, World, commit, compact
-from tests.support.lake import finding, lane, unit
+from tests.support.lake import finding, shard, unit
 from tests.support.lake_store import BUCKET, LakeStore, options_of
 from tests.support.stores.service import Reply
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.lane import CommitLane
+    from gossip.connectors.lake.shard import CommitShard
 
 LATENCY = float(sys.argv[1]) / 1000 if sys.argv[1:] else 0.05
 WRITERS, RACE_SECONDS = 8, 600 * LATENCY
@@ -65,7 +65,7 @@ class TripStore(LakeStore):
         return location(f"s3://{BUCKET}/lake", options_of(self.port))
 
 
-def write(writer: CommitLane) -> None:
+def write(writer: CommitShard) -> None:
     """Commit one unit."""
     number = next(_numbers)
     writer.add(unit(number, [finding(number)]))
@@ -78,7 +78,7 @@ class Twins:
     def __init__(self, store: TripStore) -> None:
         self.store, self.world = store, World(LATENCY, seed=1)
         self.logs = Log(), Log()
-        self.real = [lane(OpenedTables(store.lake), lane_name(number)) for number in range(2)]
+        self.real = [shard(OpenedTables(store.lake), shard_name(number)) for number in range(2)]
         self.model = [(View(self.world, self.logs[0]), View(self.world, self.logs[1])) for _ in range(2)]
 
     def commits(self, who: int, times: int) -> None:
@@ -118,15 +118,15 @@ def operations(store: TripStore) -> None:
     for foreign in (0, 1, 8, 22):
         twins.commits(1, foreign)
         twins.compare(f"refresh, {foreign} foreign", table.refresh, view.refresh(PLANNERS))
-        twins.compare("  and the lanes' numbers", partial(table.lane_version, own.lane), view.numbers(PLANNERS))
-    rows = table.dataset(lane=own.lane).to_table().slice(0, 1)
+        twins.compare("  and the lanes' numbers", partial(table.shard_version, own.shard), view.numbers(PLANNERS))
+    rows = table.dataset(shard=own.shard).to_table().slice(0, 1)
     for foreign in (0, 0, 0, 1, 6):  # the first writes a checkpoint, the second cleans the log
         twins.commits(1, foreign)
         name = f"append to {table.delta.version()}, {foreign} foreign not seen"
         twins.compare(name, partial(table.append, rows, {"other": next(_numbers)}), view.append(0, 0))
     tables, fresh = OpenedTables(store.lake), View(twins.world, twins.logs[1])
-    twins.compare("open", lambda: tables.table(LEDGER).lane_version(own.lane), fresh.look(PLANNERS, again=False))
-    twins.compare("rows of a lane", lambda: list(tables.table(LEDGER).rows(["unit_id"], own.lane, {})), fresh.rows(0))
+    twins.compare("open", lambda: tables.table(LEDGER).shard_version(own.shard), fresh.look(PLANNERS, again=False))
+    twins.compare("rows of a lane", lambda: list(tables.table(LEDGER).rows(["unit_id"], own.shard, {})), fresh.rows(0))
     twins.compare("compaction", partial(compacted, store.lake), compact(twins.world, twins.logs[1]))
 
 
@@ -137,11 +137,11 @@ def compacted(lake: Location) -> None:
 
 def real_race(store: TripStore) -> tuple[float, ...]:
     """Writers commit without a pause: commits a second, attempts a write, and requests a commit."""
-    writers = [lane(OpenedTables(store.lake), lane_name(number)) for number in range(WRITERS)]
+    writers = [shard(OpenedTables(store.lake), shard_name(number)) for number in range(WRITERS)]
     store.requests.clear()
     store.delay, began = LATENCY, time.monotonic()
 
-    def race(writer: CommitLane) -> None:
+    def race(writer: CommitShard) -> None:
         while time.monotonic() < began + RACE_SECONDS:
             write(writer)
 

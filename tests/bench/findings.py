@@ -15,7 +15,7 @@ from pathlib import Path
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
-from tests.support.lake import START, digest, finding, lane, unit
+from tests.support.lake import START, digest, finding, shard, unit
 
 FINDINGS_PER_UNIT = 1000
 VERDICTS = 100
@@ -32,7 +32,7 @@ COMMANDS: tuple[tuple[str, ...], ...] = (
 
 def fill(folder: Path, occurrences: int, places: int) -> None:
     """A lake of so many occurrences, `places` of each secret, and some verdicts."""
-    writer = lane(folder)
+    writer = shard(folder)
     for number in range(occurrences // FINDINGS_PER_UNIT):
         first = number * FINDINGS_PER_UNIT
         found = [finding(n, secret=n // places) for n in range(first, first + FINDINGS_PER_UNIT)]

@@ -12,7 +12,7 @@ from statistics import median, quantiles
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
 from gossip.connectors.lake.views import query
-from tests.support.lake import finding, lane, unit
+from tests.support.lake import finding, shard, unit
 
 SMALL_COMMITS = 200
 FINDINGS_PER_UNIT = 1000
@@ -20,7 +20,7 @@ FINDINGS_PER_UNIT = 1000
 
 def small_commits(folder: Path) -> None:
     """Latency of commits of one unit with two findings."""
-    writer = lane(folder)
+    writer = shard(folder)
     took = []
     for number in range(SMALL_COMMITS):
         writer.add(unit(number, [finding(2 * number), finding(2 * number + 1)]))
@@ -48,7 +48,7 @@ def many(folder: Path, occurrences: int) -> None:
         for n in range(occurrences // FINDINGS_PER_UNIT)
     ]
     begun = time.perf_counter()
-    writer = lane(folder)
+    writer = shard(folder)
     for record in units:
         writer.add(record)
     writer.commit()
@@ -59,7 +59,7 @@ def many(folder: Path, occurrences: int) -> None:
     size = sum(path.stat().st_size for path in folder.rglob("*.parquet"))
     print(f"size: {size / occurrences:.0f} bytes an occurrence")
     begun = time.perf_counter()
-    lane(folder)
+    shard(folder)
     print(f"load a lane: {time.perf_counter() - begun:.2f} s")
     begun = time.perf_counter()
     (row,) = query(location(str(folder)), "SELECT count(*), sum(places) FROM findings").rows()

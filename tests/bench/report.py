@@ -20,7 +20,7 @@ from gossip.schemas.ledger import Event
 from gossip.schemas.summary import Loss
 from tests.bench.findings import timed
 from tests.support.browser import chromium, opened
-from tests.support.lake import START, digest, finding, lane, unit
+from tests.support.lake import START, digest, finding, shard, unit
 
 if TYPE_CHECKING:
     from selenium.webdriver import Chrome
@@ -53,7 +53,7 @@ _WORDS = (
 def fill(folder: Path, occurrences: int, places: int) -> None:
     """A lake of so many occurrences, `places` of each secret."""
     draw = random.Random(places)
-    writer = lane(folder)
+    writer = shard(folder)
     for number in range(occurrences // FINDINGS_PER_UNIT):
         found = []
         target = f"github.com/example/{_WORDS[number % TARGETS]}"

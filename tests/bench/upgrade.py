@@ -1,4 +1,5 @@
-"""What it costs to upgrade a lake of format 2, and that it may be killed: `python -m tests.bench.upgrade [OCCURRENCES]`.
+"""What it costs to upgrade a lake of format 2, and that it may be killed: `python -m tests.bench.upgrade
+[OCCURRENCES]`.
 
 Prints seconds and memory of an upgrade in a process of its own, then kills others after each of their commits and at
 several moments between. Each of those lakes must be the same in the end; the program fails where one is not.
@@ -19,7 +20,7 @@ from typing import Any
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
 from gossip.schemas.tables import LEDGER, OCCURRENCES
-from tests.support.lake import age, finding, lane, unit
+from tests.support.lake import age, finding, shard, unit
 
 FINDINGS_PER_UNIT = 1000
 COMMITS = 3
@@ -30,7 +31,7 @@ MOMENTS = (0.2, 0.4, 0.6, 0.8)
 
 def make(folder: Path, occurrences: int) -> None:
     """A lake of format 2."""
-    writer = lane(folder)
+    writer = shard(folder)
     for first in range(0, occurrences, FINDINGS_PER_UNIT):
         numbers = range(first, first + FINDINGS_PER_UNIT)
         writer.add(unit(first, [finding(number, secret=number // 2) for number in numbers]))

@@ -1,5 +1,5 @@
-"""`gossip` with hooks in its commit lanes, before a target is planned (`before-plan`) and before a unit of a repository
-is opened (`before-open`), for tests that end or hold it at a chosen moment.
+"""`gossip` with hooks in its commit shards, before a target is planned (`before-plan`) and before a unit of a
+repository is opened (`before-open`), for tests that end or hold it at a chosen moment.
 
     GOSSIP_TEST_CRASH=POINT:COUNT   the process that comes to POINT for the COUNT-th time is killed
     GOSSIP_TEST_HOLD=POINT:FILE     at POINT, FILE.here is made, and FILE waited for; POINT#COUNT: not before that time
@@ -24,8 +24,8 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.disk.reading import open_file
 from gossip.connectors.files import source
 from gossip.connectors.git.source import GitSource
-from gossip.connectors.kafka.events import EventTopic, LaneSender
-from gossip.connectors.lake.lane import CommitLane
+from gossip.connectors.kafka.events import EventTopic, ShardSender
+from gossip.connectors.lake.shard import CommitShard
 from gossip.flows.cli.main import main
 from gossip.operators import commit, follow, planners
 from gossip.operators.plans import planned
@@ -42,8 +42,8 @@ if TYPE_CHECKING:
 
 HOLD_SECONDS_MAX = 60.0
 
-_build = CommitLane.__init__
-_connect = LaneSender.__init__
+_build = CommitShard.__init__
+_connect = ShardSender.__init__
 _open = GitSource.open
 _seen: dict[str, int] = {}
 
@@ -63,12 +63,12 @@ def hook(point: str) -> None:
             time.sleep(0.01)
 
 
-def hooked(self: CommitLane, *arguments: Any, **options: Any) -> None:
-    """A lane's constructor, with the hook."""
+def hooked(self: CommitShard, *arguments: Any, **options: Any) -> None:
+    """A shard's constructor, with the hook."""
     _build(self, *arguments, **(options | {"hook": hook}))
 
 
-def sending(self: LaneSender, to: EventTopic, name: str, _hook: object = None) -> None:
+def sending(self: ShardSender, to: EventTopic, name: str, _hook: object = None) -> None:
     """A sender's constructor, with the hook."""
     _connect(self, to, name, hook)
 
@@ -100,10 +100,10 @@ if __name__ == "__main__":
     if network := os.environ.get("GOSSIP_TEST_NETWORK"):
         enter(network)
     planners.planned = planning
-    LaneSender.__init__ = sending  # type: ignore[method-assign]
+    ShardSender.__init__ = sending  # type: ignore[method-assign]
     GitSource.open = opening  # type: ignore[method-assign]
     source.open_file = unreadable
-    CommitLane.__init__ = hooked  # type: ignore[method-assign]
+    CommitShard.__init__ = hooked  # type: ignore[method-assign]
     commit.COMMIT_INTERVAL = commit.COMMIT_PAUSE_MAX = timedelta(0)
     follow.RETRY_SECONDS = float(os.environ.get("GOSSIP_TEST_RETRY", follow.RETRY_SECONDS))
     sys.argv[0] = "gossip"

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from gossip.connectors.lake.lane import HOOK_POINTS
+from gossip.connectors.lake.shard import HOOK_POINTS
 from tests.chaos.lab import LEASE, Fleet, Host, Lab, served_fleet, undisturbed
 from tests.support.fleet import add_commit
 from tests.support.repos import plain_token
@@ -99,7 +99,7 @@ def series(lab: Lab, draw: Random, fault: str, moment: str, *more: str) -> None:
     gate.touch()
     time.sleep(draw.uniform(0.2, 1.5))
     ends.append(strike(others[0], draw.choice(FAULTS)))
-    time.sleep(LEASE + draw.uniform(0.1, 1.5))  # they come back while, or after, their lanes are taken
+    time.sleep(LEASE + draw.uniform(0.1, 1.5))  # they come back while, or after, their shards are taken
     for end in ends:
         end()
     if fault == "killed" and draw.random() < 0.5:
@@ -153,7 +153,7 @@ def test_events(fault: str, moment: str, fleet: Fleet, expected: Rows, apache: K
 
 @pytest.mark.parametrize(("fault", "s3"), [("killed", True), ("stopped", False), ("cut off", True)])
 def test_watch(fault: str, s3: bool, apache: Kafka, tmp_path: Path) -> None:
-    """A machine fails between a commit and its events, while pushes go on: the others take its lanes, and send them."""
+    """A machine fails between a commit and its events, while pushes go on: the others take its shards, and send them."""
     topic, tokens = apache.topic("leaks", 3), count(1000)
     for fleet in served_fleet(tmp_path / "fleet", 6):
         with Lab(tmp_path, fleet, s3=s3, kafka=apache) as lab:

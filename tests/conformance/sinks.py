@@ -1,4 +1,4 @@
-"""What every sink keeps: a commit lane and a report alike. A test module gives a fixture `sink` and inherits.
+"""What every sink keeps: a commit shard and a report alike. A test module gives a fixture `sink` and inherits.
 
 A sink takes numbered items. What is durable can be read back, in the order in which it was taken.
 """

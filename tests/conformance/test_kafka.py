@@ -15,22 +15,22 @@ from gossip.connectors.kafka.delivery import Outputs
 from gossip.connectors.kafka.events import EventReporter, EventTopic, Outbox
 from gossip.connectors.kafka.security import Security
 from gossip.connectors.kafka.source import TopicSource
-from gossip.connectors.lake.lane import HOOK_POINTS
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.memory import LakeMemory, lane_name
+from gossip.connectors.lake.memory import LakeMemory, shard_name
+from gossip.connectors.lake.shard import HOOK_POINTS
 from gossip.connectors.state.pending import Pending
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Position
 from gossip.schemas.summary import Summary
 from gossip.schemas.units import Target
 from tests.conformance.sinks import ITEMS, Sink, SinkContract
-from tests.support.lake import context, finding, lane, unit
+from tests.support.lake import context, finding, shard, unit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from gossip.connectors.lake.lane import CommitLane
+    from gossip.connectors.lake.shard import CommitShard
     from gossip.schemas.finding import Finding
     from tests.support.broker import Kafka
 
@@ -94,21 +94,21 @@ def item(number: int) -> Finding:
     return finding(number, path=f"item-{number}")
 
 
-class LaneRun:
-    """A commit lane with its outbox: what is committed to the lake is sent."""
+class ShardRun:
+    """A commit shard with its outbox: what is committed to the lake is sent."""
 
     def __init__(self, to: EventTopic, folder: Path, hook: Callable[[str], None] = lambda _point: None) -> None:
         memory = LakeMemory(location(str(folder / "lake")), context(), 1, Pending(str(folder), "policy"))
         self.outbox = Outbox(to, str(folder), 0, memory.written, hook)
-        self.lane: CommitLane = lane(folder / "lake", lane_name(0), outbox=self.outbox, hook=hook)
+        self.shard: CommitShard = shard(folder / "lake", shard_name(0), outbox=self.outbox, hook=hook)
 
     def take(self, number: int) -> None:
         """As one unit."""
-        self.lane.add(unit(number, [item(number)]))
+        self.shard.add(unit(number, [item(number)]))
 
     def commit(self) -> None:
         """To the lake, then to the topic."""
-        self.lane.commit()
+        self.shard.commit()
 
     def die(self) -> None:
         """The connection goes with the process."""
@@ -122,7 +122,7 @@ class TestOutbox(SinkContract):
     def sink(self, apache: Kafka, tmp_path: Path) -> Sink:
         """A state of its own, and a topic."""
         name = apache.topic("sink")
-        return Sink(lambda: LaneRun(topic_of(apache, name), tmp_path), lambda: numbers(apache, name))
+        return Sink(lambda: ShardRun(topic_of(apache, name), tmp_path), lambda: numbers(apache, name))
 
 
 @pytest.mark.parametrize("point", [*HOOK_POINTS, "before-send", "before-end", "after-end"])
@@ -135,14 +135,14 @@ def test_killed_at_any_point(apache: Kafka, tmp_path: Path, point: str) -> None:
         if at == point:
             raise Ended
 
-    run = LaneRun(to, tmp_path, end)
+    run = ShardRun(to, tmp_path, end)
     for number in range(3):
         run.take(number)
     with pytest.raises(Ended):
         run.commit()
     run.die()
     durable = point in HOOK_POINTS[HOOK_POINTS.index("after-occurrences") :] or point not in HOOK_POINTS
-    again = LaneRun(to, tmp_path)
+    again = ShardRun(to, tmp_path)
     assert numbers(apache, name) == (list(range(3)) if durable else [])
     for number in range(5):
         again.take(number)
@@ -155,10 +155,10 @@ def test_who_was_overtaken_sends_nothing(apache: Kafka, tmp_path: Path) -> None:
     """Its transaction fails, and says so; the other one has sent what it had staged."""
     name = apache.topic("sink")
     to = topic_of(apache, name)
-    first = LaneRun(to, tmp_path)
+    first = ShardRun(to, tmp_path)
     first.take(0)
     first.commit()
-    second = Outbox(to, str(tmp_path), 0, lambda _lane, _seq: set())
+    second = Outbox(to, str(tmp_path), 0, lambda _shard, _seq: set())
     first.outbox.stage(9, [item(1)])
     with pytest.raises(FencedError, match="another execution on this state"):
         first.outbox.publish()

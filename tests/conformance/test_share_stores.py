@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-SHARE, LANE = "_share/a b", "lanes/0007"
+SHARE, SHARD = "_share/a b", "lanes/0007"
 COUNTING = """
 import json, os, sys
 from gossip.connectors.lake.storage import Storage
@@ -75,35 +75,35 @@ def store(lake: Storage) -> Store:
 
 def test_a_put_holds_to_its_condition(store: Store) -> None:
     """If absent, and if unchanged; a tag does not make a record that is not there."""
-    assert store.get(LANE) is None
-    first = store.put(LANE, b"1", None)
-    second = store.put(LANE, b"2", first)
-    for name, tag in ((LANE, None), (LANE, first), ("lanes/0008", second)):
+    assert store.get(SHARD) is None
+    first = store.put(SHARD, b"1", None)
+    second = store.put(SHARD, b"2", first)
+    for name, tag in ((SHARD, None), (SHARD, first), ("lanes/0008", second)):
         with pytest.raises(OvertakenError, match=name):
             store.put(name, b"3", tag)
-    assert (store.get(LANE), store.get("lanes/0008")) == (Record(b"2", second), None)
+    assert (store.get(SHARD), store.get("lanes/0008")) == (Record(b"2", second), None)
 
 
 def test_every_outdated_tag_is_refused(store: Store) -> None:
     """However many versions ago it was right."""
     tags: list[str | None] = [None]
     for number in range(12):
-        tags.append(store.put(LANE, b"%d" % number, tags[-1]))
+        tags.append(store.put(SHARD, b"%d" % number, tags[-1]))
     for tag in tags[:-1]:
         with pytest.raises(OvertakenError):
-            store.put(LANE, b"late", tag)
-    assert store.get(LANE) == (b"11", tags[-1])
+            store.put(SHARD, b"late", tag)
+    assert store.get(SHARD) == (b"11", tags[-1])
 
 
 def test_the_same_put_again_succeeds(store: Store) -> None:
     """Equal content counts as one's own: who got no answer asks again. Not once another has written."""
-    first = store.put(LANE, b"1", None)
-    assert store.put(LANE, b"1", None) == first
-    second = store.put(LANE, b"2", first)
-    assert store.put(LANE, b"2", first) == second
-    store.put(LANE, b"3", second)
+    first = store.put(SHARD, b"1", None)
+    assert store.put(SHARD, b"1", None) == first
+    second = store.put(SHARD, b"2", first)
+    assert store.put(SHARD, b"2", first) == second
+    store.put(SHARD, b"3", second)
     with pytest.raises(OvertakenError):
-        store.put(LANE, b"2", first)
+        store.put(SHARD, b"2", first)
 
 
 def test_a_listing_has_the_records_of_one_folder(store: Store) -> None:
@@ -142,14 +142,14 @@ def test_of_racing_threads_one_wins(store: Store) -> None:
 
     def claim(data: bytes, tag: str | None) -> Record | None:
         with suppress(OvertakenError):
-            return Record(data, store.put(LANE, data, tag))
+            return Record(data, store.put(SHARD, data, tag))
         return None
 
     tag = None
     with ThreadPoolExecutor(12) as pool:
         for turn in range(10):
             (won,) = filter(None, pool.map(claim, [b"%d %d" % (turn, n) for n in range(12)], [tag] * 12))
-            assert store.get(LANE) == won
+            assert store.get(SHARD) == won
             tag = won.tag
 
 

@@ -1,4 +1,4 @@
-"""The commit lane of the lake, and every report that is a whole, keep the contract of sinks."""
+"""The commit shard of the lake, and every report that is a whole, keep the contract of sinks."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from gossip.connectors.report import FORMATS, open_reporter
 from tests.conformance.sinks import Sink, SinkContract
-from tests.support.lake import finding, lane, unit
+from tests.support.lake import finding, shard, unit
 from tests.support.pages import spelled_out
 from tests.unit.report.examples import finding as reported
 from tests.unit.report.examples import summary
@@ -18,7 +18,7 @@ from tests.unit.report.examples import summary
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gossip.connectors.lake.lane import CommitLane
+    from gossip.connectors.lake.shard import CommitShard
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
 
@@ -26,19 +26,19 @@ WHOLE = sorted(name for name, row in FORMATS.items() if not row.streamed)
 NAME = re.compile(r"item-(\d+)-\.txt")
 
 
-class LaneRun:
-    """A lane: one unit with one finding an item, a commit each third one."""
+class ShardRun:
+    """A shard: one unit with one finding an item, a commit each third one."""
 
-    def __init__(self, made: CommitLane) -> None:
-        self._lane = made
+    def __init__(self, made: CommitShard) -> None:
+        self._shard = made
 
     def take(self, number: int) -> None:
         """As one unit."""
-        self._lane.add(unit(number, [finding(number, path=f"item-{number}-.txt")]))
+        self._shard.add(unit(number, [finding(number, path=f"item-{number}-.txt")]))
 
     def commit(self) -> None:
         """All of it."""
-        self._lane.commit()
+        self._shard.commit()
 
     def die(self) -> None:
         """Nothing more is asked of it."""
@@ -60,7 +60,7 @@ class TestLake(SinkContract):
                 ]  # type: ignore[index]
             return [number for _, number in sorted(rows, key=lambda row: row[0])]
 
-        return Sink(lambda: LaneRun(lane(tmp_path)), durable)
+        return Sink(lambda: ShardRun(shard(tmp_path)), durable)
 
 
 class ReportRun:

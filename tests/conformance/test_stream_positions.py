@@ -15,13 +15,13 @@ from gossip.connectors.kafka.lookout import Lookout
 from gossip.connectors.kafka.positions import read_version
 from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.stream import StreamLane
+from gossip.connectors.lake.stream import StreamShard
 from gossip.engine.findings import item_of
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Outgoing, Position, TopicChangedError
 from tests.conformance.test_kafka import topic_of
 from tests.support.cli import TOKEN_RULES, Ran, gossip
-from tests.support.lake import context, digest, lane, unit
+from tests.support.lake import context, digest, shard, unit
 from tests.support.repos import plain_token
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def test_a_ledger_without_origins(apache: Kafka, tmp_path: Path) -> None:
     apache.send(topic, three)
     assert streamed(apache, apache.topic("empty"), tmp_path, "--state", str(state)).code == 0
     target = item_of("kafka", f"{topic_of(apache, topic).topic.cluster}/{topic}".encode()).hex()
-    earlier = lane(state / "lake", f"stream-{target[:12]}-0")
+    earlier = shard(state / "lake", f"stream-{target[:12]}-0")
     earlier.add(unit(0, target_id=target, kind="messages", version="0:0-3@3"))
     earlier.commit()
     ran = streamed(apache, topic, tmp_path, "--state", str(state))
@@ -70,7 +70,7 @@ def test_a_group_without_origins(apache: Kafka, tmp_path: Path) -> None:
 
 def test_who_read_an_older_position_writes_nothing(tmp_path: Path) -> None:
     """Another execution has gone on from there meanwhile: the same messages would be in the lake twice."""
-    first, second = (StreamLane(location(str(tmp_path)), context(), digest("repo"), 0, read_version) for _ in range(2))
+    first, second = (StreamShard(location(str(tmp_path)), context(), digest("repo"), 0, read_version) for _ in range(2))
     assert (first.resume(), second.resume()) == (None, None)
     first.write(unit(1, version="0:0-5@5"))
     with pytest.raises(FencedError, match="another execution writes to it"):

@@ -142,15 +142,17 @@ def test_each_finding_once_however_often_it_is_killed(place: Place) -> None:
 
 @pytest.mark.usefixtures("apache")
 def test_what_was_left_is_sent_first(place: Place) -> None:
-    """A run that was killed between the commit and the events left nothing to scan: the next one sends them all the same."""
+    """A run that was killed between the commit and the events left nothing to scan: the next one sends them all the
+    same.
+    """
     place.write(2)
     state = place.folder / "state"
     assert gossip("scan", str(place.tree), "--rules", str(place.rules), "--state", str(state)).code == 1
     files = (state / "lake" / "occurrences").glob("*.parquet")
     rows = [row for file in files for row in pq.ParquetFile(file).read().to_pylist() if row["kind"] == "found"]
     client = Client(parse_address(place.kafka.url(place.topic)), Security({"security_protocol": "PLAINTEXT"}))
-    lane, seq = rows[0]["lane"], rows[0]["seq"]
-    box = Outbox(EventTopic(client, client.topic(client.address)), str(state), int(lane[-4:]), lambda *_: set())
+    shard, seq = rows[0]["lane"], rows[0]["seq"]
+    box = Outbox(EventTopic(client, client.topic(client.address)), str(state), int(shard[-4:]), lambda *_: set())
     left = [finding(n, occurrence_id=row["occurrence_id"], path=row["path"]) for n, row in enumerate(rows)]
     box.stage(seq, [*left, finding(9, path="never committed")])
     box.close()

@@ -16,7 +16,7 @@ from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
 from tests.support.cli import TOKEN_RULES, Ran, gossip
-from tests.support.lake import finding, lane, unit
+from tests.support.lake import finding, shard, unit
 from tests.support.repo_base import RepoWriter, body
 from tests.support.repos import plain_token
 
@@ -190,7 +190,7 @@ def test_refused_verdicts(state: Path, arguments: tuple[str, ...]) -> None:
 
 def test_hostile_texts(tmp_path: Path) -> None:
     """Whoever writes history picks names and paths: no terminal, spreadsheet or reader of lines obeys them."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     evil = "=1+1\x1b[31m\u202e\u2028\n\x9b2J"
     writer.add(unit(1, [finding(1, path=evil, author=evil, email="-x", rule_id=evil, description=evil)]))
     writer.commit()

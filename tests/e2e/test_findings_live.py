@@ -13,7 +13,7 @@ from gossip.schemas.live import Said, unclear
 from tests.e2e.test_page import choose, one, shown, texts
 from tests.support.browser import chromium, complaints, opened
 from tests.support.cli import Ran, gossip
-from tests.support.lake import asking, digest, finding, lane, record_askings, unit
+from tests.support.lake import asking, digest, finding, record_askings, shard, unit
 from tests.support.pages import HOSTILE, SHOWN
 from tests.support.terminal import on_terminal
 
@@ -46,7 +46,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A lake and rules. 1 is live, low, and a generic rule's; 2 limited; 3 unclear; 4 not asked; 5 revoked."""
     made = tmp_path_factory.mktemp("live")
     (made / "rules.toml").write_text(RULES)
-    writer = lane(made / "lake")
+    writer = shard(made / "lake")
     writer.add(unit(1, [finding(1, level="low", confidence=1, rule_id="generic"), *map(finding, range(2, 6))]))
     writer.commit()
     record_askings(

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.lake.lane import HOOK_POINTS
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.shard import HOOK_POINTS
 from gossip.connectors.lake.views import query
 from tests.support.cli import ROOT, environment, gossip
-from tests.support.lake import digest, lane, unit
+from tests.support.lake import digest, shard, unit
 
 UNITS = 12
 EXIT_CRASH = 9
@@ -60,9 +60,9 @@ print(next(query(place, "SELECT count(*) FROM ledger").rows())[0], len(verify(pl
 """
 
 
-def start(folder: Path, lane_number: int, lanes: int, seed: int, point: str, after: int) -> subprocess.Popen[bytes]:
-    """A process that writes its lane's units, and may end hard."""
-    arguments = [folder, lane_number, lanes, UNITS, seed, point, after]
+def start(folder: Path, shard_number: int, shards: int, seed: int, point: str, after: int) -> subprocess.Popen[bytes]:
+    """A process that writes its shard's units, and may end hard."""
+    arguments = [folder, shard_number, shards, UNITS, seed, point, after]
     return subprocess.Popen([sys.executable, "-c", WRITER, *map(str, arguments)], env=environment(), cwd=ROOT)
 
 
@@ -85,14 +85,14 @@ def test_hard_exit_at_each_point(tmp_path: Path, point: str) -> None:
     assert_exact(tmp_path)
 
 
-@pytest.mark.parametrize("lanes", [1, 2, 3])
-def test_hard_exits_at_random_points(tmp_path: Path, lanes: int) -> None:
-    """Lanes in processes of their own crash again and again, at the same time, until each has come to its end."""
-    draw = random.Random(lanes)
-    todo = set(range(lanes))
+@pytest.mark.parametrize("shards", [1, 2, 3])
+def test_hard_exits_at_random_points(tmp_path: Path, shards: int) -> None:
+    """Shards in processes of their own crash again and again, at the same time, until each has come to its end."""
+    draw = random.Random(shards)
+    todo = set(range(shards))
     for turn in range(RUNS_MAX):
         crashes = {number: draw.randint(1, 9) for number in todo}
-        running = {n: start(tmp_path, n, lanes, draw.randrange(1000), "any", crashes[n] + turn) for n in todo}
+        running = {n: start(tmp_path, n, shards, draw.randrange(1000), "any", crashes[n] + turn) for n in todo}
         codes = {n: process.wait(60) for n, process in running.items()}
         assert set(codes.values()) <= {0, EXIT_CRASH}
         todo -= {n for n, code in codes.items() if code == 0}
@@ -102,8 +102,8 @@ def test_hard_exits_at_random_points(tmp_path: Path, lanes: int) -> None:
     assert_exact(tmp_path)
 
 
-def test_two_processes_on_one_lane(tmp_path: Path) -> None:
-    """Of executions that run at once on one lane at most one comes to its end; after one more run all is exact."""
+def test_two_processes_on_one_shard(tmp_path: Path) -> None:
+    """Of executions that run at once on one shard at most one comes to its end; after one more run all is exact."""
     for turn in range(3):
         running = [start(tmp_path, 0, 1, 10 * turn + n, "none", 0) for n in range(2)]
         codes = [process.wait(60) for process in running]
@@ -129,7 +129,7 @@ def test_exit_status_of_a_process_that_writes_and_reads(tmp_path: Path) -> None:
 @pytest.fixture
 def state(tmp_path: Path) -> Path:
     """A state folder with a lake of five units."""
-    writer = lane(tmp_path / "lake")
+    writer = shard(tmp_path / "lake")
     for number in range(5):
         writer.add(unit(number))
     writer.commit()
@@ -191,7 +191,7 @@ def test_mistakes(state: Path, arguments: list[str], said: str) -> None:
 def test_upkeep(state: Path) -> None:
     """Compact, vacuum and verify say what they did; a lake that does not agree with itself is exit code 1."""
     for number in range(5, 8):
-        writer = lane(state / "lake")
+        writer = shard(state / "lake")
         writer.add(unit(number))
         writer.commit()
     ran = gossip("lake", "compact", str(state))
@@ -209,7 +209,7 @@ def test_upkeep(state: Path) -> None:
         if at == "after-occurrences":
             raise StopError
 
-    writer = lane(state / "lake", hook=stop)
+    writer = shard(state / "lake", hook=stop)
     writer.add(unit(10))
     with pytest.raises(StopError):
         writer.commit()

@@ -133,7 +133,7 @@ def rewrite(place: Place, writer: str) -> None:
 
 @pytest.mark.parametrize("writer", WRITERS)
 def test_a_rewritten_lake_is_the_same(place: Place, made: tuple[Place, Ran], writer: str) -> None:
-    """Its findings; what it has scanned; the numbers of its lanes, from which the next commits go on."""
+    """Its findings; what it has scanned; the numbers of its shards, from which the next commits go on."""
     rewrite(place, writer)
     assert place.ask("query", ALL) == made[1]
     assert paths(place.scan(1, 2, 3)) == ["3"]
@@ -190,7 +190,9 @@ def test_what_gossip_compacts_others_can_filter(place: Place) -> None:
 
 @pytest.mark.parametrize("expired", [False, True])
 def test_a_killed_commit_whose_log_is_cleaned_up(place: Place, expired: bool) -> None:
-    """A checkpoint leaves its promise. Once that has expired its units are scanned again, and the lake has nothing twice."""
+    """A checkpoint leaves its promise. Once that has expired its units are scanned again, and the lake has nothing
+    twice.
+    """
     ledger = place.state / "lake" / "ledger"
     shutil.copytree(ledger, place.folder / "before")
     assert paths(place.scan(1, 2, 3)) == ["3"]

@@ -15,7 +15,7 @@ from gossip.connectors.lake.views import query
 from gossip.schemas.errors import RetryableError
 from tests.support import s3
 from tests.support.cli import TOKEN_RULES, gossip, scan
-from tests.support.lake import lane, unit
+from tests.support.lake import shard, unit
 from tests.support.repos import plain_token
 
 if TYPE_CHECKING:
@@ -56,11 +56,11 @@ def place(port: int, request: pytest.FixtureRequest) -> Location:
 
 def test_lake_in_a_bucket(place: Location) -> None:
     """Commits, replays, upkeep and queries, with the options of the store."""
-    writer = lane(place)
+    writer = shard(place)
     for number in range(4):
         writer.add(unit(number))
         writer.commit()
-    again = lane(place)
+    again = shard(place)
     assert [again.add(unit(number)) for number in range(5)] == [False] * 4 + [True]
     assert again.commit() == 5
     assert [done.files_after for done in compact(place)] == [1, 1]
@@ -73,13 +73,13 @@ def test_lake_in_a_bucket(place: Location) -> None:
 
 def test_race_in_a_bucket(place: Location) -> None:
     """The store itself decides which of two commits at one moment counts."""
-    other = lane(place)
+    other = shard(place)
     other.add(unit(1))
-    racing = lane(place, hook=lambda at: (other.commit() and None) if at == "before-occurrences" else None)
+    racing = shard(place, hook=lambda at: (other.commit() and None) if at == "before-occurrences" else None)
     racing.add(unit(2))
     with pytest.raises(FencedError):
         racing.commit()
-    last = lane(place)
+    last = shard(place)
     for number in range(3):
         last.add(unit(number))
     last.commit()

@@ -18,7 +18,7 @@ from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
 from tests.support.browser import asked_for, chromium, complaints, opened
 from tests.support.cli import ROOT, TIMEOUT_SECONDS, command, environment, gossip
-from tests.support.lake import START, digest, finding, lane, unit
+from tests.support.lake import START, digest, finding, shard, unit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +31,7 @@ TOKEN = "a token of the tests"
 def lake(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """With two findings."""
     folder = tmp_path_factory.mktemp("lake")
-    writer = lane(folder)
+    writer = shard(folder)
     writer.add(unit(1, [finding(1), finding(2)]))
     writer.commit()
     return folder

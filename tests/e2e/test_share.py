@@ -106,7 +106,7 @@ def test_a_late_machine_gets_work(fleet: Fleet, expected: Rows, tmp_path: Path) 
         assert (lines[3], lines[-1]) == ("Machines: 2 left", "Parked: nothing")
 
 
-def test_a_signal_gives_the_lanes_back(fleet: Fleet, expected: Rows, tmp_path: Path) -> None:
+def test_a_signal_gives_the_shards_back(fleet: Fleet, expected: Rows, tmp_path: Path) -> None:
     """Nobody waits for the lease, here of an hour, and no death is counted."""
     with Lab(tmp_path, fleet) as lab:
         first, gate = held_at(lab, lambda name, **env: lab.scan(name, "--lease", "1h", **env), "a", "after-ledger", 3)
@@ -220,7 +220,7 @@ def test_paths_that_all_see(few: Fleet, tmp_path: Path) -> None:
 
 
 def test_from_one_machine_to_a_share(few: Fleet, tmp_path: Path) -> None:
-    """A lake of one machine keeps its 16 lanes, and nothing is scanned again; a share's takes no other writer."""
+    """A lake of one machine keeps its 16 shards, and nothing is scanned again; a share's takes no other writer."""
     with Lab(tmp_path, few) as lab:
         alone = ["scan", "--lake", lab.uri, "--rules", str(few.rules), *few.urls]
         assert lab.start("a", *alone).end() == 1
@@ -242,16 +242,16 @@ def test_a_watch_is_balanced(fleet: Fleet, expected: Rows, tmp_path: Path) -> No
 
         first = lab.watch("a")
         lab.until(lambda: len(first.findings) == REPOSITORIES)
-        (lanes,) = held()
+        (shards,) = held()
         others = [lab.watch("b"), lab.watch("c")]
-        lab.until(lambda: held() == sorted(lanes // 3 + (n < lanes % 3) for n in range(3)))
+        lab.until(lambda: held() == sorted(shards // 3 + (n < shards % 3) for n in range(3)))
         assert [host.end(signal.SIGTERM) for host in others] == [0, 0]
-        lab.until(lambda: held() == [lanes])
+        lab.until(lambda: held() == [shards])
         assert (first.end(signal.SIGTERM), held(), lab.status()["lanes"]["held"]) == (0, [], 0)
         assert (lab.rows(), [host.findings for host in others]) == (expected, [[], []])
 
 
-def test_a_lane_that_comes_back(few: Fleet, tmp_path: Path) -> None:
+def test_a_shard_that_comes_back(few: Fleet, tmp_path: Path) -> None:
     """What another machine has committed meanwhile is known, and fences nobody."""
     with Lab(tmp_path, few) as lab:
 

@@ -1,6 +1,6 @@
 """Looks at lakes, thousands at once, with the very checks of `gossip lake verify`; it trusts the tables alone.
 
-Each lake becomes a tenant with a lane of its own in one pair of tables: no check looks beyond either.
+Each lake becomes a tenant with a shard of its own in one pair of tables: no check looks beyond either.
 """
 
 from __future__ import annotations

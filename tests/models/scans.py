@@ -1,7 +1,7 @@
-"""One remembered scan of one target, as its lane and commit step see it, over tables that are values.
+"""One remembered scan of one target, as its shard and commit step see it, over tables that are values.
 
 What runs is the program's own: the planner that drops what the ledger has, the records that open and close a policy,
-the commit step, its lane, and what the lake says to all of them. Made up are only the content and what rules find in
+the commit step, its shard, and what the lake says to all of them. Made up are only the content and what rules find in
 it. When the commit step commits is asked of the search, so every way to cut the results into batches is tried.
 """
 
@@ -22,7 +22,7 @@ from gossip.engine.memory.records import Records
 from gossip.engine.memory.rule_changes import sheet_of
 from gossip.engine.rules.loader import load_file
 from gossip.operators import attribute, commit
-from gossip.schemas.ledger import LaneContext
+from gossip.schemas.ledger import ShardContext
 from gossip.schemas.results import Mark, Result, UnitResult
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import PlanReport, ScanUnit
@@ -142,10 +142,10 @@ def _scanned(scan: Scan, tools: _Tools, unit: ScanUnit) -> UnitResult:
 
 
 def run(scan: Scan, library: Library) -> None:
-    """The whole scan. Raises `Asked`, and what a lane raises where it is fenced."""
+    """The whole scan. Raises `Asked`, and what a shard raises where it is fenced."""
     rules = rule_set(scan.rules)
     running = Running(rules, sheet_of(rules, frozenset()), "options")
-    context = LaneContext("default", digest("policy", scan.rules), digest(scan.rules), "run")
+    context = ShardContext("default", digest("policy", scan.rules), digest(scan.rules), "run")
     memory = LakeMemory(library.place, context, 1, SimpleNamespace(drop=lambda _unit: None), running=running)
     tools = _Tools(scan)
     plan = list(remembered_plan(tools.source(0), tools.records(0), memory.known(ITEM.hex(), 0)))  # type: ignore[arg-type]

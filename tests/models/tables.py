@@ -17,9 +17,9 @@ from unittest import mock
 import pyarrow as pa
 from deltalake.exceptions import CommitFailedError
 
-from gossip.connectors.lake import lane
+from gossip.connectors.lake import shard
 from gossip.connectors.lake.location import Location
-from gossip.connectors.lake.log import LaneNumbers
+from gossip.connectors.lake.log import ShardNumbers
 from gossip.connectors.lake.table import LakeTable
 from gossip.connectors.lake.verdicts import Verdicts
 from gossip.schemas.tables import LEDGER, META_TABLE, META_VERSION, OCCURRENCES, TABLE_VERSION, arrow_schema
@@ -69,7 +69,7 @@ class Commit(NamedTuple):
     """One entry of a table's log."""
 
     rows: Any
-    lane: str
+    shard: str
     seq: int
     said: dict[str, str]
     """What the log says beside."""
@@ -87,7 +87,7 @@ class Commits:
     def number(self, commit: Commit) -> int:
         """The number of a commit."""
         columns = (str(column) for column in commit.rows.to_pydict().values())
-        found = self._numbers.setdefault((commit.lane, commit.seq, *columns, *commit.said.items()), len(self._all))
+        found = self._numbers.setdefault((commit.shard, commit.seq, *columns, *commit.said.items()), len(self._all))
         if found == len(self._all):
             self._all.append(commit)
         return found
@@ -110,14 +110,14 @@ class Commits:
         return self._batches[key]
 
     def perform(self, lake: Lake, question: Question) -> tuple[Lake, Any]:
-        """Answer a question about the tables as Delta does: of two appends of one lane that did not know of each other,
-        the second is refused.
+        """Answer a question about the tables as Delta does: of two appends of one shard that did not know of each
+        other, the second is refused.
         """
         log = lake.occurrences if question.table == OCCURRENCES else lake.ledger
         if question.verb != "append":
             return lake, log
-        own = self._all[question.commit].lane
-        if any(self._all[number].lane == own for number in log[len(question.seen) :]):
+        own = self._all[question.commit].shard
+        if any(self._all[number].shard == own for number in log[len(question.seen) :]):
             return lake, None
         log = (*log, question.commit)
         return lake._replace(**{question.table: log}), log
@@ -150,9 +150,9 @@ def in_memory() -> Iterator[None]:
         mock.patch("deltalake.write_deltalake", _write),
         mock.patch.object(LakeTable, "dataset", lambda self, **_: self.delta),
         mock.patch.object(LakeTable, "hold_rows"),
-        mock.patch.object(LaneNumbers, "of", lambda _self, delta, name: delta.transaction_version(name) or 0),
+        mock.patch.object(ShardNumbers, "of", lambda _self, delta, name: delta.transaction_version(name) or 0),
         mock.patch.object(Verdicts, "on", return_value=frozenset()),  # nobody decides anything
-        mock.patch.object(lane, "datetime", SimpleNamespace(now=lambda _zone: START)),
+        mock.patch.object(shard, "datetime", SimpleNamespace(now=lambda _zone: START)),
     ):
         yield
 
@@ -171,7 +171,7 @@ class _Delta:
         return len(self.log)
 
     def transaction_version(self, app: str) -> int | None:
-        return max((commit.seq for commit in self._commits() if commit.lane == app), default=None)
+        return max((commit.seq for commit in self._commits() if commit.shard == app), default=None)
 
     def history(self, limit: int | None = None) -> list[dict[str, str]]:
         return [commit.said for commit in reversed(self._commits())][:limit]

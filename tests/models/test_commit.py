@@ -11,10 +11,10 @@ from unittest import mock
 import pytest
 from deltalake.exceptions import CommitFailedError
 
-from gossip.connectors.lake import lane, written
+from gossip.connectors.lake import shard, written
 from gossip.connectors.lake.fence import FencedTables
-from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.location import Location, location
+from gossip.connectors.lake.shard import CommitShard
 from gossip.connectors.lake.table import LakeTable
 from gossip.engine.memory.order import TargetProgress
 from gossip.engine.memory.target import TargetMemory
@@ -57,18 +57,18 @@ def ledger_first(write: Any, seqs: Any, table: Any, rows: Any, promise: Any = No
 
 
 def without_earlier_rows(rows: Any, table: LakeTable, columns: tuple[str, ...], *rest: Any) -> Any:
-    """A table that hides from a lane what failed attempts wrote."""
+    """A table that hides from a shard what failed attempts wrote."""
     return () if columns[:2] == ("unit_id", "kind") else rows(table, columns, *rest)
 
 
 def without_attempts(rows: Any, table: LakeTable, columns: tuple[str, ...], *rest: Any) -> Any:
-    """A ledger that tells a lane that no unit was tried."""
+    """A ledger that tells a shard that no unit was tried."""
     return ((*row[:-1], 0) if columns[-1] == "attempts" else row for row in rows(table, columns, *rest))
 
 
 def uncommitted(compare: Any, *given: Any) -> None:
-    """A lane that leaves out what waits for its commit when the head is compared."""
-    with mock.patch.object(CommitLane, "buffered", return_value=defaultdict(list)):
+    """A shard that leaves out what waits for its commit when the head is compared."""
+    with mock.patch.object(CommitShard, "buffered", return_value=defaultdict(list)):
         compare(*given)
 
 
@@ -78,8 +78,8 @@ def never_refused(perform: Any, commits: Commits, lake: Lake, question: Question
 
 
 FAULTS = (
-    (Fault("occurrences before the ledger", lane, "write", ledger_first), ONCE),
-    (Fault("a commit promises its ledger rows", lane, "write", lambda write, *given, **_: write(*given)), ONCE),
+    (Fault("occurrences before the ledger", shard, "write", ledger_first), ONCE),
+    (Fault("a commit promises its ledger rows", shard, "write", lambda write, *given, **_: write(*given)), ONCE),
     (Fault("the next execution keeps the promise", FencedTables, "keep_promises", lambda *_: None), ONCE),
     (Fault("a place has one unit", TargetMemory, "claim", lambda _claim, _target, record: record.findings), ONCE),
     (Fault("the end waits for all units", TargetProgress, "is_due", lambda *_: True), ONCE),
@@ -135,7 +135,7 @@ def test_every_guard_is_needed(fault: Fault, model: Model) -> None:
 
 @pytest.mark.parametrize("steps", tuple(product(("one looks", "one writes", "two writes", "other writes"), repeat=3)))
 def test_tables_in_memory_are_like_real_ones(tmp_path: Path, steps: tuple[str, ...]) -> None:
-    """Two that hold a table, one of them for two lanes: the same writes are refused, and the same numbers seen."""
+    """Two that hold a table, one of them for two shards: the same writes are refused, and the same numbers seen."""
     commits, now = Commits(), Lake()
 
     def ask(question: Question) -> object:
@@ -161,5 +161,5 @@ def _told(steps: tuple[str, ...], place: Location) -> list[object]:
                 table.append(arrow_schema(LEDGER).empty_table(), {name: number})
         except CommitFailedError:
             told.append("refused")
-        told.append([table.lane_version(each) for each in ("lane", "other")])
+        told.append([table.shard_version(each) for each in ("lane", "other")])
     return told

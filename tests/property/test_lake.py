@@ -1,4 +1,4 @@
-"""Random histories of the lake: crashes at every point, replays in other batches, executions that share a lane."""
+"""Random histories of the lake: crashes at every point, replays in other batches, executions that share a shard."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from gossip.connectors.lake.fence import FencedError
-from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard
 from gossip.connectors.lake.views import query
 from gossip.schemas.ledger import STATUS_OF_LABEL, Status, status_of
-from tests.support.lake import digest, lane, unit
+from tests.support.lake import digest, shard, unit
 
 UNITS = 8
 
@@ -51,7 +51,7 @@ executions = st.lists(
 """(Hooks until the crash, order of delivery, units a commit, rows a buffer holds, compact before) of each."""
 
 
-def run(writer: CommitLane, order: list[int], batch: int) -> None:
+def run(writer: CommitShard, order: list[int], batch: int) -> None:
     """Deliver units; an execution that crashed or was fenced is over."""
     try:
         for at, number in enumerate(order, 1):
@@ -70,19 +70,19 @@ def test_tables_are_exact_after_any_crashes(history: list[tuple[int, list[int], 
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         for left, order, batch, buffer, tidy in history:
-            run(lane(folder, hook=Crash(left), buffer_rows=buffer), order, batch)
+            run(shard(folder, hook=Crash(left), buffer_rows=buffer), order, batch)
             if tidy:
                 compact(location(name))
-        run(lane(folder), list(range(UNITS)), UNITS)
+        run(shard(folder), list(range(UNITS)), UNITS)
         assert_exact(name)
 
 
 @settings(max_examples=25, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(st.tuples(st.integers(0, 1), st.integers(0, UNITS - 1), st.booleans()), max_size=30))
-def test_tables_are_exact_after_two_executions_on_a_lane(steps: list[tuple[int, int, bool]]) -> None:
-    """Two executions take turns on one lane: each stops when it is fenced, and a last one completes the tables."""
+def test_tables_are_exact_after_two_executions_on_a_shard(steps: list[tuple[int, int, bool]]) -> None:
+    """Two executions take turns on one shard: each stops when it is fenced, and a last one completes the tables."""
     with tempfile.TemporaryDirectory() as name:
-        alive: dict[int, CommitLane] = {0: lane(Path(name)), 1: lane(Path(name))}
+        alive: dict[int, CommitShard] = {0: shard(Path(name)), 1: shard(Path(name))}
         for who, number, commits in steps:
             if who not in alive:
                 continue
@@ -92,7 +92,7 @@ def test_tables_are_exact_after_two_executions_on_a_lane(steps: list[tuple[int, 
                     alive[who].commit()
             except FencedError:
                 del alive[who]
-        run(lane(Path(name)), list(range(UNITS)), 3)
+        run(shard(Path(name)), list(range(UNITS)), 3)
         assert_exact(name)
 
 

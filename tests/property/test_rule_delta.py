@@ -15,9 +15,9 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from gossip.connectors.lake.lane import BUFFER_ROWS_MAX, CommitLane
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
+from gossip.connectors.lake.shard import BUFFER_ROWS_MAX, CommitShard
 from gossip.connectors.lake.views import query
 from gossip.flows.cli.main import cli
 from tests.support.repo_base import RepoWriter
@@ -94,8 +94,8 @@ def scan(folder: Path, state: str, rules: Path, crash: int = 0) -> None:
     key.write_text("5a" * 32)
     line = ["scan", "-q", "-j", "1", "--rules", str(rules), "--state", str(folder / state)]
     line += ["--tenant-key-file", str(key), "-o", str(folder / "out.jsonl"), str(folder / "repo"), str(folder / "tree")]
-    dying = partial(CommitLane, hook=Crash(crash), buffer_rows=crash % 3 or BUFFER_ROWS_MAX)
-    with mock.patch("gossip.connectors.lake.memory.CommitLane", dying):
+    dying = partial(CommitShard, hook=Crash(crash), buffer_rows=crash % 3 or BUFFER_ROWS_MAX)
+    with mock.patch("gossip.connectors.lake.memory.CommitShard", dying):
         if crash:
             with contextlib.suppress(BaseException):
                 cli.main(line, standalone_mode=False)

@@ -6,14 +6,14 @@ from pathlib import Path
 
 from gossip.connectors.lake.location import location
 from gossip.schemas.tables import OCCURRENCES
-from tests.support.lake import age, lane, unit
+from tests.support.lake import age, shard, unit
 from tests.support.unpacking import unpack
 
 
 def test_an_aged_lake(tmp_path: Path) -> None:
     """It has the columns and the settings of the release that wrote format 2; only its checkpoints are closer."""
     unpack(Path(__file__).parent / "0.1.0" / "disk.tar.gz", tmp_path)
-    writer = lane(tmp_path / "aged")
+    writer = shard(tmp_path / "aged")
     writer.add(unit(1))
     writer.commit()
     aged = location(str(tmp_path / "aged"))

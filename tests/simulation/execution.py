@@ -1,4 +1,5 @@
-"""One execution of the real flow: as many simulated processes as it has workers, and what `gossip scan` does around them.
+"""One execution of the real flow: as many simulated processes as it has workers, and what `gossip scan` does around
+them.
 
 Flows are built once for each number of workers and used again: Bytewax takes longer to describe one than a simulated
 scan takes to run.
@@ -11,7 +12,7 @@ from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
-from gossip.connectors.kafka.events import Outbox, staged_lanes
+from gossip.connectors.kafka.events import Outbox, staged_shards
 from gossip.connectors.lake.memory import LakeMemory
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
@@ -105,17 +106,17 @@ def _no_source(_target: Target) -> Source:
 
 
 class Watched(FollowSource):
-    """Lanes without an end, by the clock of the simulation."""
+    """Shards without an end, by the clock of the simulation."""
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> FollowPartition:
-        """The lane of one partition."""
-        worker, lane = self._worker, int(for_part.removeprefix("planner-"))
+        """The shard of one partition."""
+        worker, shard = self._worker, int(for_part.removeprefix("planner-"))
 
         def seconds() -> float:
             return (worker.clock() - START).total_seconds()
 
         submit = cast("Any", Now().submit)
-        return FollowPartition(worker, self._rounds, [worker.config.targets[lane]], submit, seconds, lambda: 1.0)
+        return FollowPartition(worker, self._rounds, [worker.config.targets[shard]], submit, seconds, lambda: 1.0)
 
 
 class Execution:
@@ -158,11 +159,11 @@ class Execution:
         ]
 
     def _send_to(self, topic: EventTopic, folder: str) -> None:
-        """Give lanes an outbox that lets others go on where it could be killed; first send what earlier runs left."""
+        """Give shards an outbox that lets others go on where it could be killed; first send what earlier runs left."""
         lake = self.session.memory
-        lake._outbox = lambda lane, written: Outbox(topic, folder, lane, written, lambda _point: pause())
-        for lane in staged_lanes(folder):
-            lake.outbox(lane)
+        lake._outbox = lambda shard, written: Outbox(topic, folder, shard, written, lambda _point: pause())
+        for shard in staged_shards(folder):
+            lake.outbox(shard)
 
     def look(self, target: Target) -> bytes:
         """As a watch does, though nobody waits for it."""

@@ -1,7 +1,7 @@
 """A lake in memory that keeps its promises as Delta tables do, and breaks where real storage may.
 
-A table is a log of commits. Who opens it sees the log as it is then; a write is refused where another commit of the same
-lane came since, and joins all others. `tests/simulation/test_lake.py` holds the real tables to the same.
+A table is a log of commits. Who opens it sees the log as it is then; a write is refused where another commit of the
+same shard came since, and joins all others. `tests/simulation/test_lake.py` holds the real tables to the same.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Trouble:
 
 @dataclass
 class Commit:
-    """What one commit of a table's log holds of one lane."""
+    """What one commit of a table's log holds of one shard."""
 
     columns: Columns
     app_id: str
@@ -83,7 +83,7 @@ class MemoryTable:
         self._log = lake.logs[name]
         self.name = name
         self.shown = f"table {name}"
-        self.lanes = None
+        self.shards = None
         self.seen = len(self._log)
         """How much of the log this sees."""
 
@@ -95,36 +95,36 @@ class MemoryTable:
         pause()
         self.seen = len(self._log)
 
-    def lane_version(self, lane: str) -> int:
-        """Number of the last commit of a lane, 0 where there is none."""
-        return next((c.version for c in reversed(self._log[: self.seen]) if c.app_id == lane), 0)
+    def shard_version(self, shard: str) -> int:
+        """Number of the last commit of a shard, 0 where there is none."""
+        return next((c.version for c in reversed(self._log[: self.seen]) if c.app_id == shard), 0)
 
     def write(self, columns: Columns, numbers: Mapping[str, int], promise: Columns | None = None) -> None:
-        """Commit rows, for all lanes or none."""
+        """Commit rows, for all shards or none."""
         pause()
         lake = self._lake
         lake.may_fail(lake.trouble.refused, self.name)
         if any(commit.app_id in numbers for commit in self._log[self.seen :]):
             raise CommitFailedError("a commit of one of the lanes came first")
-        for lane, seq in numbers.items():
-            self._log.append(Commit(_of_lane(columns, lane), lane, seq, promise and _of_lane(promise, lane)))
+        for shard, seq in numbers.items():
+            self._log.append(Commit(_of_shard(columns, shard), shard, seq, promise and _of_shard(promise, shard)))
             lake.told(self.name, self._log[-1])
         self.seen = len(self._log)
         lake.may_fail(lake.trouble.unheard, self.name)
         pause()
 
-    def promises(self, lane: str, after: int) -> list[tuple[int, Columns]]:
-        """What later commits of a lane promised the ledger."""
-        found = [c for c in self._log[: self.seen] if c.app_id == lane and c.version > after]
+    def promises(self, shard: str, after: int) -> list[tuple[int, Columns]]:
+        """What later commits of a shard promised the ledger."""
+        found = [c for c in self._log[: self.seen] if c.app_id == shard and c.version > after]
         return [(commit.version, commit.promise) for commit in found if commit.promise is not None]
 
     def rows(
-        self, columns: Sequence[str], lane: str, where: Mapping[str, str | int], without: Collection[str] = ()
+        self, columns: Sequence[str], shard: str, where: Mapping[str, str | int], without: Collection[str] = ()
     ) -> Iterator[tuple[Any, ...]]:
-        """Values of some columns in the rows of a lane."""
+        """Values of some columns in the rows of a shard."""
         for commit in self._log[: self.seen]:
             held = commit.columns
-            if commit.app_id != lane:
+            if commit.app_id != shard:
                 continue
             chosen = range(len(held["lane"]))
             for name, value in where.items():
@@ -138,15 +138,15 @@ class MemoryTable:
                 yield tuple(values[at] for values in wanted)
 
 
-def _of_lane(columns: Columns, lane: str) -> Columns:
-    if set(columns.get("lane", ())) <= {lane}:
+def _of_shard(columns: Columns, shard: str) -> Columns:
+    if set(columns.get("lane", ())) <= {shard}:
         return columns
-    own = [at for at, name in enumerate(columns["lane"]) if name == lane]
+    own = [at for at, name in enumerate(columns["lane"]) if name == shard]
     return {name: [values[at] for at in own] for name, values in columns.items()}
 
 
-def by_lane(log: list[Commit]) -> dict[str, list[Commit]]:
-    """A log's commits, in order, lane by lane."""
+def by_shard(log: list[Commit]) -> dict[str, list[Commit]]:
+    """A log's commits, in order, shard by shard."""
     found: dict[str, list[Commit]] = defaultdict(list)
     for commit in log:
         found[commit.app_id].append(commit)

@@ -32,11 +32,11 @@ class Observer:
 
     def __init__(self) -> None:
         self.numbers: defaultdict[tuple[str, str], int] = defaultdict(int)
-        """By table and lane: the last commit."""
+        """By table and shard: the last commit."""
         self.runs: defaultdict[str, list[str]] = defaultdict(list)
-        """By lane: who has committed, one after the other."""
+        """By shard: who has committed, one after the other."""
         self.promised: dict[tuple[str, int], dict[str, list[Any]]] = {}
-        """By lane and number: rows that the ledger is to get."""
+        """By shard and number: rows that the ledger is to get."""
         self.keys: set[Any] = set()
         self.found: Counter[Unit] = Counter()
         self.units: dict[Unit, tuple[int, Status]] = {}
@@ -49,29 +49,29 @@ class Observer:
         """A table has one commit more."""
         if table not in (OCCURRENCES, LEDGER):
             return
-        lane, number, last = commit.app_id, commit.version, self.numbers[table, commit.app_id]
+        shard, number, last = commit.app_id, commit.version, self.numbers[table, commit.app_id]
         if number != last + 1:
-            raise Violation("numbers", f"{table} of {lane}: commit {number} after {last}")
-        self.numbers[table, lane] = number
+            raise Violation("numbers", f"{table} of {shard}: commit {number} after {last}")
+        self.numbers[table, shard] = number
         if table == LEDGER:
-            if self.promised.pop((lane, number), None) != commit.columns:
+            if self.promised.pop((shard, number), None) != commit.columns:
                 raise Violation(
-                    "promise", f"{lane}: commit {number} of the ledger is not what the occurrences promised"
+                    "promise", f"{shard}: commit {number} of the ledger is not what the occurrences promised"
                 )
             return
         if commit.promise is None:
-            raise Violation("promise", f"{lane}: commit {number} of the occurrences promises nothing")
-        self.promised[lane, number] = commit.promise
-        self._followed(lane, commit.promise["run_id"][0])
+            raise Violation("promise", f"{shard}: commit {number} of the occurrences promises nothing")
+        self.promised[shard, number] = commit.promise
+        self._followed(shard, commit.promise["run_id"][0])
         self._occurrences(commit.columns)
         self._ledger(commit.promise)
 
-    def _followed(self, lane: str, run: str) -> None:
-        runs = self.runs[lane]
+    def _followed(self, shard: str, run: str) -> None:
+        runs = self.runs[shard]
         if run not in runs:
             runs.append(run)
         elif runs[-1] != run:
-            raise Violation("zombie", f"{lane}: a commit by an execution that another one had followed")
+            raise Violation("zombie", f"{shard}: a commit by an execution that another one had followed")
 
     def _occurrences(self, rows: dict[str, list[Any]]) -> None:
         names = ("tenant", "policy_hash", "unit_id", "kind", "occurrence_id", "rule_fingerprint")

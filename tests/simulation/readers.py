@@ -53,5 +53,5 @@ def complaints(lakes: Mapping[int, MemoryLake]) -> list[tuple[int, str]]:
 
 
 def _tagged(number: int, row: dict[str, Any]) -> dict[str, Any]:
-    """A row of a lake among others: no check looks beyond a tenant or a lane."""
+    """A row of a lake among others: no check looks beyond a tenant or a shard."""
     return row | {name: f"{number}:{row[name]}" for name in _TAGGED if row.get(name) is not None}

@@ -47,7 +47,7 @@ class Scan:
     kill: int = 0
     """After so many pauses; 0: never."""
     commits: int = 0
-    """Killed right after so many commits to tables; 0: never. Each commit of a lane is one to either table."""
+    """Killed right after so many commits to tables; 0: never. Each commit of a shard is one to either table."""
     one: bool = False
     """Only one process is killed, and the others go on for a while."""
     zombie: bool = False
@@ -67,7 +67,7 @@ class Scenario:
 
     targets: str
     """A letter for each: `b` for a bucket, `r` for a repository, `t` for the first one under another name."""
-    lanes: int
+    shards: int
     events: bool
     """Whether findings are sent to a topic."""
     steps: tuple[Step, ...]
@@ -75,7 +75,7 @@ class Scenario:
     def text(self) -> str:
         """As JSON, a step a line, without what is as usual."""
         lines = ",\n  ".join(json.dumps(_plain(step)) for step in self.steps)
-        return f'{{"targets": "{self.targets}", "lanes": {self.lanes}, "events": {int(self.events)}, "steps": [\n  {lines}\n]}}\n'
+        return f'{{"targets": "{self.targets}", "lanes": {self.shards}, "events": {int(self.events)}, "steps": [\n  {lines}\n]}}\n'
 
 
 def _plain(step: Step) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from gossip.connectors.kafka.events import Outbox
-from gossip.connectors.lake import lane, written
+from gossip.connectors.lake import shard, written
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.memory import LakeMemory
 from gossip.connectors.lake.written import Written
@@ -43,27 +43,27 @@ UNREAD = tuple(Scan(seed=seed, unread=400_000) for seed in range(4))
 
 
 def numbers(patch: Patch) -> None:
-    """Lanes that leave out a number."""
+    """Shards that leave out a number."""
     patch.setattr(FencedTables, "seq", property(lambda self: max(self.seen.values()) + 2))
 
 
 def promise(patch: Patch) -> None:
     """A ledger that gets other rows than were promised."""
-    write = lane.write
+    write = shard.write
 
     def worse(seqs: Any, table: Any, rows: Any, *rest: Any, **more: Any) -> None:
         if table.name == LEDGER:
             rows = rows | {"findings": [count + 1 for count in rows["findings"]]}
         write(seqs, table, rows, *rest, **more)
 
-    patch.setattr(lane, "write", worse)
+    patch.setattr(shard, "write", worse)
 
 
 def zombie(patch: Patch) -> None:
-    """A lane that, where another execution has committed, takes the next number and goes on."""
+    """A shard that, where another execution has committed, takes the next number and goes on."""
 
     def worse(self: FencedTables, table: Any) -> str:
-        self.seen[table.name] = table.lane_version(self.lane)
+        self.seen[table.name] = table.shard_version(self.shard)
         return ""
 
     patch.setattr(FencedTables, "moved", worse)
@@ -72,7 +72,7 @@ def zombie(patch: Patch) -> None:
 
 
 def replay(patch: Patch) -> None:
-    """A lane that writes what is there already."""
+    """A shard that writes what is there already."""
     patch.setattr(written, "_new", lambda keys, key: keys.add(key) is None)
 
 
@@ -83,7 +83,7 @@ def downgrade(patch: Patch) -> None:
 
 
 def attempts(patch: Patch) -> None:
-    """A lane that forgets how often a unit was tried."""
+    """A shard that forgets how often a unit was tried."""
     load = Written._load
 
     def worse(self: Written, policy: str) -> None:
@@ -95,13 +95,13 @@ def attempts(patch: Patch) -> None:
 
 def order(patch: Patch) -> None:
     """Occurrences are lost on their way, and the ledger counts them."""
-    columns = lane.occurrence_columns
-    patch.setattr(lane, "occurrence_columns", lambda _units, stamp: columns([], stamp))
+    columns = shard.occurrence_columns
+    patch.setattr(shard, "occurrence_columns", lambda _units, stamp: columns([], stamp))
 
 
 def early(patch: Patch) -> None:
-    """A lane that says it has committed, and has not."""
-    patch.setattr(LakeMemory, "commit", lambda _self, _lanes: None)
+    """A shard that says it has committed, and has not."""
+    patch.setattr(LakeMemory, "commit", lambda _self, _shards: None)
 
 
 def again(patch: Patch) -> None:
@@ -111,12 +111,12 @@ def again(patch: Patch) -> None:
 
 
 def orphan(patch: Patch) -> None:
-    """Nobody ends a commit that was cut short, but whoever has something to add to its lane."""
+    """Nobody ends a commit that was cut short, but whoever has something to add to its shard."""
     patch.setattr(LakeMemory, "settle", lambda _self: None)
 
 
 def error(patch: Patch) -> None:
-    """A lane that sees others where there are none."""
+    """A shard that sees others where there are none."""
     patch.setattr(FencedTables, "moved", lambda _self, _table: "so it seems")
 
 
@@ -132,7 +132,7 @@ def restless(patch: Patch) -> None:
 
 
 def owners(patch: Patch) -> None:
-    """A lane that does not know what other units have."""
+    """A shard that does not know what other units have."""
     patch.setattr(TargetMemory, "claim", lambda _self, record: record.findings)
 
 
@@ -147,7 +147,7 @@ def head(patch: Patch) -> None:
 
 
 def rules(patch: Patch) -> None:
-    """A lane that says which rules there are, and not what that means for what others had found."""
+    """A shard that says which rules there are, and not what that means for what others had found."""
     patch.setattr(retractions, "rule_events", lambda *_: ([], []))
 
 

@@ -17,7 +17,7 @@ def test_a_small_simulation_is_deterministic_and_adds_up() -> None:
     assert max(map(len, lines.splitlines())) <= 80
 
     assert len(backfill.ended) == terms.repositories
-    size = sum(one.size for lane in backfill.lanes.values() for one in lane)
+    size = sum(one.size for shard in backfill.shards.values() for one in shard)
     assert sum(machine.scanned for machine in backfill.machines) == pytest.approx(size)
     assert [log.version for log in backfill.logs[0]] == [len(backfill.commits)] * 2
     assert len(watch.ended) == pytest.approx(500 * 0.1 * 6, rel=0.2)

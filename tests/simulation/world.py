@@ -104,7 +104,7 @@ class World:
 
     def _start(self, scan: Scan) -> Execution:
         topic = None if self.broker is None else self.broker.topic
-        state = State(self._folder, self.lake, self._scenario.lanes, KEY, self._unparked)  # type: ignore[arg-type]
+        state = State(self._folder, self.lake, self._scenario.shards, KEY, self._unparked)  # type: ignore[arg-type]
         sources = self._open(watch=scan.watch)
         return Execution(state, self._targets, sources, self.clock, scan, told=self.observer.told, topic=topic)
 

@@ -1,4 +1,4 @@
-"""Findings, units and lanes of the lake tests, made from numbers."""
+"""Findings, units and shards of the lake tests, made from numbers."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.lane import CommitLane
 from gossip.connectors.lake.location import location
+from gossip.connectors.lake.shard import CommitShard
 from gossip.connectors.lake.turns import append_in_turn
 from gossip.schemas.finding import Finding
-from gossip.schemas.ledger import LaneContext, UnitRecord
+from gossip.schemas.ledger import ShardContext, UnitRecord
 from gossip.schemas.live import CheckRow, Said
 from gossip.schemas.rows import liveness_columns
 from gossip.schemas.tables import FORMER_ID, LEDGER, LIVENESS, META_VERSION, OCCURRENCES
@@ -30,9 +30,9 @@ def digest(*parts: object) -> str:
     return hashlib.sha256(repr(parts).encode()).hexdigest()
 
 
-def context(run: str = "run-1", policy: str = "policy") -> LaneContext:
-    """A lane's context."""
-    return LaneContext("default", digest(policy), digest("rules"), run)
+def context(run: str = "run-1", policy: str = "policy") -> ShardContext:
+    """A shard's context."""
+    return ShardContext("default", digest(policy), digest("rules"), run)
 
 
 def finding(number: int, *, secret: int | None = None, **changes: Any) -> Finding:
@@ -117,12 +117,12 @@ class Clock:
         return self.now
 
 
-def lane(place: Path | Location, name: str = "lane-00", **options: Any) -> CommitLane:
-    """A commit lane of the lake at a folder."""
+def shard(place: Path | Location, name: str = "lane-00", **options: Any) -> CommitShard:
+    """A commit shard of the lake at a folder."""
     where = place if not hasattr(place, "joinpath") else location(str(place))
     options.setdefault("context", context())
     options.setdefault("clock", Clock())
-    return CommitLane(where, name, **options)  # type: ignore[arg-type]
+    return CommitShard(where, name, **options)  # type: ignore[arg-type]
 
 
 def age(place: Location) -> None:

@@ -21,7 +21,7 @@ from gossip.connectors.report.page.building import About, build_page
 from gossip.schemas.ledger import Event, RunRecord
 from gossip.schemas.summary import Loss, Summary
 from gossip.schemas.triage import Verdict
-from tests.support.lake import START, digest, finding, lane, unit
+from tests.support.lake import START, digest, finding, shard, unit
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -64,7 +64,7 @@ def presence(kind: str, *numbers: int) -> list[Event]:
 
 def fill(folder: Path) -> None:
     """Seven findings in two targets: 1 in two places; 3 accepted; 4 fixed; 5 no secret; 2 left the head; 7 hostile."""
-    writer = lane(folder)
+    writer = shard(folder)
     here = [
         finding(1, path="src/app.py", date="2025-10-10T00:00:00+00:00"),
         finding(10, secret=1, path="src/old.py", date="2025-11-20T00:00:00+00:00", author="Bob", email="bob@x.org"),

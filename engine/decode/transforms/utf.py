@@ -32,7 +32,7 @@ def utf_encoding(head: bytes) -> str | None:
     sample = head[: min(_SAMPLE_BYTES, len(head) // 4 * 4)]
     if len(sample) < 8 or b"\0" not in sample:
         return None
-    lanes = [sample[n::4].count(0) / (len(sample) // 4) for n in range(4)]
+    shards = [sample[n::4].count(0) / (len(sample) // 4) for n in range(4)]
     patterns = {
         "utf-32le": (0, 1, 1, 1),
         "utf-32be": (1, 1, 1, 0),
@@ -41,7 +41,7 @@ def utf_encoding(head: bytes) -> str | None:
     }
     for name, wanted in patterns.items():
         if all(
-            share >= _NUL_SHARE if nul else share < 1 - _NUL_SHARE for share, nul in zip(lanes, wanted, strict=True)
+            share >= _NUL_SHARE if nul else share < 1 - _NUL_SHARE for share, nul in zip(shards, wanted, strict=True)
         ):
             return name
     return None

@@ -38,7 +38,7 @@ def fill(folder: Path, mebibytes: int) -> None:
 
 def worker_of(folder: Path, known: Callable[[], LedgerState] | None = None) -> Worker:
     """One that scans a folder, with a ledger that says what is `known`."""
-    memory: Any = known and SimpleNamespace(lanes=1, known=lambda _target, _lane: known())
+    memory: Any = known and SimpleNamespace(shards=1, known=lambda _target, _shard: known())
     return Worker(scan_config([str(folder)]), open_source, pytest.fail, memory)
 
 

@@ -13,7 +13,7 @@ from gossip.connectors.lake.views import query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import Event
 from gossip.schemas.triage import Verdict
-from tests.support.lake import RULE_FINGERPRINT, START, context, digest, finding, lane, unit
+from tests.support.lake import RULE_FINGERPRINT, START, context, digest, finding, shard, unit
 
 PLACES = [
     finding(1, secret=1, path="src/a.py", date="2025-03-01T00:00:00+00:00"),
@@ -29,7 +29,7 @@ PLACES = [
 @pytest.fixture
 def lake(tmp_path: Path) -> Path:
     """A lake with three secrets in five places; one has a verdict."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, PLACES[:3]))
     writer.add(unit(2, PLACES[3:4], target="other", target_id=digest("other")))
     writer.add(unit(3, PLACES[4:]))
@@ -110,7 +110,7 @@ def test_many_rows_are_the_same_rows(lake: Path, monkeypatch: pytest.MonkeyPatch
 def test_a_place_of_two_policies_is_one(lake: Path) -> None:
     """Another policy saw the same places again: the row stays as it was."""
     before = found(lake)
-    writer = lane(lake, context=context(policy="other"))
+    writer = shard(lake, context=context(policy="other"))
     writer.add(unit(1, PLACES[:3]))
     writer.commit()
     after = found(lake)
@@ -121,12 +121,12 @@ def test_a_place_of_two_policies_is_one(lake: Path) -> None:
 
 def test_retracted_places(tmp_path: Path) -> None:
     """What its rule no longer finds is left out, unless nothing else of the finding is left."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, [finding(1)]))
     writer.add(unit(2, events=[Event("retracted", rule_fingerprint=RULE_FINGERPRINT)], findings=[]))
     writer.commit()
     assert [(row["state"], len(row["occurrences"])) for row in found(tmp_path)] == [("retracted", 1)]
-    again = lane(tmp_path, context=context(policy="other"))
+    again = shard(tmp_path, context=context(policy="other"))
     again.add(unit(3, [finding(2, secret=1)]))
     again.commit()
     (row,) = found(tmp_path)
@@ -162,7 +162,7 @@ def test_names_of_no_finding(lake: Path, name: str, why: str) -> None:
 
 def test_an_ambiguous_name(tmp_path: Path) -> None:
     """Two findings that begin alike need more digits."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     ids = ["ab" * 31 + end for end in ("00", "11")]
     writer.add(unit(1, [finding(n, finding_id=name) for n, name in enumerate(ids)]))
     writer.commit()

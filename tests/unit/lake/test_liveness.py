@@ -12,7 +12,7 @@ from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import Compacted, compact, vacuum, verify
 from gossip.connectors.lake.views import query, state_of
 from gossip.schemas.live import Said, unclear
-from tests.support.lake import START, asking, digest, finding, lane, record_askings, unit
+from tests.support.lake import START, asking, digest, finding, record_askings, shard, unit
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,7 +25,7 @@ LIMITED, REVOKED, ASKING = Said("limited", code=403), Said("revoked", code=401),
 @pytest.fixture
 def lake(tmp_path: Path) -> Path:
     """Secrets 1 to 5, the higher the newer; 1 is low."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, [finding(1, level="low", confidence=1), *map(finding, range(2, 6))]))
     writer.commit()
     return tmp_path
@@ -103,7 +103,7 @@ def test_who_said_it(lake: Path) -> None:
 
 def test_a_verdict_is_about_the_secret(tmp_path: Path) -> None:
     """Under every rule and in every target, once for each finding; not for another tenant."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, [finding(1), finding(2, secret=1, finding_id=digest("generic"), rule_id="generic"), finding(3)]))
     writer.add(unit(2, [finding(4, secret=1, finding_id=digest("web"))], target="web", target_id=digest("web")))
     writer.commit()

@@ -14,17 +14,17 @@ from gossip.connectors.lake.storage import LakeMissingError, NewerFormatError, c
 from gossip.connectors.lake.table import LakeTable
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
-from gossip.schemas.ledger import LaneContext, RunRecord, Status
+from gossip.schemas.ledger import RunRecord, ShardContext, Status
 from gossip.schemas.rows import Accepted, Columns, Stamp, arrow_table, ledger_columns, occurrence_columns
 from gossip.schemas.summary import Summary
 from gossip.schemas.tables import LEDGER, OCCURRENCES, TABLE_VERSION, TABLES, arrow_schema
-from tests.support.lake import START, context, digest, finding, lane, unit
+from tests.support.lake import START, context, digest, finding, shard, unit
 
 
 @pytest.fixture
 def place(tmp_path: Path) -> Location:
     """A lake of ten commits."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     for number in range(10):
         writer.add(unit(number))
         writer.commit()
@@ -37,14 +37,14 @@ def test_compaction_changes_no_row(place: Location) -> None:
     before = list(query(place, sql).rows())
     assert compact(place) == [Compacted("ledger", 10, 1), Compacted("occurrences", 6, 1)]
     assert list(query(place, sql).rows()) == before
-    assert LakeTable.open(place, LEDGER).lane_version("lane-00") == 10
-    assert not lane(place).add(unit(3))
+    assert LakeTable.open(place, LEDGER).shard_version("lane-00") == 10
+    assert not shard(place).add(unit(3))
     assert verify(place).violations == ()
 
 
-def test_lane_goes_on_over_a_compaction(place: Location) -> None:
-    """A lane that was built before a compaction commits after it."""
-    writer = lane(place)
+def test_shard_goes_on_over_a_compaction(place: Location) -> None:
+    """A shard that was built before a compaction commits after it."""
+    writer = shard(place)
     compact(place)
     writer.add(unit(11))
     assert writer.commit() == 11
@@ -211,7 +211,7 @@ def make_delta(folder: Path, **configuration: str) -> Location:
     return location(str(folder))
 
 
-@pytest.mark.parametrize("action", [verify, compact, vacuum, lane, lambda where: query(where, "FROM ledger")])
+@pytest.mark.parametrize("action", [verify, compact, vacuum, shard, lambda where: query(where, "FROM ledger")])
 def test_newer_format_is_refused(tmp_path: Path, action: object) -> None:
     """Nothing reads or writes a lake of a later version; the message says what to do."""
     where = make_delta(tmp_path, **{"gossip.table": LEDGER, "gossip.version": "4"})
@@ -228,11 +228,11 @@ def test_foreign_table_is_refused(tmp_path: Path) -> None:
 def test_place_with_odd_characters(tmp_path: Path) -> None:
     """Spaces, signs of URLs and letters beyond ASCII are fine; a percent sign is refused before anything is made."""
     folder = tmp_path / "a b#?é&"
-    writer = lane(folder)
+    writer = shard(folder)
     writer.add(unit(1))
     writer.commit()
     assert list(query(location(str(folder)), "SELECT unit_id FROM ledger").rows()) == [("unit-1",)]
-    assert lane(folder).written.is_done("unit-1")
+    assert shard(folder).written.is_done("unit-1")
     with pytest.raises(MisuseError, match="percent sign"):
         location(str(tmp_path / "a%20b"))
 
@@ -261,7 +261,7 @@ def test_missing_and_broken_files(place: Location) -> None:
     for path in (Path(place.local or "") / LEDGER).glob("*.parquet"):
         os.unlink(path)
     with pytest.raises(GossipError, match="gone"):
-        lane(place)
+        shard(place)
     with pytest.raises(GossipError, match="gone"):
         list(query(place, "SELECT max(version) FROM ledger").rows())
 
@@ -306,7 +306,7 @@ def test_columns_are_documented() -> None:
 
 def test_context_is_plain() -> None:
     """A context can be compared, so that tests and states can hold it."""
-    assert LaneContext("t", "p", "r", "x") == LaneContext("t", "p", "r", "x")
+    assert ShardContext("t", "p", "r", "x") == ShardContext("t", "p", "r", "x")
 
 
 def test_an_older_format_is_read_and_then_upgraded(tmp_path: Path) -> None:
@@ -328,7 +328,7 @@ def test_an_older_format_is_read_and_then_upgraded(tmp_path: Path) -> None:
     LakeTable.open(where, OCCURRENCES).append(rows.drop_columns("unreachable"), {"lane-00": 1})
     LakeTable.open(where, LEDGER).append(arrow_table(LEDGER, ledger_columns([accepted], stamp)), {"lane-00": 1})
     assert list(query(where, "SELECT unreachable FROM occurrences").rows()) == [(None,)]
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(2, [finding(2, unreachable=True)]))
     writer.commit()
     assert {LakeTable.open(where, name).version for name in (OCCURRENCES, LEDGER)} == {TABLE_VERSION}

@@ -1,4 +1,4 @@
-"""Lanes that commit together, machines that commit beside each other, and what that costs in requests."""
+"""Shards that commit together, machines that commit beside each other, and what that costs in requests."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ import pytest
 
 from gossip.connectors.lake import held, making, table
 from gossip.connectors.lake.fence import FencedError, half_committed
-from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane, commit_together
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
 from gossip.connectors.lake.maintain import compact, vacuum, verify
-from gossip.connectors.lake.memory import LakeMemory, lane_name
+from gossip.connectors.lake.memory import LakeMemory, shard_name
 from gossip.connectors.lake.opened import OpenedTables
+from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, commit_together
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.support.lake import context, finding, unit
 from tests.support.lake_store import BUCKET, LakeStore, options_of
@@ -26,17 +26,17 @@ class KilledError(Exception):
     """The process ends here."""
 
 
-def machine(place: Location, *numbers: int, hook: Callable[[str], None] = lambda _point: None) -> list[CommitLane]:
-    """Lanes that have opened the same tables."""
+def machine(place: Location, *numbers: int, hook: Callable[[str], None] = lambda _point: None) -> list[CommitShard]:
+    """Shards that have opened the same tables."""
     tables = OpenedTables(place)
-    return [CommitLane(tables, lane_name(number), context(), hook=hook) for number in numbers]
+    return [CommitShard(tables, shard_name(number), context(), hook=hook) for number in numbers]
 
 
-def commit(lanes: list[CommitLane], first: int) -> dict[str, int]:
-    """One unit on each lane."""
-    for number, lane in enumerate(lanes, first):
-        lane.add(unit(number, [finding(number)]))
-    return commit_together(lanes)
+def commit(shards: list[CommitShard], first: int) -> dict[str, int]:
+    """One unit on each shard."""
+    for number, shard in enumerate(shards, first):
+        shard.add(unit(number, [finding(number)]))
+    return commit_together(shards)
 
 
 def units(place: Location) -> list[tuple[str, int, str]]:
@@ -45,7 +45,7 @@ def units(place: Location) -> list[tuple[str, int, str]]:
 
 
 def settle(place: Location, *numbers: int) -> None:
-    """As a machine that takes lanes over."""
+    """As a machine that takes shards over."""
     LakeMemory(place, context(), 4, SimpleNamespace()).settle(numbers)
 
 
@@ -55,11 +55,11 @@ def place(tmp_path: Path) -> Location:
     return location(str(tmp_path))
 
 
-def test_one_commit_for_all_lanes(place: Location) -> None:
+def test_one_commit_for_all_shards(place: Location) -> None:
     """Each under its own number; one without news is not in it."""
-    lanes = machine(place, 0, 1, 2)
-    assert (commit(lanes[:1], 0), commit(lanes[:2], 10)) == ({"lane-0000": 1}, {"lane-0000": 2, "lane-0001": 1})
-    assert commit_together(lanes) == {}
+    shards = machine(place, 0, 1, 2)
+    assert (commit(shards[:1], 0), commit(shards[:2], 10)) == ({"lane-0000": 1}, {"lane-0000": 2, "lane-0001": 1})
+    assert commit_together(shards) == {}
     assert units(place) == [("lane-0000", 1, "unit-0"), ("lane-0000", 2, "unit-10"), ("lane-0001", 1, "unit-11")]
     assert ([place.table(name).delta.version() for name in (OCCURRENCES, LEDGER)], verify(place).violations) == (
         [2, 2],
@@ -69,7 +69,7 @@ def test_one_commit_for_all_lanes(place: Location) -> None:
 
 @pytest.mark.parametrize("point", HOOK_POINTS)
 def test_a_healthy_machine_is_left_alone(point: str, place: Location) -> None:
-    """Wherever it is in its commit when another one commits and settles lanes of its own."""
+    """Wherever it is in its commit when another one commits and settles shards of its own."""
 
     def other(reached: str) -> None:
         if reached == point:
@@ -77,12 +77,12 @@ def test_a_healthy_machine_is_left_alone(point: str, place: Location) -> None:
             settle(place, 2, 3)
 
     assert commit(machine(place, 0, 1, hook=other), 0) == {"lane-0000": 1, "lane-0001": 1}
-    assert (units(place), verify(place).violations) == ([(lane_name(n), 1, f"unit-{n}") for n in range(4)], ())
+    assert (units(place), verify(place).violations) == ([(shard_name(n), 1, f"unit-{n}") for n in range(4)], ())
 
 
 @pytest.mark.parametrize(("point", "wakes"), list(product(HOOK_POINTS[:3], (True, False))))
-def test_one_of_its_lanes_is_taken_over(point: str, wakes: bool, place: Location) -> None:
-    """Its commit holds for both lanes or for neither, and each is ended by whoever has it next."""
+def test_one_of_its_shards_is_taken_over(point: str, wakes: bool, place: Location) -> None:
+    """Its commit holds for both shards or for neither, and each is ended by whoever has it next."""
 
     def other(reached: str) -> None:
         if reached == point:
@@ -93,14 +93,14 @@ def test_one_of_its_lanes_is_taken_over(point: str, wakes: bool, place: Location
     with pytest.raises(FencedError if wakes else KilledError):
         commit(machine(place, 0, 1, hook=other), 0)
     begun = point != "before-occurrences"
-    assert half_committed(place, map(lane_name, range(2))) == ["lane-0000"] * begun
+    assert half_committed(place, map(shard_name, range(2))) == ["lane-0000"] * begun
     settle(place, 0)
     assert units(place) == [("lane-0000", 1, "unit-0")] * begun + [("lane-0001", 1, "unit-1")]
     assert verify(place).violations == ()
 
 
 def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It wrote one lane at a time, and said so in other words."""
+    """It wrote one shard at a time, and said so in other words."""
     promising = table.promising
 
     def earlier(*given: object) -> dict[str, str]:
@@ -118,58 +118,58 @@ def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: p
 
 
 def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Across a checkpoint; a lane that has moved costs the new entries and files, not the old ones."""
+    """Across a checkpoint; a shard that has moved costs the new entries and files, not the old ones."""
     # The trial's removal keeps the interpreter's lock while it waits, and the store is a thread of this process.
     monkeypatch.setattr(making, "require_conditional_writes", lambda _place: None)
     with LakeStore() as store:
         place = location(f"s3://{BUCKET}/lake", options_of(store.port))
-        lanes, count = machine(place, *range(8)), CHECKPOINT_COMMITS + 2
+        shards, count = machine(place, *range(8)), CHECKPOINT_COMMITS + 2
         for number in range(count):
-            commit(lanes[number % 2 :], 100 * number)
+            commit(shards[number % 2 :], 100 * number)
         ledger = OpenedTables(place).table(LEDGER)
 
         def asked() -> tuple[list[int], int]:
             store.requests.clear()
-            rows = [len(list(ledger.rows(("unit_id",), lane_name(n), {"tenant": "default"}))) for n in range(256)]
-            assert rows == [ledger.lane_version(lane_name(n)) for n in range(256)]
+            rows = [len(list(ledger.rows(("unit_id",), shard_name(n), {"tenant": "default"}))) for n in range(256)]
+            assert rows == [ledger.shard_version(shard_name(n)) for n in range(256)]
             return rows[:9], len(store.requests)
 
         rows, requests = asked()
         assert (rows, requests <= 2 * count + 15, asked()) == ([count // 2, *[count] * 7, 0], True, (rows, 0))
-        commit(lanes, 9000)
+        commit(shards, 9000)
         ledger.refresh()
         assert asked() == ([count // 2 + 1, *[count + 1] * 7, 0], 4)
 
 
-@pytest.mark.parametrize("limit", [None, "LANE_BYTES_MAX", "HELD_BYTES_MAX", "SMALL_FILE_BYTES"])
+@pytest.mark.parametrize("limit", [None, "SHARD_BYTES_MAX", "HELD_BYTES_MAX", "SMALL_FILE_BYTES"])
 def test_held_rows_are_those_of_the_table(limit: str | None, place: Location, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also after a compaction, and where they are too many to hold."""
     if limit:
         monkeypatch.setattr(held, limit, 2000)
-    lanes = machine(place, 0, 1)
+    shards = machine(place, 0, 1)
     for number in range(8):
-        commit(lanes, 10 * number)
+        commit(shards, 10 * number)
         if number == 4:
             compact(place)
-        got = [row for lane in lanes for row in lane.tables.ledger.rows(("lane", "seq", "unit_id"), lane.lane, {})]
+        got = [row for shard in shards for row in shard.tables.ledger.rows(("lane", "seq", "unit_id"), shard.shard, {})]
         assert sorted(got) == units(place)
 
 
 def test_a_log_that_others_have_changed(place: Location, tmp_path: Path) -> None:
     """Without the file that names the last checkpoint, and the entries before that: the library is asked."""
-    lanes = machine(place, 0, 1)
+    shards = machine(place, 0, 1)
     for number in range(CHECKPOINT_COMMITS + 1):
-        commit(lanes[: 1 if number else 2], 10 * number)
+        commit(shards[: 1 if number else 2], 10 * number)
     log = tmp_path / LEDGER / "_delta_log"
     for path in (log / "_last_checkpoint", *sorted(log.glob("*.json"))[: CHECKPOINT_COMMITS - 1]):
         path.unlink()
-    assert [place.table(LEDGER).lane_version(lane_name(n)) for n in range(3)] == [CHECKPOINT_COMMITS + 1, 1, 0]
+    assert [place.table(LEDGER).shard_version(shard_name(n)) for n in range(3)] == [CHECKPOINT_COMMITS + 1, 1, 0]
 
 
 def test_vacuum_removes_expired_entries(place: Location, tmp_path: Path) -> None:
-    """Commits in a store do not; the lanes' numbers outlive them."""
-    lanes = machine(place, 0)
-    commit(lanes, 0)
+    """Commits in a store do not; the shards' numbers outlive them."""
+    shards = machine(place, 0)
+    commit(shards, 0)
     ledger = place.table(LEDGER).delta
     ledger.alter.set_table_properties({"delta.logRetentionDuration": "interval 0 seconds"})
     ledger.create_checkpoint()
@@ -177,7 +177,7 @@ def test_vacuum_removes_expired_entries(place: Location, tmp_path: Path) -> None
     vacuum(place, dry_run=True)
     assert first.exists()
     vacuum(place)
-    assert (first.exists(), place.table(LEDGER).lane_version("lane-0000")) == (False, 1)
+    assert (first.exists(), place.table(LEDGER).shard_version("lane-0000")) == (False, 1)
 
 
 def test_ranges_of_files() -> None:

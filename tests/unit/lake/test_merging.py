@@ -15,7 +15,7 @@ from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.merging import merge_files
 from gossip.schemas.tables import LEDGER
-from tests.support.lake import lane, unit
+from tests.support.lake import shard, unit
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,7 +25,7 @@ MUCH = 1 << 30
 
 def commit(lake: Path | Location, number: int) -> None:
     """One more unit, in files of its own."""
-    writer = lane(lake)
+    writer = shard(lake)
     writer.add(unit(number))
     writer.commit()
 
@@ -95,8 +95,8 @@ def test_a_table_with_features_is_left_to_the_library(place: Location) -> None:
     assert (next(iter(table.delta.history(1)))["operation"], len(table.files()), rows(place)) == ("OPTIMIZE", 1, before)
 
 
-def test_a_lane_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of 256 that were mixed in every file; and a lane that the file lacks does not open it."""
+def test_a_shard_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Of 256 that were mixed in every file; and a shard that the file lacks does not open it."""
     monkeypatch.setattr(ordering, "RUN_ROWS", 7000)
     commit(tmp_path, 0)
     table = location(str(tmp_path)).table(LEDGER)
@@ -112,9 +112,9 @@ def test_a_lane_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest.
     merge_files(table, MUCH)
     after = list(table.rows(columns, None, {}))
     assert (sorted(after), [row[:2] for row in after]) == (before, [row[:2] for row in before])
-    (file,) = table.dataset(lane="lane-0007").get_fragments()
+    (file,) = table.dataset(shard="lane-0007").get_fragments()
     touched = {len(file.split_by_row_group(ds.field("lane") == f"lane-{n:04d}")) for n in range(256)}
-    assert (touched, file.num_row_groups, table.files(lane="lane-0256")) == ({1, 2}, 20, [])
+    assert (touched, file.num_row_groups, table.files(shard="lane-0256")) == ({1, 2}, 20, [])
 
 
 @pytest.mark.parametrize("kinds", [1, 3, 1000])

@@ -13,7 +13,7 @@ from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import query
 from gossip.schemas.triage import Verdict, VerdictStatus
 from tests.support.cli import ROOT, environment
-from tests.support.lake import START, digest, lane, unit
+from tests.support.lake import START, digest, shard, unit
 
 WRITER = """
 import os, sys
@@ -71,16 +71,16 @@ def test_an_acceptance_ends(tmp_path: Path) -> None:
 
 def test_a_lake_without_verdicts(tmp_path: Path) -> None:
     """Lakes of earlier versions have no such table: the view is empty."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1))
     writer.commit()
     assert standing(tmp_path) == []
 
 
 def test_writers_at_once_are_all_kept(tmp_path: Path) -> None:
-    """Processes that judge the same findings at the same time, beside a lane that commits, lose nothing."""
+    """Processes that judge the same findings at the same time, beside a shard that commits, lose nothing."""
     running = [start(tmp_path, name, 8) for name in ("ann", "bob", "cleo")]
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     for number in range(10):
         writer.add(unit(number))
         writer.commit()

@@ -17,7 +17,7 @@ from gossip.connectors.lake.table import LakeTable
 from gossip.engine.identity import finding_id, tenant_id
 from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.tables import FORMER_ID, LEDGER, META_VERSION, OCCURRENCES, arrow_schema
-from tests.support.lake import age, digest, finding, lane, unit
+from tests.support.lake import age, digest, finding, shard, unit
 
 NUMBERS = range(5)
 OLD = {digest("finding", number) for number in NUMBERS}
@@ -31,7 +31,7 @@ NEW = {
 def old(tmp_path: Path) -> Location:
     """A lake of format 2 with five findings."""
     place = location(str(tmp_path / "lake"))
-    writer = lane(place)
+    writer = shard(place)
     writer.add(unit(0, [finding(number) for number in NUMBERS]))
     writer.commit()
     age(place)
@@ -150,7 +150,7 @@ def test_columns_may_be_explained_anew(table: str, tmp_path: Path, monkeypatch: 
         once = pa.schema([column.with_metadata({"comment": "Once."}) for column in arrow_schema(table)])
         patched.setattr("gossip.connectors.lake.table.arrow_schema", lambda _name: once)
         place.table(table, create=True)
-    writer = lane(place)
+    writer = shard(place)
     writer.add(unit(0, [finding(0)]))
     writer.commit()
     assert [place.table(name).dataset().count_rows() for name in (OCCURRENCES, LEDGER)] == [1, 1]

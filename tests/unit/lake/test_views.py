@@ -10,7 +10,7 @@ from gossip.connectors.lake.views import query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import Event
-from tests.support.lake import RULE_FINGERPRINT, digest, finding, lane, unit
+from tests.support.lake import RULE_FINGERPRINT, digest, finding, shard, unit
 
 
 def rows(folder: Path, sql: str) -> list[tuple[object, ...]]:
@@ -95,7 +95,7 @@ def test_life_of_a_finding(tmp_path: Path, events: list[list[Event]], expected: 
     """The findings view tells whether a finding is in the head, where it was removed, that it came back, or was
     retracted.
     """
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, [OLD, NEW]))
     writer.commit()
     for number, group in enumerate(events):
@@ -106,7 +106,7 @@ def test_life_of_a_finding(tmp_path: Path, events: list[list[Event]], expected: 
 
 def test_found_again_after_its_rule_left(tmp_path: Path) -> None:
     """A row found later than the retraction stands."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, [OLD]))
     writer.add(unit(2, [], events=[RETRACTED]))
     writer.commit()
@@ -121,7 +121,7 @@ def test_found_again_after_its_rule_left(tmp_path: Path) -> None:
 
 def test_findings_are_grouped_and_introduced(tmp_path: Path) -> None:
     """Places of a finding are counted, and the oldest commit is its introduction, whatever was scanned first."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     late = finding(1, secret=7, date="2025-06-01T00:00:00+02:00")
     early = finding(2, secret=7, date="2025-05-31T23:00:00+00:00", path="old.py", author="Bob")
     earliest = finding(3, secret=7, date="2025-05-31T20:00:00+00:00", path="older.py", author="Cy")
@@ -167,7 +167,7 @@ REFUSED = [
 @pytest.mark.parametrize("sql", REFUSED)
 def test_sql_can_only_read_the_lake(tmp_path: Path, sql: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """No file, no extension, no setting; the message says so, and nothing is left behind."""
-    writer = lane(tmp_path / "lake")
+    writer = shard(tmp_path / "lake")
     writer.add(unit(1))
     writer.commit()
     empty = tmp_path / "empty"
@@ -183,13 +183,13 @@ def test_sql_can_only_read_the_lake(tmp_path: Path, sql: str, monkeypatch: pytes
 )
 def test_sql_may_look_around(tmp_path: Path, sql: str) -> None:
     """What only reads is allowed, and an empty lake has all views."""
-    lane(tmp_path)
+    shard(tmp_path)
     rows(tmp_path, sql)
 
 
 def test_parameters_are_no_sql(tmp_path: Path) -> None:
     """A value goes in beside the text."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1))
     writer.commit()
     where = location(str(tmp_path))

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 START = datetime(2026, 1, 1, tzinfo=UTC)
 
 
-class _Lane:
+class _Shard:
     """Writes down what is asked of it."""
 
     def __init__(self, said: list[str]) -> None:
@@ -41,9 +41,9 @@ class _Lane:
 
 
 class _Memory:
-    """One lane for all."""
+    """One shard for all."""
 
-    lanes = 16
+    shards = 16
 
     def __init__(self) -> None:
         self.said: list[str] = []
@@ -52,12 +52,12 @@ class _Memory:
     def drop(self, unit_id: str) -> None:
         self.said.append("drop")
 
-    def commit(self, lanes: Iterable[_Lane]) -> None:
+    def commit(self, shards: Iterable[_Shard]) -> None:
         self.said.append("commit")
 
-    def lane(self, number: int) -> _Lane:
+    def shard(self, number: int) -> _Shard:
         self.said.append("open")
-        return _Lane(self.said)
+        return _Shard(self.said)
 
 
 class _Clock:
@@ -71,7 +71,7 @@ class _Clock:
 
 @pytest.fixture
 def memory() -> _Memory:
-    """What the lane was asked is in `said`."""
+    """What the shard was asked is in `said`."""
     return _Memory()
 
 
@@ -102,7 +102,7 @@ def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
 
 
 def test_a_commit_that_is_due_does_not_wait_for_the_timer(memory: _Memory) -> None:
-    """A lane that is never idle commits all the same."""
+    """A shard that is never idle commits all the same."""
     clock = _Clock()
     logic = CommitLogic(memory, lambda _target: None, clock=clock)
     logic.on_batch([result("a")])
@@ -146,7 +146,7 @@ def test_the_next_round_counts_anew(memory: _Memory) -> None:
 
 
 def test_twins_are_not_forgotten(memory: _Memory) -> None:
-    """Units of a clone may still come for the lane."""
+    """Units of a clone may still come for the shard."""
     rounds = Rounds(2, frozenset({0, 1}))
     rounds.begin(0)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
@@ -156,7 +156,7 @@ def test_twins_are_not_forgotten(memory: _Memory) -> None:
 
 
 def test_an_end_without_records(memory: _Memory) -> None:
-    """A target without news opens no lane and writes nothing, but its round ends."""
+    """A target without news opens no shard and writes nothing, but its round ends."""
     rounds = Rounds(1)
     rounds.begin(0)
     logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())

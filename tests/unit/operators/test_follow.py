@@ -1,4 +1,4 @@
-"""Lanes that follow targets: when they look, when they plan, when they wait."""
+"""Shards that follow targets: when they look, when they plan, when they wait."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class _Fake:
         self.now = 0.0
         self.rounds = Rounds(len(targets))
         self.slow: list[tuple[Future[bytes], Callable[[], bytes]]] | None = None
-        self.lane = FollowPartition(
+        self.shard = FollowPartition(
             cast("Worker", self), self.rounds, targets, self._submit, lambda: self.now, jitter=lambda: 1.0
         )
 
@@ -58,12 +58,12 @@ class _Fake:
         return future
 
     def batches(self, count: int = 4) -> list[Any]:
-        """What the lane gives when it is asked a few times."""
-        return [item for _ in range(count) for item in self.lane.batch()]
+        """What the shard gives when it is asked a few times."""
+        return [item for _ in range(count) for item in self.shard.batch()]
 
     def wait(self) -> float:
-        """Seconds until the lane wants to be asked again."""
-        return self.lane.pause()
+        """Seconds until the shard wants to be asked again."""
+        return self.shard.pause()
 
 
 @pytest.fixture(autouse=True)
@@ -101,7 +101,7 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
 
 
 def test_a_slow_look_keeps_nobody_waiting() -> None:
-    """Other targets of the lane are planned while one is looked at; the lane is asked again soon."""
+    """Other targets of the shard are planned while one is looked at; the shard is asked again soon."""
     fake = _Fake("10", "10")
     fake.slow = []
     assert fake.batches() == []
@@ -161,10 +161,10 @@ def test_what_was_not_read_is_planned_again() -> None:
     assert len(fake.batches()) == 2
 
 
-def test_a_stop_ends_the_lane_at_once() -> None:
+def test_a_stop_ends_the_shard_at_once() -> None:
     """Also in the middle of a plan."""
     fake = _Fake("1")
-    fake.lane.batch()
+    fake.shard.batch()
     fake.rounds.stop()
     with pytest.raises(StopIteration):
-        fake.lane.batch()
+        fake.shard.batch()

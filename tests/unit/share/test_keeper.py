@@ -9,7 +9,7 @@ import pytest
 
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases
-from gossip.connectors.share.records import LaneRecord, machine_id, read_lane, write_lane
+from gossip.connectors.share.records import ShardRecord, machine_id, read_shard, write_shard
 from gossip.flows.share.holding import ANNOUNCED_MAX
 from gossip.flows.share.keeper import Keeper, Work
 from gossip.operators.rounds import Rounds
@@ -20,7 +20,7 @@ LEASE, WINDOW, TARGETS = 60.0, 3, 40
 
 
 class World:
-    """One lane of forty targets, and the machines that come to it."""
+    """One shard of forty targets, and the machines that come to it."""
 
     def __init__(self, folder: Path) -> None:
         self.store, self.now, self.machines = FolderStore(str(folder)), 1000.0, 0
@@ -62,9 +62,9 @@ class World:
                 break
         return steps
 
-    def record(self) -> LaneRecord:
+    def record(self) -> ShardRecord:
         """As it is stored."""
-        return read_lane(self.store, 0)[0]
+        return read_shard(self.store, 0)[0]
 
 
 @pytest.fixture
@@ -78,7 +78,7 @@ def test_each_target_has_one_turn(world: World) -> None:
     steps = world.until_death(None)
     assert [index for step in steps for index in step] == list(range(TARGETS))
     assert (len(steps[0]), max(map(len, steps)) < ANNOUNCED_MAX + WINDOW) == (WINDOW, True)
-    assert int(read_lane(world.store, 0)[1]) <= TARGETS // WINDOW // 2
+    assert int(read_shard(world.store, 0)[1]) <= TARGETS // WINDOW // 2
 
 
 def test_the_next_holder_goes_on_from_the_cursor(world: World) -> None:
@@ -102,7 +102,7 @@ def test_a_killer_is_parked_after_three_deaths(killer: int, world: World) -> Non
 
 def test_an_innocent_between_two_suspects(world: World) -> None:
     """Each suspect has the machine to itself, and what lies between them is not held back."""
-    write_lane(world.store, replace(LaneRecord.new(0), deaths={"r00": 2, "r02": 2}), None)
+    write_shard(world.store, replace(ShardRecord.new(0), deaths={"r00": 2, "r02": 2}), None)
     assert world.until_death(None)[:3] == [[0], [1], [2]]
     assert (world.record().deaths, world.record().parked) == ({}, {})
 

@@ -11,10 +11,10 @@ import pytest
 
 from gossip.connectors.share.charter import Charter, agreed, read_charter
 from gossip.connectors.share.folder import FolderStore
-from gossip.connectors.share.leases import Leases, LostLaneError
+from gossip.connectors.share.leases import Leases, LostShardError
 from gossip.connectors.share.machines import MachineRecord, Presence
 from gossip.connectors.share.parked import unpark_targets
-from gossip.connectors.share.records import LaneRecord, machine_id, read_lane
+from gossip.connectors.share.records import ShardRecord, machine_id, read_shard
 from gossip.engine.shards.records import ShardStatus
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
 
@@ -34,9 +34,9 @@ class Pair:
         self.a.look()
         self.b.look()
 
-    def stored(self) -> LaneRecord:
-        """The record of lane 7."""
-        return read_lane(self.store, 7)[0]
+    def stored(self) -> ShardRecord:
+        """The record of shard 7."""
+        return read_shard(self.store, 7)[0]
 
 
 @pytest.fixture
@@ -45,17 +45,17 @@ def pair(tmp_path: Path) -> Pair:
     return Pair(tmp_path)
 
 
-def same(record: LaneRecord) -> LaneRecord:
+def same(record: ShardRecord) -> ShardRecord:
     """No change."""
     return record
 
 
-def begin(record: LaneRecord) -> LaneRecord:
+def begin(record: ShardRecord) -> ShardRecord:
     """Two targets are under way."""
     return replace(record, under_way=("x", "y"))
 
 
-def test_one_of_two_gets_a_lane(pair: Pair) -> None:
+def test_one_of_two_gets_a_shard(pair: Pair) -> None:
     """Also where both have seen it free; and the other once it is released, with no death counted."""
     assert pair.a.claim(7, begin)[1:] == (False, False)
     assert (pair.b.claim(7, same), pair.b.free(7)) == (None, False)
@@ -66,7 +66,7 @@ def test_one_of_two_gets_a_lane(pair: Pair) -> None:
 
 
 def test_a_lease_ends_unless_it_is_renewed(pair: Pair) -> None:
-    """What was under way is suspected then, and the first holder learns that it has lost the lane."""
+    """What was under way is suspected then, and the first holder learns that it has lost the shard."""
     pair.a.claim(7, begin)
     pair.later(LEASE - 1)
     pair.a.renew(7, same)
@@ -75,7 +75,7 @@ def test_a_lease_ends_unless_it_is_renewed(pair: Pair) -> None:
     pair.later(1)
     assert pair.b.claim(7, same)[1:] == (True, True)
     for step in (pair.a.renew, pair.a.release, pair.a.complete):
-        with pytest.raises(LostLaneError):
+        with pytest.raises(LostShardError):
             step(7, same, b"z")
     record = pair.stored()
     assert (record.shard.hold.owner, record.under_way, record.deaths) == (2, (), {"x": 1, "y": 1})
@@ -109,7 +109,7 @@ def test_puts_whose_answers_are_lost(pair: Pair, monkeypatch: pytest.MonkeyPatch
 
 
 def test_unparking_meets_the_holder(pair: Pair) -> None:
-    """A lane is not ended over a target that was unparked a moment before; one that has ended is opened again."""
+    """A shard is not ended over a target that was unparked a moment before; one that has ended is opened again."""
     pair.a.claim(7, lambda record: replace(record, parked={"x": "why", "y": "why"}))
     unpark_targets(pair.store, 7, ["x"])
     pair.a.complete(7, same, b"y")
@@ -135,7 +135,7 @@ def test_unparking_meets_the_holder(pair: Pair) -> None:
 )
 def test_what_a_machine_could_not_read(tried: dict[str, str], living: str, leaves: bool) -> None:
     """It is left to one that has not tried; but never by all."""
-    record = replace(LaneRecord.new(0), tried={name: list(machines) for name, machines in tried.items()})
+    record = replace(ShardRecord.new(0), tried={name: list(machines) for name, machines in tried.items()})
     assert record.leaves_to_others("a", list(living)) is leaves
 
 
@@ -163,7 +163,7 @@ def test_records_that_cannot_be_used(tmp_path: Path) -> None:
     store.put("share.json", b'{"format": 2, "more": 1}', "1")
     with pytest.raises(MisuseError, match="format 2 is newer"):
         read_charter(store)
-    for lane, data in enumerate((b"", b"[]", b'{"status": "new"}')):
-        store.put(f"lanes/{lane:04d}", data, None)
-        with pytest.raises(PermanentError, match=f"lanes/{lane:04d} is damaged"):
-            read_lane(store, lane)
+    for shard, data in enumerate((b"", b"[]", b'{"status": "new"}')):
+        store.put(f"lanes/{shard:04d}", data, None)
+        with pytest.raises(PermanentError, match=f"lanes/{shard:04d} is damaged"):
+            read_shard(store, shard)

@@ -1,12 +1,12 @@
-"""The commit lane: writes units to the lake exactly once, however often they are delivered.
+"""The commit shard: writes units to the lake exactly once, however often they are delivered.
 
 A commit is a write to the occurrences, then one to the ledger, each waited for. The first decides: it promises what
 the second will write. Where a process ended between the two, the promise is read as if it were kept (`ledger_rows`),
-and the next execution keeps it. So of a commit all rows hold, or none. Lanes that have opened the same tables
+and the next execution keeps it. So of a commit all rows hold, or none. Shards that have opened the same tables
 commit together: a table takes a few commits a second, however many machines write.
 
 Fault model: the process may end at any instruction, units may be delivered again in any batching (`written.py`), and
-another execution may hold the same lane (`fence.py`).
+another execution may hold the same shard (`fence.py`).
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.fence import FencedTables, check, write
 from gossip.connectors.lake.written import Written
-from gossip.schemas.ledger import LaneContext, UnitRecord
+from gossip.schemas.ledger import ShardContext, UnitRecord
 from gossip.schemas.rows import Accepted, Columns, Stamp, ledger_columns, occurrence_columns
 
 if TYPE_CHECKING:
@@ -31,24 +31,24 @@ HOOK_POINTS = ("before-occurrences", "after-occurrences", "before-ledger", "afte
 """Where a test may end the process."""
 
 
-class CommitLane:
-    """Commits the units of one lane. Not shared between threads; one execution at a time may hold a lane.
+class CommitShard:
+    """Commits the units of one shard. Not shared between threads; one execution at a time may hold a shard.
 
-    Loading reads the lane's part of both tables.
+    Loading reads the shard's part of both tables.
     """
 
     def __init__(  # noqa: PLR0913 - one more than usual, each with a default
         self,
         location: Tables,
-        lane: str,
-        context: LaneContext,
+        shard: str,
+        context: ShardContext,
         *,
         buffer_rows: int = BUFFER_ROWS_MAX,
         clock: Callable[[], datetime] = lambda: datetime.now(UTC),
         hook: Callable[[str], None] = lambda _point: None,
         outbox: Outbox | None = None,
     ) -> None:
-        self.lane = lane
+        self.shard = shard
         self.outbox = outbox
         self._known: set[str] = set()
         """Ids of buffered occurrences that are no news."""
@@ -59,7 +59,7 @@ class CommitLane:
         self._buffer: list[Accepted] = []
         self.waiting = 0
         """Rows that the next commit will write."""
-        self.tables = FencedTables(location, lane)
+        self.tables = FencedTables(location, shard)
         self.tables.keep_promises()
         self.written = Written(self.tables, context)
 
@@ -81,50 +81,50 @@ class CommitLane:
     def buffered(self, target_id: str) -> Columns:
         """The occurrences and events of a target that the next commit will write."""
         units = [unit for unit in self._buffer if unit.record.target_id == target_id]
-        return occurrence_columns(units, Stamp(self._context, self.lane, self.tables.seq, self._clock()))
+        return occurrence_columns(units, Stamp(self._context, self.shard, self.tables.seq, self._clock()))
 
     def commit(self) -> int:
         """Make all that was added durable and return the number it has; 0 where there was nothing to write.
 
         Raises what `commit_together` does.
         """
-        return commit_together([self]).get(self.lane, 0)
+        return commit_together([self]).get(self.shard, 0)
 
     def take(self) -> tuple[Columns, Columns]:
         """What waits, as the rows of both tables, for the commit that follows at once; its news is staged."""
         units, self._buffer, self.waiting = self._buffer, [], 0
         known, self._known = self._known, set()
-        stamp = Stamp(self._context, self.lane, self.tables.seq, self._clock())
+        stamp = Stamp(self._context, self.shard, self.tables.seq, self._clock())
         if self.outbox is not None:
             self.outbox.stage(stamp.seq, (f for unit in units for f in unit.findings if f.occurrence_id not in known))
         return occurrence_columns(units, stamp), ledger_columns(units, stamp)
 
 
-def commit_together(lanes: Iterable[CommitLane]) -> dict[str, int]:
-    """Make all that was added to some lanes durable, in one commit. Returns the numbers of those that had anything.
+def commit_together(shards: Iterable[CommitShard]) -> dict[str, int]:
+    """Make all that was added to some shards durable, in one commit. Returns the numbers of those that had anything.
 
-    Raises FencedError; RetryableError and PermanentError of the storage. After any error the lanes are of no more
+    Raises FencedError; RetryableError and PermanentError of the storage. After any error the shards are of no more
     use: build them again, and they find out what had been written.
     """
-    due = [lane for lane in lanes if lane.waiting]
+    due = [shard for shard in shards if shard.waiting]
     if not due:
         return {}
     tables, hook = due[0].tables, due[0].hook
-    assert all(lane.tables.ledger is tables.ledger for lane in due), "they have opened the same tables"
+    assert all(shard.tables.ledger is tables.ledger for shard in due), "they have opened the same tables"
     for table in (tables.occurrences, tables.ledger):
-        check([lane.tables for lane in due], table)
-    seqs = {lane.tables: lane.tables.seq for lane in due}
-    occurrences, rows = map(_joined, zip(*(lane.take() for lane in due), strict=True))
+        check([shard.tables for shard in due], table)
+    seqs = {shard.tables: shard.tables.seq for shard in due}
+    occurrences, rows = map(_joined, zip(*(shard.take() for shard in due), strict=True))
     hook("before-occurrences")
     write(seqs, tables.occurrences, occurrences, promise=rows)
     hook("after-occurrences")
     hook("before-ledger")
     write(seqs, tables.ledger, rows)
     hook("after-ledger")
-    for lane in due:
-        if lane.outbox is not None:
-            lane.outbox.publish()
-    return {each.lane: seq for each, seq in seqs.items()}
+    for shard in due:
+        if shard.outbox is not None:
+            shard.outbox.publish()
+    return {each.shard: seq for each, seq in seqs.items()}
 
 
 def _joined(parts: tuple[Mapping[str, list[object]], ...]) -> Columns:

@@ -6,14 +6,14 @@ from pathlib import Path
 import pytest
 
 from gossip.connectors.lake.fence import FencedError, half_committed, ledger_rows
-from gossip.connectors.lake.lane import HOOK_POINTS, CommitLane
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
+from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import Event
 from gossip.schemas.summary import Loss
-from tests.support.lake import context, digest, finding, lane, unit
+from tests.support.lake import context, digest, finding, shard, unit
 
 
 def rows(folder: Path, sql: str) -> list[tuple[object, ...]]:
@@ -23,7 +23,7 @@ def rows(folder: Path, sql: str) -> list[tuple[object, ...]]:
 
 def test_commit_writes_both_tables(tmp_path: Path) -> None:
     """One commit holds the occurrences and the ledger rows of all its units, under one number."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     assert [writer.add(unit(number)) for number in range(3)] == [True, True, True]
     assert writer.commit() == 1
     assert rows(tmp_path, "SELECT unit_id, occurrence_id, seq, lane, secret_bytes FROM occurrences ORDER BY ALL") == [
@@ -37,22 +37,22 @@ def test_commit_writes_both_tables(tmp_path: Path) -> None:
     ]
 
 
-def test_idle_lane_writes_nothing(tmp_path: Path) -> None:
+def test_idle_shard_writes_nothing(tmp_path: Path) -> None:
     """A commit without units leaves both tables as they were."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     assert writer.commit() == 0
     assert writer.tables.seq == 1
     assert list(tmp_path.rglob("*.parquet")) == []
 
 
 def test_replay_adds_nothing(tmp_path: Path) -> None:
-    """Units that were committed are dropped, by the lane that committed them and by the next one."""
-    writer = lane(tmp_path)
+    """Units that were committed are dropped, by the shard that committed them and by the next one."""
+    writer = shard(tmp_path)
     for number in range(4):
         writer.add(unit(number))
     writer.commit()
     assert not writer.add(unit(2))
-    again = lane(tmp_path)
+    again = shard(tmp_path)
     assert [again.add(unit(number)) for number in range(5)] == [False] * 4 + [True]
     assert again.commit() == 2
     assert verify(location(str(tmp_path))).violations == ()
@@ -60,7 +60,7 @@ def test_replay_adds_nothing(tmp_path: Path) -> None:
 
 def test_large_buffer_goes_out_early(tmp_path: Path) -> None:
     """Rows do not wait for a snapshot when there are many: each early commit has a number of its own."""
-    writer = lane(tmp_path, buffer_rows=4)
+    writer = shard(tmp_path, buffer_rows=4)
     for number in range(6):
         writer.add(unit(number))
     writer.commit()
@@ -69,10 +69,10 @@ def test_large_buffer_goes_out_early(tmp_path: Path) -> None:
 
 def test_another_policy_scans_again(tmp_path: Path) -> None:
     """A unit done under one policy is not done under another; the finding stays one."""
-    first = lane(tmp_path)
+    first = shard(tmp_path)
     first.add(unit(1))
     first.commit()
-    second = lane(tmp_path, context=context(policy="other"))
+    second = shard(tmp_path, context=context(policy="other"))
     assert not second.written.is_done("unit-1")
     assert second.add(unit(1))
     assert second.commit() == 2
@@ -82,10 +82,10 @@ def test_another_policy_scans_again(tmp_path: Path) -> None:
 
 def test_failed_unit_is_tried_again(tmp_path: Path) -> None:
     """What a failed attempt found stays, is not written twice, and counts for the status of the next attempt."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, outcome="failed_retryable", code="unreadable", losses=[Loss("unreadable", "f")]))
     writer.commit()
-    again = lane(tmp_path)
+    again = shard(tmp_path)
     assert again.add(unit(1, []))
     again.commit()
     assert rows(tmp_path, "SELECT attempts, status, findings, loss_names FROM ledger_rows ORDER BY attempts") == [
@@ -93,7 +93,7 @@ def test_failed_unit_is_tried_again(tmp_path: Path) -> None:
         (2, "scanned_with_findings", 1, []),
     ]
     assert rows(tmp_path, "SELECT count(*) FROM occurrences") == [(1,)]
-    assert not lane(tmp_path).add(unit(1))
+    assert not shard(tmp_path).add(unit(1))
 
 
 class CrashError(Exception):
@@ -108,12 +108,12 @@ def test_crash_between_commits(tmp_path: Path, point: str) -> None:
         if at == point:
             raise CrashError
 
-    dying = lane(tmp_path, hook=crash)
+    dying = shard(tmp_path, hook=crash)
     for number in range(5):
         dying.add(unit(number))
     with pytest.raises(CrashError):
         dying.commit()
-    again = lane(tmp_path)
+    again = shard(tmp_path)
     for number in reversed(range(7)):
         again.add(unit(number))
         if number % 2:
@@ -126,13 +126,13 @@ def test_crash_between_commits(tmp_path: Path, point: str) -> None:
 
 @pytest.mark.parametrize("point", HOOK_POINTS)
 def test_a_commit_holds_whole_or_not_at_all(tmp_path: Path, point: str) -> None:
-    """Its first write decides. Nobody need deliver its units again: the next lane ends it, and until then it counts."""
+    """Its first write decides. Nobody need deliver its units again: the next shard ends it, and until then it counts."""
 
     def crash(at: str) -> None:
         if at == point:
             raise CrashError
 
-    dying = lane(tmp_path, hook=crash)
+    dying = shard(tmp_path, hook=crash)
     for number in range(3):
         dying.add(unit(number))
     with pytest.raises(CrashError):
@@ -143,15 +143,15 @@ def test_a_commit_holds_whole_or_not_at_all(tmp_path: Path, point: str) -> None:
     assert sorted(ledger_rows(place, ("unit_id", "findings"), "lane-00", wanted)) == held
     assert list(ledger_rows(place, ("unit_id",), "lane-00", {"target_id": "another"})) == []
     assert half_committed(place, ["lane-00", "lane-01"]) == (["lane-00"] if held and point != "after-ledger" else [])
-    assert lane(tmp_path).tables.seq == 1 + bool(held)
+    assert shard(tmp_path).tables.seq == 1 + bool(held)
     assert rows(tmp_path, "SELECT unit_id, findings FROM ledger_rows ORDER BY ALL") == held
     assert half_committed(place, ["lane-00"]) == []
     assert verify(place).violations == ()
 
 
-def test_stale_lane_is_fenced(tmp_path: Path) -> None:
-    """Of two executions on one lane, the one that did not commit last stops, and says which lane and what to do."""
-    first, second = lane(tmp_path), lane(tmp_path)
+def test_stale_shard_is_fenced(tmp_path: Path) -> None:
+    """Of two executions on one shard, the one that did not commit last stops, and says which shard and what to do."""
+    first, second = shard(tmp_path), shard(tmp_path)
     first.add(unit(1))
     second.add(unit(2))
     assert first.commit() == 1
@@ -162,7 +162,7 @@ def test_stale_lane_is_fenced(tmp_path: Path) -> None:
     assert verify(location(str(tmp_path))).violations == ()
 
 
-def committed(writer: CommitLane) -> bool:
+def committed(writer: CommitShard) -> bool:
     """Whether a commit succeeded; False where it was fenced."""
     try:
         writer.commit()
@@ -175,7 +175,7 @@ def committed(writer: CommitLane) -> bool:
 @pytest.mark.parametrize("others", [(0, 2), (0, 3)], ids=["with-findings", "clean"])
 def test_race_fences_one(tmp_path: Path, point: str, others: tuple[int, ...]) -> None:
     """The other execution may commit at any point of a commit: one of them stops, and the tables become exact."""
-    other = lane(tmp_path)
+    other = shard(tmp_path)
     for number in others:
         other.add(unit(number))
     won: list[bool] = []
@@ -184,12 +184,12 @@ def test_race_fences_one(tmp_path: Path, point: str, others: tuple[int, ...]) ->
         if at == point:
             won.append(committed(other))
 
-    racing = lane(tmp_path, hook=race)
+    racing = shard(tmp_path, hook=race)
     for number in (2, 1):
         racing.add(unit(number))
     won.append(committed(racing))
     assert sorted(won) == [False, True]
-    last = lane(tmp_path)
+    last = shard(tmp_path)
     for number in range(4):
         last.add(unit(number))
     last.commit()
@@ -198,27 +198,27 @@ def test_race_fences_one(tmp_path: Path, point: str, others: tuple[int, ...]) ->
     assert rows(tmp_path, "SELECT count(*) FROM ledger_rows") == [(4,)]
 
 
-def test_lanes_do_not_fence_each_other(tmp_path: Path) -> None:
-    """Lanes share the tables and nothing else."""
-    lanes = [lane(tmp_path, f"lane-{n:02d}") for n in range(4)]
+def test_shards_do_not_fence_each_other(tmp_path: Path) -> None:
+    """Shards share the tables and nothing else."""
+    shards = [shard(tmp_path, f"lane-{n:02d}") for n in range(4)]
     for turn in range(3):
-        for number, writer in enumerate(lanes):
+        for number, writer in enumerate(shards):
             writer.add(unit(10 * turn + number))
             assert writer.commit() == turn + 1
     assert verify(location(str(tmp_path))).violations == ()
 
 
-def _write_lane(folder: str, name: str, first: int) -> None:
-    writer = lane(Path(folder), name)
+def _write_shard(folder: str, name: str, first: int) -> None:
+    writer = shard(Path(folder), name)
     for number in range(first, first + 10):
         writer.add(unit(number))
         writer.commit()
 
 
-def test_lanes_commit_at_once(tmp_path: Path) -> None:
+def test_shards_commit_at_once(tmp_path: Path) -> None:
     """Processes that write at the same moment, tables not made yet, all succeed."""
     spawn = multiprocessing.get_context("spawn")
-    running = [spawn.Process(target=_write_lane, args=(str(tmp_path), f"lane-{n}", 100 * n)) for n in range(3)]
+    running = [spawn.Process(target=_write_shard, args=(str(tmp_path), f"lane-{n}", 100 * n)) for n in range(3)]
     for process in running:
         process.start()
     for process in running:
@@ -231,7 +231,7 @@ def test_lanes_commit_at_once(tmp_path: Path) -> None:
 def test_secret_never_reaches_the_lake(tmp_path: Path) -> None:
     """A finding that carries its secret, and a target with a password, leave no trace of either."""
     secret, password = "GSP" + "TOKEN123456Q", "pass" + "word99"
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     target = f"https://me:{password}@example.com/r.git"
     writer.add(
         unit(
@@ -255,7 +255,7 @@ def test_secret_never_reaches_the_lake(tmp_path: Path) -> None:
 
 def test_text_that_is_not_utf8_is_kept_escaped(tmp_path: Path) -> None:
     """A lone surrogate in an author's name is data."""
-    writer = lane(tmp_path)
+    writer = shard(tmp_path)
     writer.add(unit(1, [finding(1, author="J\udcfcrgen", tags=("a\udcff",))]))
     writer.commit()
     assert rows(tmp_path, "SELECT author, tags FROM occurrences") == [("J\\udcfcrgen", ["a\\udcff"])]
@@ -273,7 +273,7 @@ def test_text_that_is_not_utf8_is_kept_escaped(tmp_path: Path) -> None:
     ],
 )
 def test_a_record_must_make_sense(changes: dict[str, object]) -> None:
-    """What a lane could not write is refused where it is made."""
+    """What a shard could not write is refused where it is made."""
     with pytest.raises(MisuseError):
         unit(1, **{"findings": [], **changes})  # type: ignore[arg-type]
 
