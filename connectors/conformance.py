@@ -27,7 +27,7 @@ from typing import Any, cast
 from gossip.engine.identity import unit_id
 from gossip.engine.limits import METADATA_BYTES_MAX
 from gossip.schemas.errors import GossipError
-from gossip.schemas.protocols import Document, Opened, RememberedSource, Skip, Source
+from gossip.schemas.protocols import Document, IncrementalSource, Opened, Skip, Source
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -66,7 +66,7 @@ class World:
     credentials: tuple[str, ...] = ()
     """Texts that must not be in anything but requests."""
     remembered: bool = True
-    """Whether the source is a RememberedSource."""
+    """Whether the source is a IncrementalSource."""
     extras: dict[str, Any] = field(default_factory=dict)
     """Whatever a fixture wants to keep alive."""
 
@@ -108,7 +108,7 @@ def contents(source: Source, units: Iterable[ScanUnit]) -> list[tuple[bytes | No
 
 def ids(source: Source, units: Iterable[ScanUnit]) -> list[str]:
     """The ids under which units are remembered."""
-    remembered = cast("RememberedSource", source)
+    remembered = cast("IncrementalSource", source)
     return [unit_id(_ITEM, unit.kind, remembered.content_key(unit)).hex() for unit in units]
 
 
@@ -129,7 +129,7 @@ class SourceContract:
         first = list(world.source().plan())
         assert list(world.source().plan()) == first
         if world.remembered:
-            source = cast("RememberedSource", world.source())
+            source = cast("IncrementalSource", world.source())
             assert list(source.fresh().plan()) == first
 
     def test_a_unit_is_read_anywhere(self, world: World) -> None:
@@ -212,14 +212,14 @@ class SourceContract:
             return
         source = world.source()
         units = [
-            unit for unit in cast("RememberedSource", source).plan_beyond(frozenset()) if isinstance(unit, ScanUnit)
+            unit for unit in cast("IncrementalSource", source).plan_beyond(frozenset()) if isinstance(unit, ScanUnit)
         ]
         names = ids(source, units)
         assert len(set(names)) == len(names), "two units of one id: one of them would never be scanned"
         whole = contents(source, units)
         for done in sorted({len(units) * part // RESUMED_MAX for part in range(RESUMED_MAX + 1)}):
             known = {*names[:done], "0" * 64, "corrupted"}
-            again = cast("RememberedSource", world.source())
+            again = cast("IncrementalSource", world.source())
             items = list(again.plan_beyond(frozenset()))
             assert isinstance(items[-1], PlanReport)
             later = [unit for unit in items if isinstance(unit, ScanUnit)]
@@ -230,12 +230,12 @@ class SourceContract:
         """What was changed is in the units that are new, and the fingerprint tells that there are some."""
         if world.change is None or not world.remembered:
             return
-        source = cast("RememberedSource", world.source())
+        source = cast("IncrementalSource", world.source())
         before = source.fingerprint()
-        assert cast("RememberedSource", world.source()).fingerprint() == before
+        assert cast("IncrementalSource", world.source()).fingerprint() == before
         known = set(ids(source, planned(source)[0]))
         path = world.change()
-        later = cast("RememberedSource", world.source())
+        later = cast("IncrementalSource", world.source())
         assert later.fingerprint() != before
         units = [unit for unit in later.plan_beyond(frozenset()) if isinstance(unit, ScanUnit)]
         new = [unit for unit, name in zip(units, ids(later, units), strict=True) if name not in known]

@@ -13,7 +13,7 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import KeyedStream, StatefulBatchLogic
 
-from gossip.engine.memory.records import missing_in
+from gossip.engine.incremental.records import missing_in
 from gossip.operators.emit import Results
 from gossip.operators.resolve import Gathered, Sighted, resolve, resolve_units
 from gossip.operators.rounds import Rounds

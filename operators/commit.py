@@ -1,4 +1,4 @@
-"""What a remembered scan adds before the writer: results of a target go through its commit shard.
+"""What an incremental scan adds before the writer: results of a target go through its commit shard.
 
 A finding is reported after it is durable. All shards of a machine lie on one worker and commit together: about once a
 second while there is something to commit, less often where commits are slow, and in the end.
@@ -15,9 +15,9 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
-from gossip.engine.memory.head import presence, unanswered
-from gossip.engine.memory.order import TargetProgress
-from gossip.engine.memory.records import shard_of
+from gossip.engine.incremental.head import presence, unanswered
+from gossip.engine.incremental.order import TargetProgress
+from gossip.engine.incremental.records import shard_of
 from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
 from gossip.operators.rounds import Rounds

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
-from gossip.schemas.protocols import RememberedSource
+from gossip.schemas.protocols import IncrementalSource
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -38,14 +38,14 @@ def _plan(worker: Worker, target: int) -> Iterator[Planned]:
     source = worker.tools.source(target)
     if worker.memory is None:
         return source.plan()
-    from gossip.engine.memory.plan import remembered_plan
+    from gossip.engine.incremental.plan import incremental_plan
 
-    return remembered_plan(cast("RememberedSource", source), worker.tools.records(target), known(worker, target))
+    return incremental_plan(cast("IncrementalSource", source), worker.tools.records(target), known(worker, target))
 
 
 def known(worker: Worker, target: int) -> LedgerState:
-    """What the ledger says of a target of a remembered scan. Raises errors of the storage."""
-    from gossip.engine.memory.records import shard_of
+    """What the ledger says of a target of an incremental scan. Raises errors of the storage."""
+    from gossip.engine.incremental.records import shard_of
 
     assert worker.memory is not None
     recalled = worker.recalled.pop(target, None)

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from gossip.engine.memory.order import ending
-from gossip.engine.memory.records import missing_in, placed_record
+from gossip.engine.incremental.order import ending
+from gossip.engine.incremental.records import missing_in, placed_record
 from gossip.operators.worker import Tools
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
@@ -63,7 +63,7 @@ def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterat
 
 
 def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> list[Result | Mark]:
-    """The same for a remembered scan: a result for every unit, one for the history, and one that says that the target
+    """The same for an incremental scan: a result for every unit, one for the history, and one that says that the target
     is complete, if it is.
     """
     before = tools.detector.suppressed.copy()

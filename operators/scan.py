@@ -22,7 +22,7 @@ def scan(step_id: str, up: Stream[ScanUnit], worker: Worker) -> Stream[UnitResul
 
 
 def _scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
-    """The result of a unit; in a remembered scan, with its record, and perhaps from an earlier run."""
+    """The result of a unit; in an incremental scan, with its record, and perhaps from an earlier run."""
     memory, started = worker.memory, worker.clock()
     if memory is None:
         return scan_unit(worker.tools, unit)

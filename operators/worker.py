@@ -17,11 +17,11 @@ from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
-from gossip.schemas.protocols import Head, HistorySource, RememberedSource, Source, SourceFactory
+from gossip.schemas.protocols import Head, HistorySource, IncrementalSource, Source, SourceFactory
 from gossip.schemas.units import Place, Target
 
 if TYPE_CHECKING:
-    from gossip.engine.memory.records import Records
+    from gossip.engine.incremental.records import Records
     from gossip.operators.rounds import Rounds
     from gossip.operators.spread import Spread, WorkQueue
     from gossip.operators.turns import Turns
@@ -114,7 +114,7 @@ class Worker:
     def head(self, target: int) -> Head | None:
         """A target as it is now; None where that cannot be known, or nothing is remembered of it."""
         try:
-            return cast("RememberedSource", self.tools.source(target)).head()
+            return cast("IncrementalSource", self.tools.source(target)).head()
         except (GossipError, OSError):
             return None
 
@@ -218,7 +218,7 @@ class Tools:
 
     def records(self, target: int) -> Records:
         """What makes the ledger's rows of a target."""
-        from gossip.engine.memory.records import Records
+        from gossip.engine.incremental.records import Records
 
         return Records(self.name(target), self.item(target))
 

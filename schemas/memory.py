@@ -1,4 +1,4 @@
-"""What a remembered scan asks of its memory, and what it is told."""
+"""What an incremental scan asks of its memory, and what it is told."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class News(NamedTuple):
 
 
 class Shard(Protocol):
-    """Commits what a remembered scan did, exactly once. Errors of ours end the run."""
+    """Commits what an incremental scan did, exactly once. Errors of ours end the run."""
 
     def add(self, record: UnitRecord) -> News | None:
         """Take a unit: what nobody was told of and nobody has decided on. None where the unit is done already."""
@@ -101,7 +101,7 @@ class PendingResults(Protocol):
 
 
 class Memory(Protocol):
-    """Where a remembered scan looks up and keeps what was done. Any process may have its own."""
+    """Where an incremental scan looks up and keeps what was done. Any process may have its own."""
 
     shards: int
     """Fixed for the life of a state."""

@@ -158,10 +158,10 @@ class Reporter(Protocol):
         """Give the output up: a file that is not streamed stays as it was before the run. Never raises."""
 
 
-class RememberedSource(Source, Protocol):
+class IncrementalSource(Source, Protocol):
     """A source that can tell what it has given before."""
 
-    def fresh(self) -> RememberedSource:
+    def fresh(self) -> IncrementalSource:
         """A source of the same content, as it was when this one was opened, that has planned nothing yet."""
 
     @property

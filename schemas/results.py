@@ -44,7 +44,7 @@ class UnitResult(Result):
     redacted_matches: list[RedactedMatch] = field(default_factory=list)
     """Matches that wait for their place in a history."""
     record: UnitRecord | None = None
-    """What a remembered scan commits of the unit. Its findings are those of this result."""
+    """What an incremental scan commits of the unit. Its findings are those of this result."""
 
     def for_writer(self) -> Result:
         """What can be reported at once. The step that places redacted matches keeps this result, and its record with

@@ -94,9 +94,9 @@ class PlanReport:
     reach: str = ""
     """Digest of everything that decides which documents have a place. Empty where every document has one."""
     opening: tuple[UnitRecord, ...] = ()
-    """What a remembered scan commits before anything else of the target."""
+    """What an incremental scan commits before anything else of the target."""
     closing: tuple[UnitRecord, ...] = ()
-    """What a remembered scan commits once all of the target was scanned."""
+    """What an incremental scan commits once all of the target was scanned."""
     policy: str = ""
     """The policy of its units."""
     news: bool = False

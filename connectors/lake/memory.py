@@ -1,4 +1,4 @@
-"""The lake as the memory of scans: it reads the rows that `engine/memory` decides by, and writes what that gives."""
+"""The lake as the memory of scans: it reads the rows that `engine/incremental` decides by, and writes what that gives."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from gossip.connectors.lake.shard import CommitShard, commit_together
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.verdicts import Verdicts
 from gossip.engine.identity import match_id, tenant_id
-from gossip.engine.memory.ledger import ledger_state
-from gossip.engine.memory.policies import LedgerRow, Running, Standing, standing
-from gossip.engine.memory.records import Records
-from gossip.engine.memory.target import TargetMemory
+from gossip.engine.incremental.ledger import ledger_state
+from gossip.engine.incremental.policies import LedgerRow, Running, Standing, standing
+from gossip.engine.incremental.records import Records
+from gossip.engine.incremental.target import TargetMemory
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
 from gossip.schemas.memory import LedgerState, News, PendingResults, Shard
@@ -127,13 +127,13 @@ class LakeMemory:
             match = match_id(tenant, item, bytes.fromhex(mark), bytes.fromhex(secret))
             yield Seen._make((*place, tuple(container or ()), present, match))
 
-    def shard(self, number: int) -> RememberedShard:
+    def shard(self, number: int) -> LakeShard:
         """The shard of a number. Creates the lake where there is none."""
-        return RememberedShard(self, number)
+        return LakeShard(self, number)
 
     def commit(self, shards: Iterable[Shard]) -> None:
         """Make all that was added to some of its shards durable. Raises FencedError and errors of the storage."""
-        commit_together(cast("RememberedShard", shard).commits for shard in shards)
+        commit_together(cast("LakeShard", shard).commits for shard in shards)
         self.verdicts.end_pause()
 
     def settle(self, shards: Iterable[int] | None = None) -> None:
@@ -162,7 +162,7 @@ def shard_name(number: int) -> str:
     return f"lane-{number:04d}"
 
 
-class RememberedShard:
+class LakeShard:
     """A `Shard`: a commit shard, and what it knows of each target whose records it is given."""
 
     def __init__(self, memory: LakeMemory, number: int) -> None:

@@ -1,1 +1,1 @@
-"""The folder that a remembered scan keeps between runs. `docs/run/state.md` describes it."""
+"""The folder that an incremental scan keeps between runs. `docs/run/state.md` describes it."""

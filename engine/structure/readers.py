@@ -46,7 +46,7 @@ class Reader(NamedTuple):
             high = data.rfind(b"\n", full[1], high) + 1 or high
         match = (full[0] - low, full[1] - low), (group[0] - low, group[1] - low)
         near = min(high, full[1] + _GLANCE_BYTES)
-        found = _remembered(self, data[low:near], *match) if self.glances else []
+        found = _incremental(self, data[low:near], *match) if self.glances else []
         enough = self.glances and not (near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found))
         if not enough:
             found = _read(self, data[low:high], *match)
@@ -77,7 +77,7 @@ def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:
     ]
 
 
-_remembered = lru_cache(_GLANCES_MAX)(_read)
+_incremental = lru_cache(_GLANCES_MAX)(_read)
 
 
 READERS = {

@@ -1,4 +1,4 @@
-"""A remembered run: its state folder, its policy, its memory in the lake, and its row there."""
+"""An incremental run: its state folder, its policy, its memory in the lake, and its row there."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from gossip.engine.identity import scan_policy
-from gossip.engine.memory.rule_changes import sheet_of
+from gossip.engine.incremental.rule_changes import sheet_of
 from gossip.flows.run.keys import given_key
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id
@@ -52,7 +52,7 @@ class Session:
         from gossip.connectors.lake.memory import LakeMemory
         from gossip.connectors.state.folder import note_folders
         from gossip.connectors.state.pending import Pending
-        from gossip.engine.memory.policies import Running
+        from gossip.engine.incremental.policies import Running
 
         rules = detector.rule_set
         self._config = config

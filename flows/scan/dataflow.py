@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from bytewax import operators as op
 from bytewax.dataflow import Dataflow, Stream
 
-from gossip.engine.memory.order import plan_results
+from gossip.engine.incremental.order import plan_results
 from gossip.operators.ahead import ahead
 from gossip.operators.attribute import Incoming, attribute
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink

@@ -77,7 +77,7 @@ def flow(
         _refuse_what_would_split(typed)
     with ExitStack() as held:
         session = held.enter_context(remembering(typed, config))
-        made = _plain(config, typed) if session is None else _remembered(config, typed, session)
+        made = _plain(config, typed) if session is None else _incremental(config, typed, session)
         atexit.register(held.pop_all().close)
     return made
 
@@ -105,7 +105,7 @@ def _plain(config: ScanConfig, typed: ScanOptions) -> Dataflow:
     return build_flow(worker, lambda: DirectWriter(_report(worker, typed), owner=True))
 
 
-def _remembered(named: ScanConfig, typed: ScanOptions, session: Session) -> Dataflow:
+def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dataflow:
     config, cluster = replace(named, tenant_key=session.state.tenant_key), peers()
     detectors = detector_maker(config)
     detector = detectors()

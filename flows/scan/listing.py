@@ -31,7 +31,7 @@ class ListReporter(CollectingReporter):
     """Writes the list to standard output when the scan ends: only then is it known what comes first."""
 
     def __init__(self, targets: tuple[Target, ...], lake: Location | None, *, everything: bool) -> None:
-        """`lake`: that of a remembered scan. `everything`: all secrets, not only the first."""
+        """`lake`: that of an incremental scan. `everything`: all secrets, not only the first."""
         super().__init__(Output(None))
         self._targets = {target.name: target for target in targets}
         self._lake = lake
@@ -54,7 +54,7 @@ class ListReporter(CollectingReporter):
                 current |= {place.finding_id: place for place in reversed(_in_files(self._targets[name], found))}
                 if _sees_head(self._targets[name]) and "interrupted" not in summary.losses:
                     seen_whole.add(name)
-        # A remembered scan has seen new places only: the files may hold the same secret since long ago.
+        # An incremental scan has seen new places only: the files may hold the same secret since long ago.
         remembered = _at_head(self._lake) if self._lake is not None and len(current) < len(secrets) else {}
         for name, places in secrets.items():
             otherwise = remembered.get(name, False) if places[0].target in seen_whole else None

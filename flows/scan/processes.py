@@ -83,7 +83,7 @@ def _recall(worker: Worker) -> bool:
 
 
 def _load_libraries() -> None:
-    """What every remembered run needs later; to load is not to use."""
+    """What every incremental run needs later; to load is not to use."""
     for name in ("gossip.flows.process.cluster", "gossip.flows.scan.dataflow", "deltalake", "pyarrow"):
         import_module(name)
 

@@ -93,10 +93,10 @@ def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None 
     """Hold the state that the options name; None where they name none. Raises MisuseError."""
     if options.state is None:
         if options.lake is not None:
-            raise MisuseError("--lake is for a remembered scan: give --state DIR too")
+            raise MisuseError("--lake is for an incremental scan: give --state DIR too")
         yield None
         return
-    check_remembered(options, config)
+    check_incremental(options, config)
     from gossip.flows.run.session import Session, held_state
 
     key = config.tenant_key if options.tenant_key_file is not None else None
@@ -104,13 +104,13 @@ def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None 
         yield Session(state, to)
 
 
-def check_remembered(options: ScanOptions, config: ScanConfig) -> None:
+def check_incremental(options: ScanOptions, config: ScanConfig) -> None:
     """Raise MisuseError for what a state cannot remember."""
     assert options.state is not None
     flag = "--state" if options.share is None else "--share"
     for wrong, name in ((options.staged, "--staged"), (options.since is not None, "--since")):
         if wrong:
-            raise MisuseError(f"{flag} and {name} exclude each other: a remembered scan knows itself what is new")
+            raise MisuseError(f"{flag} and {name} exclude each other: an incremental scan knows itself what is new")
     for target in config.targets:
         if target.kind == "stdin":
             raise MisuseError(

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.report.display import counted, size_of
 from gossip.connectors.share.charter import SHARDS
 from gossip.connectors.state.folder import is_state
-from gossip.engine.memory.records import PASSING_LOSSES
+from gossip.engine.incremental.records import PASSING_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
 from gossip.flows.process.tuning import usable_cpus
@@ -23,7 +23,7 @@ from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import held_state, policy_of
 from gossip.flows.scan.dataflow import cluster_flow
 from gossip.flows.scan.outputs import check_outputs, open_outputs
-from gossip.flows.scan.settings import baseline_of, check_remembered, config_of_scan, topic_of, use_stores
+from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
 from gossip.flows.service.durations import option_seconds
@@ -63,7 +63,7 @@ def run_shared_scan(options: ScanOptions) -> int:
         own = replace(options, state=folder, no_progress=True)
         named = config_of_scan(own)
         settings.check(named.targets, "--same-paths")
-        check_remembered(own, named)
+        check_incremental(own, named)
         use_stores(named, own)
         check_outputs(named, own)
         known = baseline_of(own)

@@ -1,4 +1,4 @@
-"""A remembered run on a machine of a share: its outbox lies there, and it settles only its own shards."""
+"""An incremental run on a machine of a share: its outbox lies there, and it settles only its own shards."""
 
 from __future__ import annotations
 

@@ -10,8 +10,8 @@ from gossip.connectors.share.charter import folder_of
 from gossip.connectors.state.folder import has_key
 from gossip.engine.findings import item_of
 from gossip.engine.identity import scan_policy
+from gossip.engine.incremental.records import shard_of
 from gossip.engine.limits import KEY_BYTES_MAX
-from gossip.engine.memory.records import shard_of
 from gossip.flows.run.keys import given_key, open_tenant_key
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import open_source

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.git.remote.urls import Remote
     from gossip.schemas.config import ScanConfig
-    from gossip.schemas.protocols import RememberedSource
+    from gossip.schemas.protocols import IncrementalSource
     from gossip.schemas.units import Target
 
 
@@ -44,7 +44,7 @@ class Looks:
         """The target's fingerprint. Raises errors of ours, and of the system."""
         if target.index in self.remotes:
             self._mirror(target).refresh()
-        return cast("RememberedSource", open_source(target)).fingerprint()
+        return cast("IncrementalSource", open_source(target)).fingerprint()
 
     def has_mirror(self, target: Target) -> bool:
         """Whether a remote target was fetched here before."""

@@ -221,7 +221,7 @@ class Machine:
         self.workers[0].do(READ, self._take(one))
 
     def _take(self, one: Round) -> Steps:
-        """`RememberedShard`: it is opened once, and reads what the lake has of each target."""
+        """`LakeShard`: it is opened once, and reads what the lake has of each target."""
         for view in self.workers[0].views:
             yield from view.look(COMMITTER, again=one.shard not in self._opened)
             yield from view.rows(one.shard)

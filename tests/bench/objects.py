@@ -1,4 +1,4 @@
-"""A bucket of many small objects behind a slow line: seconds and memory of a first and of a second remembered scan.
+"""A bucket of many small objects behind a slow line: seconds and memory of a first and of a second incremental scan.
 
     python -m tests.bench.objects [--objects 10000] [--latency-ms 20] [--jobs 2]
 

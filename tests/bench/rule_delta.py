@@ -35,7 +35,7 @@ def rule_files(folder: Path) -> tuple[Path, Path]:
 
 
 def cpu_seconds(state: Path, rules: Path, target: str) -> float:
-    """User and system time of one remembered scan in one process."""
+    """User and system time of one incremental scan in one process."""
     before = os.times()
     line = [
         sys.executable,

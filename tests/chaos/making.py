@@ -49,7 +49,7 @@ def make_targets(folder: Path) -> list[str]:
 
 
 def start(state: Path, rules: str, targets: list[str], jobs: int, *more: str, **env: str) -> Process:
-    """Start a remembered scan under the driver, in a session of its own."""
+    """Start an incremental scan under the driver, in a session of its own."""
     line = [
         "scan",
         "-q",
@@ -74,7 +74,7 @@ def ended(process: Process) -> Ran:
 
 
 def run(state: Path, rules: str, targets: list[str], jobs: int, *more: str, **env: str) -> Ran:
-    """A remembered scan from start to end."""
+    """An incremental scan from start to end."""
     return ended(start(state, rules, targets, jobs, *more, **env))
 
 

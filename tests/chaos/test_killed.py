@@ -1,4 +1,4 @@
-"""Remembered scans that are killed, in whatever way, end with the tables of one that was left alone."""
+"""Incremental scans that are killed, in whatever way, end with the tables of one that was left alone."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Repositories that change between remembered scans, and during one: afterwards the lake has what fresh scans find.
+"""Repositories that change between incremental scans, and during one: afterwards the lake has what fresh scans find.
 
 Whole tables are compared: every occurrence of the lake with those that fresh scans reported, each once.
 """
@@ -43,7 +43,7 @@ class Case:
         return scan("--rules", str(self.rules), "--tenant-key-file", str(self._key), *options, self.target)
 
     def scan(self, *options: str, **env: str) -> Ran:
-        """A remembered scan."""
+        """An incremental scan."""
         return run(self.state, str(self.rules), [self.target], 1, *options, **env)
 
     def delete(self, ref: str) -> None:

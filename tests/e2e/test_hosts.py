@@ -219,7 +219,7 @@ def test_one_process_needs_only_its_state(hosts: Hosts, scanned: Any, workers: s
         ({"key": ""}, "several processes need tenant_key_file= or GOSSIP_TENANT_KEY"),
         ({"output": None}, "several processes need output="),
         ({"output": "-"}, "several processes need output="),
-        ({"state": None}, "--lake is for a remembered scan"),
+        ({"state": None}, "--lake is for an incremental scan"),
         ({"tenant_key": bytes(32)}, "tenant_key= goes without state="),
         ({"mode": "staged"}, "--staged"),
     ],

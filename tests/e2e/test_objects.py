@@ -111,7 +111,7 @@ def test_ten_seconds_of_503_now_and_then(
 
 
 def test_faults_that_stay(through: tuple[Plan, Callable[..., Ran]], tmp_path: Path) -> None:
-    """Lost are those objects alone; the next remembered scan has them: it reads their units, and no other one."""
+    """Lost are those objects alone; the next incremental scan has them: it reads their units, and no other one."""
     plan, run = through
     bad = ("/03.txt", "/large.log")
     plan.fault = lambda _method, path, _times: Fault("status") if path.endswith(bad) else None

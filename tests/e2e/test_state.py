@@ -1,4 +1,4 @@
-"""Remembered scans: what they find in the end is what a scan that remembers nothing finds, and nothing is read twice."""
+"""Incremental scans: what they find in the end is what a scan that remembers nothing finds, and nothing is read twice."""
 
 from __future__ import annotations
 

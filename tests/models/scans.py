@@ -1,4 +1,4 @@
-"""One remembered scan of one target, as its shard and commit step see it, over tables that are values.
+"""One incremental scan of one target, as its shard and commit step see it, over tables that are values.
 
 What runs is the program's own: the planner that drops what the ledger has, the records that open and close a policy,
 the commit step, its shard, and what the lake says to all of them. Made up are only the content and what rules find in
@@ -15,11 +15,11 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.lake.memory import LakeMemory
-from gossip.engine.memory.order import plan_results
-from gossip.engine.memory.plan import remembered_plan
-from gossip.engine.memory.policies import Running
-from gossip.engine.memory.records import Records
-from gossip.engine.memory.rule_changes import sheet_of
+from gossip.engine.incremental.order import plan_results
+from gossip.engine.incremental.plan import incremental_plan
+from gossip.engine.incremental.policies import Running
+from gossip.engine.incremental.records import Records
+from gossip.engine.incremental.rule_changes import sheet_of
 from gossip.engine.rules.loader import load_file
 from gossip.operators import attribute, commit
 from gossip.schemas.ledger import ShardContext
@@ -82,7 +82,7 @@ def places(scan: Scan) -> list[str]:
 
 
 class _Source:
-    """A `RememberedSource` and its `Head`: content that lies there as a scan says."""
+    """A `IncrementalSource` and its `Head`: content that lies there as a scan says."""
 
     commit = author = email = date = ""
 
@@ -148,7 +148,7 @@ def run(scan: Scan, library: Library) -> None:
     context = ShardContext("default", digest("policy", scan.rules), digest(scan.rules), "run")
     memory = LakeMemory(library.place, context, 1, SimpleNamespace(drop=lambda _unit: None), running=running)
     tools = _Tools(scan)
-    plan = list(remembered_plan(tools.source(0), tools.records(0), memory.known(ITEM.hex(), 0)))  # type: ignore[arg-type]
+    plan = list(incremental_plan(tools.source(0), tools.records(0), memory.known(ITEM.hex(), 0)))  # type: ignore[arg-type]
     logic = commit.CommitLogic(memory, lambda _target: tools.source(0), clock=lambda: START)  # type: ignore[arg-type]
     for results in _results(scan, tools, plan):
         logic.on_batch(results)

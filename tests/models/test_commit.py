@@ -16,8 +16,8 @@ from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.shard import CommitShard
 from gossip.connectors.lake.table import LakeTable
-from gossip.engine.memory.order import TargetProgress
-from gossip.engine.memory.target import TargetMemory
+from gossip.engine.incremental.order import TargetProgress
+from gossip.engine.incremental.target import TargetMemory
 from gossip.operators import attribute
 from gossip.operators.commit import CommitLogic
 from gossip.schemas.ledger import KIND_HEAD

@@ -89,7 +89,7 @@ def rule_file(folder: Path, names: set[str], allow: str) -> Path:
 
 
 def scan(folder: Path, state: str, rules: Path, crash: int = 0) -> None:
-    """A remembered scan of both targets in this process."""
+    """An incremental scan of both targets in this process."""
     key = folder / "key"
     key.write_text("5a" * 32)
     line = ["scan", "-q", "-j", "1", "--rules", str(rules), "--state", str(folder / state)]

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
     from gossip.schemas.finding import Finding
-    from gossip.schemas.protocols import RememberedSource, Source
+    from gossip.schemas.protocols import IncrementalSource, Source
     from gossip.schemas.results import Result
     from gossip.schemas.summary import Summary
     from gossip.schemas.units import Target
@@ -167,7 +167,7 @@ class Execution:
 
     def look(self, target: Target) -> bytes:
         """As a watch does, though nobody waits for it."""
-        return cast("RememberedSource", self.open_source(target)).fingerprint()
+        return cast("IncrementalSource", self.open_source(target)).fingerprint()
 
     def source(self, seat: Seat) -> Any:
         """Where the flow begins."""

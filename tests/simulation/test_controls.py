@@ -15,10 +15,10 @@ from gossip.connectors.lake import shard, written
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.memory import LakeMemory
 from gossip.connectors.lake.written import Written
-from gossip.engine.memory import plan, retractions
-from gossip.engine.memory.decision import Decided, Decision
-from gossip.engine.memory.head import HeadVersion
-from gossip.engine.memory.target import TargetMemory
+from gossip.engine.incremental import plan, retractions
+from gossip.engine.incremental.decision import Decided, Decision
+from gossip.engine.incremental.head import HeadVersion
+from gossip.engine.incremental.target import TargetMemory
 from gossip.operators import commit
 from gossip.operators.planners import Planner
 from gossip.schemas.tables import LEDGER

@@ -34,7 +34,7 @@ class Plan:
         self._target = target
         self._store = store
         self._workdir = workdir
-        self._remembered = remembered
+        self._incremental = remembered
         self._units = self._histories = self._bytes = 0
 
     def pack(self, number: int) -> Iterator[ScanUnit]:
@@ -67,7 +67,7 @@ class Plan:
 
     def files(self, paths: Iterable[bytes]) -> Iterator[ScanUnit]:
         """Units of files of the checkout."""
-        for payload, size in batched(self._sized(paths), remembered=self._remembered):
+        for payload, size in batched(self._sized(paths), remembered=self._incremental):
             yield self._unit("files", payload, size)
 
     def history(self, graph: Graph, files: tuple[tuple[bytes, bytes], ...]) -> Iterator[HistoryUnit]:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from gossip.engine.identity import unit_id
-from gossip.engine.memory.decision import Decided, Decision, decide
+from gossip.engine.incremental.decision import Decided, Decision, decide
 from gossip.schemas.memory import Failure, LedgerState
 from gossip.schemas.summary import Loss
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gossip.connectors.objects.source import ObjectSource
-from gossip.engine.memory.head import HeadVersion
+from gossip.engine.incremental.head import HeadVersion
 from gossip.schemas.units import Target
 
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from gossip.engine.memory.ledger import last_end
-from gossip.engine.memory.news import COLUMNS, PLACE_COLUMNS, StoredPlace, TargetNews
-from gossip.engine.memory.policies import LedgerRow, Standing
-from gossip.engine.memory.records import Records
-from gossip.engine.memory.retractions import RULE_COLUMNS, change_marks
+from gossip.engine.incremental.ledger import last_end
+from gossip.engine.incremental.news import COLUMNS, PLACE_COLUMNS, StoredPlace, TargetNews
+from gossip.engine.incremental.policies import LedgerRow, Standing
+from gossip.engine.incremental.records import Records
+from gossip.engine.incremental.retractions import RULE_COLUMNS, change_marks
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.tables import KIND_FOUND

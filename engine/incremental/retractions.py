@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any
 
-from gossip.engine.memory.policies import Standing
-from gossip.engine.memory.records import Records
+from gossip.engine.incremental.policies import Standing
+from gossip.engine.incremental.records import Records
 from gossip.schemas.ledger import KIND_CHANGE, KIND_RULES, Event, UnitRecord
 from gossip.schemas.tables import KIND_FOUND, KIND_RESTORED, KIND_RETRACTED
 

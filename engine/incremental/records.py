@@ -1,4 +1,4 @@
-"""The rows that a remembered scan gives the ledger. Every record of a scan is made here."""
+"""The rows that an incremental scan gives the ledger. Every record of a scan is made here."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from gossip.engine.identity import unit_id
-from gossip.engine.memory.decision import for_reach
+from gossip.engine.incremental.decision import for_reach
 from gossip.schemas.ledger import KIND_COVERED, KIND_WALK, Outcome, UnitRecord, coverage_text
 from gossip.schemas.results import Result, UnitResult
 from gossip.schemas.summary import Loss

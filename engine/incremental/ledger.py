@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from gossip.engine.memory.policies import LedgerRow, Standing
+from gossip.engine.incremental.policies import LedgerRow, Standing
 from gossip.schemas.ledger import KIND_COVERED, KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, Status, read_coverage
 from gossip.schemas.memory import Failure, LedgerState
 

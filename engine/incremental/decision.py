@@ -13,7 +13,7 @@ from gossip.schemas.summary import PARKED, Loss
 
 
 class Decision(Enum):
-    """What a remembered scan does with a unit."""
+    """What an incremental scan does with a unit."""
 
     SCAN = auto()
     SCAN_SOME_RULES = auto()

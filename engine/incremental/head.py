@@ -10,7 +10,7 @@ from blake3 import blake3
 
 from gossip.schemas.errors import GossipError
 from gossip.schemas.ledger import Event
-from gossip.schemas.protocols import Head, RememberedSource, Seen
+from gossip.schemas.protocols import Head, IncrementalSource, Seen
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import ScanUnit
 
@@ -18,7 +18,7 @@ from gossip.schemas.units import ScanUnit
 class HeadVersion:
     """What a target was when it was planned: if it is the same again, nothing has come or gone."""
 
-    def __init__(self, source: RememberedSource) -> None:
+    def __init__(self, source: IncrementalSource) -> None:
         self._head: Head | None = None
         with suppress(GossipError, OSError):  # a loss of the plan
             self._head = source.head()

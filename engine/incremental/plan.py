@@ -1,4 +1,4 @@
-"""The plan of a remembered scan: a target's units with their ids, less those that need no scan, between its marks.
+"""The plan of an incremental scan: a target's units with their ids, less those that need no scan, between its marks.
 
 Nothing is kept between runs but by the lake. A run plans every target anew, in the same order and with the same ids,
 drops what the ledger has, and scans the rest; so it does not matter when the last run ended, nor how, nor on how many
@@ -11,19 +11,19 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from gossip.engine.identity import unit_id
-from gossip.engine.memory.decision import Decision, decide
-from gossip.engine.memory.head import HeadVersion
-from gossip.engine.memory.records import Records
+from gossip.engine.incremental.decision import Decision, decide
+from gossip.engine.incremental.head import HeadVersion
+from gossip.engine.incremental.records import Records
 from gossip.schemas.ledger import KIND_HEAD, KIND_RULES
 from gossip.schemas.memory import LedgerState
-from gossip.schemas.protocols import RememberedSource
+from gossip.schemas.protocols import IncrementalSource
 from gossip.schemas.rows import loss_of
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 
-def remembered_plan(
-    source: RememberedSource, records: Records, state: LedgerState
+def incremental_plan(
+    source: IncrementalSource, records: Records, state: LedgerState
 ) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
     """The source's plan, given what the ledger says of its target. Raises what the source raises."""
     covered, known = _coverage(source, state)
@@ -49,7 +49,7 @@ def remembered_plan(
             yield item
 
 
-def _coverage(source: RememberedSource, state: LedgerState) -> tuple[frozenset[str], list[Loss]]:
+def _coverage(source: IncrementalSource, state: LedgerState) -> tuple[frozenset[str], list[Loss]]:
     """The tips whose history need not be planned, and what is lost in that history."""
     if not state.covered or (state.missing and source.outdated(state.covered, [name for name, _ in state.missing])):
         return frozenset(), []  # what is missing, or has come back, is known by walking everything
@@ -59,7 +59,7 @@ def _coverage(source: RememberedSource, state: LedgerState) -> tuple[frozenset[s
 
 
 def _named(
-    source: RememberedSource, item_id: bytes, state: LedgerState, covered: frozenset[str]
+    source: IncrementalSource, item_id: bytes, state: LedgerState, covered: frozenset[str]
 ) -> Iterator[tuple[ScanUnit | HistoryUnit | PlanReport, bool]]:
     """The source's plan with the ids of its units; with each, whether the earlier rules have seen all its content."""
 
@@ -76,7 +76,7 @@ def _named(
             yield unit, added is not None and unit.kind != "files"
 
 
-def _added(source: RememberedSource, base: LedgerState | None) -> list[ScanUnit] | None:
+def _added(source: IncrementalSource, base: LedgerState | None) -> list[ScanUnit] | None:
     """Units added to a history since its last complete scan under the earlier rules; None if there was none."""
     if base is None or not base.covered or base.missing or any(failure.permanent for failure in base.failed.values()):
         return None

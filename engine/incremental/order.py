@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gossip.engine.memory.records import PASSING_LOSSES
+from gossip.engine.incremental.records import PASSING_LOSSES
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
 from gossip.schemas.units import PlanReport

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.identity import scan_policy
-from gossip.engine.memory.rule_changes import Sheet, names_of, read_sheet, to_run_again
+from gossip.engine.incremental.rule_changes import Sheet, names_of, read_sheet, to_run_again
 from gossip.schemas.ledger import KIND_HEAD, KIND_RULES, ShardContext
 
 if TYPE_CHECKING:

@@ -1,0 +1,1 @@
+"""What an incremental scan decides and records. Pure: the lake reads and writes, operators carry."""

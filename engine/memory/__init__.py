@@ -1,1 +1,0 @@
-"""What a remembered scan decides and records. Pure: the lake reads and writes, operators carry."""
