@@ -188,6 +188,6 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         progress = self._progress.pop(target)
         if self._rounds is None:
             return
-        if progress.target_id and target not in self._rounds.twins:
+        if progress.target_id and target not in self._rounds.clones:
             self._shard_of(progress.target_id).forget(progress.target_id)
         self._rounds.end(target, lost=progress.lost)

@@ -13,11 +13,11 @@ from gossip.operators.shared import shared_counters
 class Rounds:
     """Counters in memory that forked processes share: each cell has one writer, and is read and written whole.
 
-    Make it before the processes are forked. `twins`: targets that are the same thing as another one.
+    Make it before the processes are forked. `clones`: targets that are the same thing as another one.
     """
 
-    def __init__(self, targets: int, twins: frozenset[int] = frozenset()) -> None:
-        self.twins = twins
+    def __init__(self, targets: int, clones: frozenset[int] = frozenset()) -> None:
+        self.clones = clones
         self._begun, self._scanned, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(5))
         self._stop = shared_counters(1)
 

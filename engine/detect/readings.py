@@ -31,7 +31,7 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
     for match in read:
         by_secret.setdefault(_bare(match.secret), []).append(match)
 
-    def twins(plain: Match) -> Iterator[Match]:
+    def counterparts(plain: Match) -> Iterator[Match]:
         yield from by_secret.get(_bare(plain.secret), ())
         for match in read[bisect_left(starts, plain.full_start) : bisect_left(starts, plain.full_end)]:
             if match.end <= plain.full_end:
@@ -41,7 +41,7 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
         id(worse)
         for plain in found
         if id(plain) not in extracted
-        for match in twins(plain)
+        for match in counterparts(plain)
         if (worse := _worse(plain, match, generic)) is not None
     }
     seen: set[tuple[int, bytes, int]] = set()

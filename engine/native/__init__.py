@@ -1,8 +1,8 @@
-"""The C of the engine, and how a function is given a twin in C."""
+"""The C of the engine, and how a function is given a C implementation."""
 
-from gossip.engine.native.twins import IN_PYTHON, VARIABLE, extension, twin
+from gossip.engine.native.extensions import IN_PYTHON, VARIABLE, c_implementation, extension
 
-__all__ = ["ENGINE", "IN_PYTHON", "VARIABLE", "extension", "in_c", "twin"]
+__all__ = ["ENGINE", "IN_PYTHON", "VARIABLE", "c_implementation", "extension", "in_c"]
 
 ENGINE = "gossip.engine.native._engine"
-in_c = twin(ENGINE)
+in_c = c_implementation(ENGINE)

@@ -1,4 +1,4 @@
-/* The lines in which rules with a scorer are confirmed. Twins: detect/lines.py. */
+/* The lines in which rules with a scorer are confirmed. C implementations: detect/lines.py. */
 
 #include "engine.h"
 

@@ -1,4 +1,4 @@
-/* The module `_engine`: the list of its functions. Each has a twin of the same name in Python, which says what it does. */
+/* The module `_engine`: the list of its functions. Each has a C implementation of the same name in Python, which says what it does. */
 
 #include "engine.h"
 

@@ -1,4 +1,4 @@
-/* The hits of a document. Twin: detect/search.py. */
+/* The hits of a document. C implementation: detect/search.py. */
 
 #include "engine.h"
 

@@ -32,7 +32,7 @@ from gossip.flows.service.loop import Service
 from gossip.flows.share.machine import Machine
 from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
-from gossip.flows.targets.looks import Looks, twins
+from gossip.flows.targets.looks import Looks, clones
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
 from gossip.flows.targets.sources import open_source
 from gossip.operators.rounds import Rounds
@@ -139,7 +139,7 @@ class SharedScan(Service):
         """Run a cluster; another one follows only after a failure."""
         looks, detector, machine = self._looks, self._detector, self._machine
         config, processes = looks.config, self._options.jobs or usable_cpus()
-        rounds = Rounds(len(config.targets), twins(config.targets, looks.remotes))
+        rounds = Rounds(len(config.targets), clones(config.targets, looks.remotes))
         first_look = partial(build_first_look, config, detector)
         worker = Worker(
             config, open_source, lambda: detector, self._session.memory, first_look, rounds=rounds, look=looks

@@ -65,7 +65,7 @@ class Looks:
         return Mirror(self.remotes[target.index], self._folder, RefSelection.of(target))
 
 
-def twins(targets: Iterable[Target], remotes: Mapping[int, Remote]) -> frozenset[int]:
+def clones(targets: Iterable[Target], remotes: Mapping[int, Remote]) -> frozenset[int]:
     """Targets that share their identity with another one: clones of one repository."""
     from gossip.schemas.errors import GossipError
 

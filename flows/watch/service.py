@@ -29,7 +29,7 @@ from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
 from gossip.flows.share.machine import Machine
 from gossip.flows.share.session import WATCH, SharedSession
-from gossip.flows.targets.looks import Looks, twins
+from gossip.flows.targets.looks import Looks, clones
 from gossip.flows.targets.sources import open_source
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.push_events import follow_pushes
@@ -118,7 +118,7 @@ class Watch(Service):
         session.begin(config, detector)
         session.send_rest()
         session.pending.clear_others()
-        rounds = Rounds(len(config.targets), twins(config.targets, settings.remotes))
+        rounds = Rounds(len(config.targets), clones(config.targets, settings.remotes))
         commits, first_look = CommitClock(self._processes), partial(build_first_look, config, detector)
         worker = Worker(
             config,

@@ -1,4 +1,4 @@
-"""Calls of the engine's twins, made of any bytes, and what their answers must be."""
+"""Calls of the engine's C implementations, made of any bytes, and what their answers must be."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def whole(text: bytes) -> array[int]:
 
 
 def answers(function: Callable[..., Any], *arguments: Any) -> Any:
-    """What a function and its twin in Python return, or the kind of their error: it must be the same."""
+    """What a function and its C implementation in Python return, or the kind of their error: it must be the same."""
     both = []
     for each in (function, IN_PYTHON[ENGINE, function.__name__]):
         try:

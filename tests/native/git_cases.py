@@ -19,7 +19,7 @@ from typing import Any
 from gossip.connectors.git.history.walk import History, Walker, introduce
 from gossip.connectors.git.native import GIT
 from gossip.connectors.git.objects.store import ObjectStore
-from gossip.connectors.git.packs import plan  # noqa: F401 - with the modules above, all that have twins
+from gossip.connectors.git.packs import plan  # noqa: F401 - with the modules above, all that have C implementations
 from gossip.connectors.git.packs.headers import NONE
 from gossip.engine.native import IN_PYTHON, extension
 from gossip.schemas.errors import PermanentError
@@ -152,7 +152,7 @@ def _entry(draw: Random) -> bytes:
 
 @dataclass(frozen=True)
 class Case:
-    """How one twin is called."""
+    """How one C implementation is called."""
 
     sound: Callable[[Random], bytes]
     calls: Callable[[bytes], list[tuple[Any, ...]]]
@@ -171,7 +171,7 @@ CASES = {
 
 
 def compare(name: str, data: bytes) -> None:
-    """Both twins give the same, and leave the same in their arguments."""
+    """Both C implementations give the same, and leave the same in their arguments."""
     for arguments in CASES[name].calls(data):
         ours, theirs = copy.deepcopy(arguments), copy.deepcopy(arguments)
         assert (getattr(BUILT, name)(*ours), ours) == (IN_PYTHON[GIT, name](*theirs), theirs)

@@ -1,4 +1,4 @@
-"""The engine's twins in C against the functions in Python, and against a search of every byte."""
+"""The engine's C implementation against the functions in Python, and against a search of every byte."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ def damaged(draw: Random, data: bytes) -> Iterator[bytes]:
 
 
 def test_all_of_the_extension_is_compared() -> None:
-    """Each function has a twin and a case, and so has each method of its one class."""
+    """Each function has a C implementation and a case, and so has each method of its one class."""
     assert BUILT is not None
     assert sorted(name for module, name in IN_PYTHON if module == GIT) == sorted(CASES)
     assert {name for name in vars(BUILT) if not name.startswith("_")} == {*CASES, "Shortcut"}

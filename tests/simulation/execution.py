@@ -95,7 +95,7 @@ class Seat:
         """The parent does that."""
 
 
-def _twins(targets: tuple[Target, ...]) -> frozenset[int]:
+def _clones(targets: tuple[Target, ...]) -> frozenset[int]:
     """Targets that are the same place as another one."""
     places = [target.location for target in targets]
     return frozenset(target.index for target in targets if places.count(target.location) > 1)
@@ -134,7 +134,7 @@ class Execution:
         topic: EventTopic | None = None,
     ) -> None:
         self.rules = scan.rules
-        self.rounds = Rounds(len(targets), _twins(targets)) if scan.watch else None
+        self.rounds = Rounds(len(targets), _clones(targets)) if scan.watch else None
         self.draw = Random(scan.seed)
         self.targets = targets
         self.clock = clock

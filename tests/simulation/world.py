@@ -55,7 +55,7 @@ class World:
         places = {"b": lambda n: Bucket(self._draw, n), "r": lambda n: Forge(f"{self._folder}-git", n)}
         self._places: list[Any] = []
         for number, kind in enumerate(scenario.targets):
-            self._places.append(Twin(self._places[0], number) if kind == "t" else places[kind](number))
+            self._places.append(Clone(self._places[0], number) if kind == "t" else places[kind](number))
         self._targets = tuple(place.target for place in self._places)
         self._unparked: dict[str, int] = {}
         self._zombies: list[Execution] = []
@@ -220,7 +220,7 @@ class World:
         if left := {mark for held in found.values() for mark in held.marks} - marks:
             raise Violation("rules", f"{len(left)} rules do not run, and what they found holds")
         for place in self._places:
-            if isinstance(place, Twin):
+            if isinstance(place, Clone):
                 continue  # whichever name came first has what was found
             mine = {
                 name: held for name, held in found.items() if held.target.removesuffix("-twin") == place.target.name
@@ -240,7 +240,7 @@ class World:
                 raise Violation("head", f"{place.target.name}: of {len(wrong)} it is not known whether they are there")
 
 
-class Twin:
+class Clone:
     """The same place once more, under another name: as clones of one repository are."""
 
     def __init__(self, place: Bucket | Forge, number: int) -> None:

@@ -1,4 +1,4 @@
-/* The head of a commit. Twin: history/graph.py. */
+/* The head of a commit. C implementation: history/graph.py. */
 
 #include "git.h"
 

@@ -1,4 +1,4 @@
-/* Deltas (https://git-scm.com/docs/pack-format#_deltified_representation). Twins: packs/delta.py. */
+/* Deltas (https://git-scm.com/docs/pack-format#_deltified_representation). C implementations: packs/delta.py. */
 
 #include "git.h"
 
@@ -33,7 +33,7 @@ static inline bool read_copy(Delta *delta, uint8_t op, uint64_t *source, uint64_
     return true;
 }
 
-/* As in the twin, a last instruction that reaches too far is passed over. */
+/* As in the C implementation, a last instruction that reaches too far is passed over. */
 static bool follow(Delta delta, const uint8_t *base, size_t base_size, uint8_t *out, size_t size) {
     size_t left = size;
     while (delta.at < delta.end) {

@@ -1,4 +1,4 @@
-/* The module `_git`. Each function has a twin of the same name in Python, which says what it does; so does
+/* The module `_git`. Each function has a C implementation of the same name in Python, which says what it does; so does
  * objects/shortcut.py of its one class. */
 
 #include "git.h"

@@ -1,4 +1,4 @@
-/* Entries of packs (https://git-scm.com/docs/pack-format). Twins: packs/{pack,layout,headers,plan}.py. */
+/* Entries of packs (https://git-scm.com/docs/pack-format). C implementations: packs/{pack,layout,headers,plan}.py. */
 
 #include "git.h"
 

@@ -1,7 +1,7 @@
 """The short way to packed objects, in C: for what is as it should be.
 
-It has no twin, for it answers nothing that the long way does not: where it has an answer, that is the one of
-`ObjectStore.read` or of the walk in Python. Of all that is damaged, unusual or elsewhere it says None, and the long
+It has no C implementation, for it answers nothing that the long way does not: where it has an answer, that is the one
+of `ObjectStore.read` or of the walk in Python. Of all that is damaged, unusual or elsewhere it says None, and the long
 way meets the reason.
 """
 

@@ -48,7 +48,7 @@ def patched(base: bytes, delta: bytes, most: int) -> bytes | None:
 
 @cache
 def _dulwich() -> ModuleType:
-    """Loaded when it is needed: with the twin in C it never is."""
+    """Loaded when it is needed: with the C implementation it never is."""
     return import_module("dulwich._pack")
 
 

@@ -145,7 +145,7 @@ def test_the_next_round_counts_anew(memory: _Memory) -> None:
         assert (rounds.running(0), rounds.lost(0)) == (False, lost)
 
 
-def test_twins_are_not_forgotten(memory: _Memory) -> None:
+def test_clones_are_not_forgotten(memory: _Memory) -> None:
     """Units of a clone may still come for the shard."""
     rounds = Rounds(2, frozenset({0, 1}))
     rounds.begin(0)

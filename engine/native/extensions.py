@@ -1,7 +1,7 @@
-"""Twins: functions that are written in Python, and once more in C.
+"""C implementations: functions that are written in Python, and once more in C.
 
-The Python function says what is meant, and runs where no compiler was at hand or `GOSSIP_NATIVE` is 0. Its twin gives
-equal results and raises equal errors; `tests/native` compares them.
+The Python function says what is meant, and runs where no compiler was at hand or `GOSSIP_NATIVE` is 0. Its C
+implementation gives equal results and raises equal errors; `tests/native` compares them.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ VARIABLE = "GOSSIP_NATIVE"
 _Function = TypeVar("_Function", bound="Callable[..., Any]")
 
 IN_PYTHON: dict[tuple[str, str], Callable[..., Any]] = {}
-"""By extension and name: the functions that have a twin, of the modules that were imported."""
+"""By extension and name: the functions that have a C implementation, of the modules that were imported."""
 
 
 @cache
@@ -34,7 +34,7 @@ def extension(name: str) -> ModuleType | None:
         return None
 
 
-def twin(name: str) -> Callable[[_Function], _Function]:
+def c_implementation(name: str) -> Callable[[_Function], _Function]:
     """Puts in the place of a function that of the same name in an extension. Arguments are given by position."""
 
     def chosen(function: _Function) -> _Function:
