@@ -72,7 +72,7 @@ def _number(text: str, default: int) -> int:
     return int(text) if text.isdecimal() and len(text) < 20 else default
 
 
-class PositionKeeper:
+class PositionStore:
     """For a stream whose findings are printed. At least once: what came after the last `store` comes again.
 
     Opens a client when it first has something to store; `close` it before the process forks.

@@ -1,4 +1,6 @@
-"""The process of a keeper: it steps the keeper, gives signs of life, and outlasts a store that is away for a while."""
+"""The process of a lease manager: it steps the lease manager, gives signs of life, and outlasts a store that is away
+for a while.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +17,7 @@ from gossip.connectors.share.machines import MachineRecord, Presence
 from gossip.connectors.share.parked import read_unparked
 from gossip.connectors.share.store import Store
 from gossip.flows.service.log import log
-from gossip.flows.share.keeper import RENEWALS, Keeper, Work
+from gossip.flows.share.lease_manager import RENEWALS, LeaseManager, Work
 from gossip.schemas.errors import GossipError, RetryableError
 
 _BUSY_SECONDS, _IDLE_SECONDS, _TROUBLE_SECONDS = 0.05, 0.2, 1.0
@@ -23,7 +25,7 @@ _BUSY_SECONDS, _IDLE_SECONDS, _TROUBLE_SECONDS = 0.05, 0.2, 1.0
 
 
 class Standing(NamedTuple):
-    """What a keeper tells its machine whenever it changes."""
+    """What a lease manager tells its machine whenever it changes."""
 
     first: bool = False
     """Of the living machines this is the first: it looks after the lake."""
@@ -35,7 +37,7 @@ class Standing(NamedTuple):
 
 
 class Closing(NamedTuple):
-    """What a machine tells its keeper when the cluster has ended."""
+    """What a machine tells its lease manager when the cluster has ended."""
 
     crashed: bool
     for_good: bool
@@ -43,7 +45,7 @@ class Closing(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A machine, as its keeper knows it."""
+    """A machine, as its lease manager knows it."""
 
     store: Store
     id: int
@@ -59,7 +61,7 @@ class Keeping:
         self._member, self._work, self._pipe = member, work, pipe
         self._presence = Presence(member.store, member.id)
         self._leases = Leases(member.store, member.id, work.lease, self._presence.now)
-        self._keeper = Keeper(self._presence.id, self._leases, work)
+        self._manager = LeaseManager(self._presence.id, self._leases, work)
         self._standing = Standing()
         self._beat_due = 0.0
         self._away: float | None = None
@@ -74,7 +76,7 @@ class Keeping:
         except GossipError as err:
             failed(err)
         closing: Closing = self._pipe.recv()
-        self._keeper.close(crashed=closing.crashed)
+        self._manager.close(crashed=closing.crashed)
         with suppress(GossipError):
             if closing.for_good and self._work.turns.once:
                 self._presence.write(replace(self._record(), left=True))
@@ -84,7 +86,7 @@ class Keeping:
     def _pause(self) -> float:
         if self._away is not None:
             return _TROUBLE_SECONDS
-        return _BUSY_SECONDS if self._keeper.busy else _IDLE_SECONDS
+        return _BUSY_SECONDS if self._manager.busy else _IDLE_SECONDS
 
     def _try_step(self) -> None:
         now = time.monotonic()
@@ -92,7 +94,7 @@ class Keeping:
             if now >= self._beat_due or self._away is not None:
                 self._beat()
                 self._beat_due = now + self._work.lease / RENEWALS
-            self._keeper.step()
+            self._manager.step()
         except RetryableError as err:
             if self._away is None:
                 self._away = now
@@ -101,27 +103,27 @@ class Keeping:
                 raise
             return
         self._away = None
-        self._tell(completed=self._keeper.completed)
-        if self._keeper.finished and self._standing.parked is None:
+        self._tell(completed=self._manager.completed)
+        if self._manager.finished and self._standing.parked is None:
             self._tell(parked=tuple(name for shard in self._work.shards for name in self._leases.parked(shard)))
             self._work.rounds.stop()
 
     def _beat(self) -> None:
-        keeper, work = self._keeper, self._work
-        keeper.renew()
+        manager, work = self._manager, self._work
+        manager.renew()
         self._presence.write(self._record())
-        keeper.living = self._presence.living(work.lease)
-        place, machines = keeper.living.index(self._presence.id), len(keeper.living)
+        manager.living = self._presence.living(work.lease)
+        place, machines = manager.living.index(self._presence.id), len(manager.living)
         self._tell(first=place == 0)
         if work.turns.once:
             return
         self._tell(unparked=read_unparked(self._member.store)[1] != self._member.unparked)
-        keeper.quota = len(work.shards) // machines + (place < len(work.shards) % machines)
+        manager.quota = len(work.shards) // machines + (place < len(work.shards) % machines)
         if place == 0:
             self._presence.forget_the_dead()
-        if (machines, keeper.quota) != self._said:
-            self._said = machines, keeper.quota
-            work.say(f"{counted(machines, 'machine')}: this one takes {keeper.quota} of {len(work.shards)} shards")
+        if (machines, manager.quota) != self._said:
+            self._said = machines, manager.quota
+            work.say(f"{counted(machines, 'machine')}: this one takes {manager.quota} of {len(work.shards)} shards")
 
     def _record(self) -> MachineRecord:
         return replace(self._member.record(), lanes=len(self._work.shards))

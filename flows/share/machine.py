@@ -1,4 +1,4 @@
-"""This machine as a member of a share: it joins before each cluster, and has a keeper beside it.
+"""This machine as a member of a share: it joins before each cluster, and has a lease manager beside it.
 
 This process forks, so it never asks the store itself.
 """
@@ -26,8 +26,8 @@ from gossip.engine.identity import tenant_key_id
 from gossip.flows.process.child import end_child, run_in_child, start_child
 from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.run.keys import open_tenant_key
-from gossip.flows.share.keeper import Work
 from gossip.flows.share.keeping import Closing, Keeping, Member, Standing
+from gossip.flows.share.lease_manager import Work
 from gossip.flows.share.session import SCAN, SharedSession
 from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
 from gossip.operators.shared import shared_counters
@@ -121,7 +121,7 @@ class Machine:
 
         self.standing, self._pipe, crashed = Standing(), ours, False
         with theirs:
-            keeper = start_child("gossip-leases", keep, failed)
+            manager = start_child("gossip-leases", keep, failed)
         try:
             yield
             self.tick()
@@ -133,11 +133,11 @@ class Machine:
         finally:
             with ours, suppress(OSError):
                 ours.send(Closing(crashed, last()))
-                end_child(keeper, _CLOSING_SECONDS)
-            end_child(keeper)
+                end_child(manager, _CLOSING_SECONDS)
+            end_child(manager)
 
     def tick(self) -> None:
-        """Hear the keeper. Raises ClusterError where it has failed."""
+        """Hear the lease manager. Raises ClusterError where it has failed."""
         assert self._pipe is not None, "a cluster runs"
         while self._pipe.poll():
             try:

@@ -154,7 +154,7 @@ class SharedScan(Service):
         return False
 
     def tick(self, now: float) -> None:
-        """Hear the keeper; say how far this machine is, and tidy the lake, each when it is due."""
+        """Hear the lease manager; say how far this machine is, and tidy the lake, each when it is due."""
         self._machine.tick()
         if now >= self._progress_due:
             self._progress_due, summary = now + PROGRESS_SECONDS, self._report.summary

@@ -18,7 +18,7 @@ from gossip.connectors.kafka.channel import KafkaChannel
 from gossip.connectors.kafka.client import FencedError, NoTopicError
 from gossip.connectors.kafka.group import Member
 from gossip.connectors.kafka.lookout import Lookout
-from gossip.connectors.kafka.positions import PositionKeeper, read_version
+from gossip.connectors.kafka.positions import PositionStore, read_version
 from gossip.connectors.lake.fence import FencedError as ShardFencedError
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
@@ -86,7 +86,7 @@ class StreamService(Service):
         self._plan = plan
         self._detector = detector
         self._session = session
-        self._keeper = PositionKeeper(plan.route.client, plan.route.group) if plan.keeps_positions else None
+        self._keeper = PositionStore(plan.route.client, plan.route.group) if plan.keeps_positions else None
         self._store_due = 0.0
         self._changes = Changes(plan.route.source.address)
         self._fresh = True

@@ -1,4 +1,4 @@
-"""Keepers of machines whose planners the test plays, by a clock that it moves."""
+"""Lease managers of machines whose planners the test plays, by a clock that it moves."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord, machine_id, read_shard, write_shard
 from gossip.flows.share.holding import ANNOUNCED_MAX
-from gossip.flows.share.keeper import Keeper, Work
+from gossip.flows.share.lease_manager import LeaseManager, Work
 from gossip.operators.rounds import Rounds
 from gossip.operators.turns import Turn, Turns
 from gossip.schemas.units import Target
@@ -25,7 +25,7 @@ class World:
     def __init__(self, folder: Path) -> None:
         self.store, self.now, self.machines = FolderStore(str(folder)), 1000.0, 0
 
-    def machine(self) -> Keeper:
+    def machine(self) -> LeaseManager:
         """The next one; the leases of the last have ended."""
         self.now, self.machines = self.now + 2 * LEASE, self.machines + 1
         self.rounds, self.turns, self.changes = Rounds(TARGETS), Turns(TARGETS, 1, once=True), 0
@@ -33,16 +33,16 @@ class World:
         targets = [Target("git", "", f"r{index:02d}", index=index) for index in range(TARGETS)]
         leases = Leases(self.store, self.machines, LEASE, lambda: self.now)
         work = Work({0: targets}, self.rounds, self.turns, WINDOW, LEASE)
-        self.keeper = Keeper(machine_id(self.machines), leases, work, lambda: self.now)
-        return self.keeper
+        self.manager = LeaseManager(machine_id(self.machines), leases, work, lambda: self.now)
+        return self.manager
 
     def step(self) -> list[int]:
-        """End what runs, let the keeper go on, and begin what it gives; returns that."""
+        """End what runs, let the lease manager go on, and begin what it gives; returns that."""
         for index in self.running:
             self.rounds.end(index)
         self.now += 2
-        self.keeper.step()
-        for settling in self.keeper._settling.values():
+        self.manager.step()
+        for settling in self.manager._settling.values():
             settling.result()
         self.changes, given = self.turns.since(self.changes)
         self.running = list(given)
@@ -53,8 +53,8 @@ class World:
 
     def until_death(self, killer: int | None) -> list[list[int]]:
         """What a new machine begins, step by step, until it begins the killer or all is done."""
-        keeper, steps = self.machine(), []
-        while not keeper.finished:
+        manager, steps = self.machine(), []
+        while not manager.finished:
             if begun := self.step():
                 steps.append(begun)
                 assert {f"r{index:02d}" for index in begun} <= set(self.record().under_way), "written down first"
@@ -83,10 +83,10 @@ def test_each_target_has_one_turn(world: World) -> None:
 
 def test_the_next_holder_goes_on_from_the_cursor(world: World) -> None:
     """What has ended before the last renewal is not fetched again."""
-    keeper = world.machine()
+    manager = world.machine()
     ended = world.step() + world.step()
     running = world.step()
-    keeper.renew()
+    manager.renew()
     assert [index for step in world.until_death(None) for index in step] == list(range(len(ended), TARGETS))
     assert (running[0], world.record().deaths, world.record().parked) == (len(ended), {}, {})
 
@@ -95,7 +95,7 @@ def test_the_next_holder_goes_on_from_the_cursor(world: World) -> None:
 def test_a_killer_is_parked_after_three_deaths(killer: int, world: World) -> None:
     """The third time it runs alone; those that were beside it are scanned."""
     lives = [world.until_death(killer) for _ in range(4)]
-    assert (lives[2][-1], world.keeper.finished) == ([killer], True)
+    assert (lives[2][-1], world.manager.finished) == ([killer], True)
     assert (list(world.record().parked), world.record().deaths) == ([f"r{killer:02d}"], {})
     assert {index for life in lives for step in life for index in step} == set(range(TARGETS))
 

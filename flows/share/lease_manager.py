@@ -1,5 +1,5 @@
-"""The keeper of a machine's leases: it claims shards as the machine gets through them, gives their targets to the
-planners, renews, and completes or releases.
+"""The lease manager of a machine's leases: it claims shards as the machine gets through them, gives their targets to
+the planners, renews, and completes or releases.
 
 It has a process of its own, which lives as long as one cluster: no slow output holds up a renewal, and the libraries
 of the stores stay out of the process that forks.
@@ -43,7 +43,7 @@ _WITHDRAWAL_SECONDS = 0.2
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """What a keeper hands out, and what it asks of its machine."""
+    """What a lease manager hands out, and what it asks of its machine."""
 
     shards: Mapping[int, Sequence[Target]]
     rounds: Rounds
@@ -62,7 +62,7 @@ class Work:
     say: Callable[[str], None] = lambda _text: None
 
 
-class Keeper:
+class LeaseManager:
     """`step` is called again and again. It raises errors of ours; after a RetryableError it may go on."""
 
     def __init__(self, machine: str, leases: Leases, work: Work, clock: Callable[[], float] = time.monotonic) -> None:
