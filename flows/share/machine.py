@@ -26,8 +26,8 @@ from gossip.engine.identity import tenant_key_id
 from gossip.flows.process.child import end_child, run_in_child, start_child
 from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.run.keys import open_tenant_key
-from gossip.flows.share.keeping import Closing, Keeping, Member, Standing
 from gossip.flows.share.lease_manager import Work
+from gossip.flows.share.leasing import Closing, LeaseProcess, Member, Standing
 from gossip.flows.share.session import SCAN, SharedSession
 from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
 from gossip.operators.shared import shared_counters
@@ -101,7 +101,7 @@ class Machine:
         return SharedSession(replace(state, shards=charter.lanes, unparked=unparked), to, store, charter)
 
     @contextmanager
-    def keeping(
+    def leasing(
         self, worker: Worker, looks: Looks, session: SharedSession, *, once: bool, last: Callable[[], bool]
     ) -> Iterator[None]:
         """Give a worker turns, and hold leases while its cluster runs in the block. `last`: whether none will follow.
@@ -117,7 +117,7 @@ class Machine:
         def keep() -> None:
             ours.close()
             member = Member(self._store, self._id, lambda: self._record(len(worker.config.targets)), self._unparked)
-            Keeping(member, self._work(worker, looks, session), theirs).run(failed)
+            LeaseProcess(member, self._work(worker, looks, session), theirs).run(failed)
 
         self.standing, self._pipe, crashed = Standing(), ours, False
         with theirs:

@@ -146,7 +146,7 @@ class SharedScan(Service):
         )
         worker.for_cluster(processes)
         try:
-            with machine.keeping(worker, looks, self._session, once=True, last=lambda: rounds.stopping):
+            with machine.leasing(worker, looks, self._session, once=True, last=lambda: rounds.stopping):
                 self.supervise(processes, rounds, partial(cluster_flow, worker), self._write)
         finally:
             if machine.standing.completed:

@@ -164,7 +164,7 @@ class Watch(Service):
         if self._machine is None:
             return nullcontext()
         assert isinstance(session, SharedSession)
-        return self._machine.keeping(worker, looks, session, once=False, last=lambda: self.stopped is not None)
+        return self._machine.leasing(worker, looks, session, once=False, last=lambda: self.stopped is not None)
 
     def _write(self, journal: Journal, result: Result) -> None:
         if self._machine is not None:

@@ -54,7 +54,7 @@ class Member:
     """Tag of the forgiven attempts that the cluster goes by."""
 
 
-class Keeping:
+class LeaseProcess:
     """Runs until the machine says `Closing`. Raises what ends the cluster: a lost shard, a store that stays away."""
 
     def __init__(self, member: Member, work: Work, pipe: Connection) -> None:
