@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord
 from gossip.flows.process.errors import error_of
-from gossip.flows.share.holding import Holding
+from gossip.flows.share.held_shard import HeldShard
 from gossip.operators.turns import Turn
 from gossip.schemas.errors import GossipError
 
@@ -66,7 +66,7 @@ class LeaseManager:
     """`step` is called again and again. It raises errors of ours; after a RetryableError it may go on."""
 
     def __init__(self, machine: str, leases: Leases, work: Work, clock: Callable[[], float] = time.monotonic) -> None:
-        self.held: dict[int, Holding] = {}
+        self.held: dict[int, HeldShard] = {}
         self.living: Sequence[str] = [machine]
         self.quota = len(work.shards)
         """Shards that this machine is to hold at most."""
@@ -77,7 +77,7 @@ class LeaseManager:
         self._requests = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
         self._settler = ThreadPoolExecutor(1)
         self._settling: dict[int, Future[None]] = {}
-        self._alone: tuple[Holding, int] | None = None
+        self._alone: tuple[HeldShard, int] | None = None
         self._free: Iterator[int] = iter(())
         self._look_due = 0.0
         self._load = 0
@@ -96,18 +96,18 @@ class LeaseManager:
     def step(self) -> None:
         """Do what has become possible."""
         now = self._clock()
-        for shard, holding in list(self.held.items()):
-            for target in holding.follow(now):
+        for shard, held_shard in list(self.held.items()):
+            for target in held_shard.follow(now):
                 self._work.scanned(target)
             if shard in self._settling and self._settling[shard].done():
                 self._settled(shard)
             if shard not in self._settling:
-                self._let_go(shard, holding, now)
+                self._let_go(shard, held_shard, now)
         if self._work.rounds.stopping or not self._suspect_has_ended():
             return
-        staying = [holding for holding in self.held.values() if holding.leaving is None]
-        for holding in staying[self.quota :]:
-            holding.withdraw(now)
+        staying = [held_shard for held_shard in self.held.values() if held_shard.leaving is None]
+        for held_shard in staying[self.quota :]:
+            held_shard.withdraw(now)
         while self._give_turns(now) and len(self.held) < self.quota and self._work.hungry():
             if self._clock() > now + _CLAIMING_SECONDS or not self._claim(now):
                 break
@@ -116,15 +116,15 @@ class LeaseManager:
         """Give all shards back, as far as the store lets: the cluster has ended. `crashed`: a worker of it has died."""
 
         def release(shard: int) -> None:
-            holding = self.held[shard]
-            holding.follow(self._clock())
+            held_shard = self.held[shard]
+            held_shard.follow(self._clock())
 
             def change(record: ShardRecord) -> ShardRecord:
-                noted = holding.noted(record)
+                noted = held_shard.noted(record)
                 return noted.after_death() if crashed else replace(noted, under_way=())
 
             with suppress(GossipError):  # its lease will end
-                self._leases.release(shard, change, holding.cursor())
+                self._leases.release(shard, change, held_shard.cursor())
 
         self._for_each(release, self.held)
 
@@ -143,21 +143,21 @@ class LeaseManager:
         self._settling[shard] = self._settler.submit(self._work.settle, shard)
 
     def _write(self, shard: int) -> None:
-        holding = self.held[shard]
-        holding.stored(self._leases.renew(shard, holding.noted, holding.cursor()))
+        held_shard = self.held[shard]
+        held_shard.stored(self._leases.renew(shard, held_shard.noted, held_shard.cursor()))
 
-    def _let_go(self, shard: int, holding: Holding, now: float) -> None:
+    def _let_go(self, shard: int, held_shard: HeldShard, now: float) -> None:
         """Complete a scan's shard whose targets have ended; release a watch's that was withdrawn, once it is quiet."""
         work = self._work
-        if work.turns.once and holding.done:
-            if holding.turn is Turn.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
-                holding.turn = Turn.NONE
+        if work.turns.once and held_shard.done:
+            if held_shard.turn is Turn.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
+                held_shard.turn = Turn.NONE
                 self._settle(shard)
                 return
-            self._leases.complete(shard, holding.noted, holding.cursor())
+            self._leases.complete(shard, held_shard.noted, held_shard.cursor())
             self.completed += 1
-        elif holding.leaving is not None and now > holding.leaving + _WITHDRAWAL_SECONDS and holding.quiet:
-            self._leases.release(shard, lambda record: replace(holding.noted(record), under_way=()))
+        elif held_shard.leaving is not None and now > held_shard.leaving + _WITHDRAWAL_SECONDS and held_shard.quiet:
+            self._leases.release(shard, lambda record: replace(held_shard.noted(record), under_way=()))
         else:
             return
         del self.held[shard]
@@ -167,27 +167,27 @@ class LeaseManager:
 
     def _give_turns(self, now: float) -> bool:
         """Give waiting targets to the planners; whether there is room for more."""
-        load = sum(holding.load for holding in self.held.values())
+        load = sum(held_shard.load for held_shard in self.held.values())
         self._ends.extend([now] * (self._load - load))
         room = self._work.window + sum(end > now - 1 for end in self._ends) - load
         self._load = load
-        for shard, holding in self.held.items():
+        for shard, held_shard in self.held.items():
             if shard in self._settling:
                 room -= 1
                 continue
-            while room > 0 and (name := holding.next_name) is not None:
-                assert holding.record is not None
-                if holding.record.suspects(name):
-                    self._try_alone(holding, name)
+            while room > 0 and (name := held_shard.next_name) is not None:
+                assert held_shard.record is not None
+                if held_shard.record.suspects(name):
+                    self._try_alone(held_shard, name)
                     return False
-                if name not in holding.record.under_way:
+                if name not in held_shard.record.under_way:
                     self._write(shard)
-                holding.give_turn(holding.take_next())
+                held_shard.give_turn(held_shard.take_next())
                 room, self._load = room - 1, self._load + 1
         self._work.turns.let_all_begin()
         return room > 0
 
-    def _try_alone(self, holding: Holding, name: str) -> None:
+    def _try_alone(self, held_shard: HeldShard, name: str) -> None:
         """Scan a target beside which two machines have died, and nothing else: a third death is then its own."""
         turns = self._work.turns
         if any(other.runs() for other in self.held.values()):
@@ -195,12 +195,12 @@ class LeaseManager:
             return
         turns.hold_back()
         if self._work.rounds.quiet:
-            holding.accused = name
+            held_shard.accused = name
             self.renew()
             self._work.say(f"{name}: two machines died while it was under way; it is scanned alone")
-            self._alone = holding, holding.take_next()
+            self._alone = held_shard, held_shard.take_next()
             turns.hold_back(but=self._alone[1])
-            holding.give_turn(self._alone[1])
+            held_shard.give_turn(self._alone[1])
 
     def _suspect_has_ended(self) -> bool:
         if self._alone is not None and not self._alone[0].runs(self._alone[1]):
@@ -218,15 +218,15 @@ class LeaseManager:
         if shard is None:
             return False
         work = self._work
-        holding = Holding(self._machine, work.shards[shard], work.rounds, work.turns, work.lease / RENEWALS)
-        claim = self._leases.claim(shard, holding.begin)
+        held_shard = HeldShard(self._machine, work.shards[shard], work.rounds, work.turns, work.lease / RENEWALS)
+        claim = self._leases.claim(shard, held_shard.begin)
         if claim is None:  # another machine is working its way through these
             self._free = self._candidates()
             return True
-        holding.stored(claim.record)
-        self.held[shard] = holding
+        held_shard.stored(claim.record)
+        self.held[shard] = held_shard
         if claim.had:
-            holding.turn = Turn.TAKEN_OVER
+            held_shard.turn = Turn.TAKEN_OVER
             self._settle(shard)
         if claim.expired:
             work.say(f"shard {shard} is taken over from a machine that fell silent")

@@ -14,7 +14,7 @@ from statistics import NormalDist
 from gossip.connectors.git.packs.plan import UNIT_BYTES
 from gossip.connectors.share.charter import SHARDS
 from gossip.flows.service.background import UPKEEP_SECONDS
-from gossip.flows.share.holding import ANNOUNCED_MAX
+from gossip.flows.share.held_shard import ANNOUNCED_MAX
 from gossip.flows.share.lease_manager import LOOK_SECONDS, RENEWALS
 from gossip.flows.share.machine import _UNITS_WAITING
 from gossip.flows.share.settings import LEASE_SECONDS

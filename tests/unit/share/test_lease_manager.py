@@ -10,7 +10,7 @@ import pytest
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord, machine_id, read_shard, write_shard
-from gossip.flows.share.holding import ANNOUNCED_MAX
+from gossip.flows.share.held_shard import ANNOUNCED_MAX
 from gossip.flows.share.lease_manager import LeaseManager, Work
 from gossip.operators.rounds import Rounds
 from gossip.operators.turns import Turn, Turns

@@ -29,7 +29,7 @@ UNREAD = "could not be read in full"
 """Why a scan's target is parked."""
 
 
-class Holding:
+class HeldShard:
     """The first round of each target of a shard; in a watch, planners go on by themselves after that.
 
     What a scan cannot read is left to the shard's next holder, after a `pause` in seconds; the third time it is parked.
