@@ -49,8 +49,8 @@ def commit(
     def shard(_state: None) -> PacedLogic[Result | Mark, Result]:
         logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.steady, worker.observer)
         logic.took = partial(worker.committed, worker.number)
-        if worker.turns is not None:
-            logic.tenure = worker.turns.tenure
+        if worker.assignments is not None:
+            logic.tenure = worker.assignments.tenure
         return PacedLogic(logic, worker.steady)
 
     committed = op.stateful_batch("lane", keyed, shard)

@@ -56,7 +56,7 @@ class Profile(Observer):
         self._wall[phase] = self._wall.get(phase, 0.0) + wall
         self._begun -= wall
 
-    def _turn(self) -> None:
+    def _assignment(self) -> None:
         """Charge what passed since the last turn to the innermost phase."""
         now = self._wall_clock()
         if self._stack:
@@ -82,12 +82,12 @@ class Profile(Observer):
         """A phase begins."""
         if not self._stack:
             self._cpu_since = self._cpu_clock()
-        self._turn()
+        self._assignment()
         self._stack.append(name)
 
     def leave(self) -> None:
         """The innermost phase ends."""
-        self._turn()
+        self._assignment()
         self._stack.pop()
         if not self._stack:
             self._settle()

@@ -22,9 +22,9 @@ from gossip.schemas.units import Place, Target
 
 if TYPE_CHECKING:
     from gossip.engine.incremental.records import Records
+    from gossip.operators.assignments import Assignments
     from gossip.operators.rounds import Rounds
     from gossip.operators.spread import Spread, WorkQueue
-    from gossip.operators.turns import Turns
     from gossip.schemas.memory import LedgerState, Memory
     from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -66,7 +66,7 @@ class Worker:
         """What earlier runs did; None for a scan that remembers nothing."""
         self.rounds = rounds
         """Of targets that are scanned again and again; None where each is scanned once."""
-        self.turns: Turns | None = None
+        self.assignments: Assignments | None = None
         """Which of these targets are this machine's, where machines share them."""
         self.look = look
         """Gives the fingerprint of such a target, on whatever thread."""

@@ -83,9 +83,9 @@ def cluster_flow(worker: Worker, writer: Callable[[], ResultWriter], number: int
 def _planners(worker: Worker) -> Source[Planned]:
     if worker.rounds is None:
         return PlannerSource(worker)
+    from gossip.operators.assigned import AssignmentSource
     from gossip.operators.follow import FollowSource
-    from gossip.operators.taking_turns import TurnSource
 
-    if worker.turns is None:
+    if worker.assignments is None:
         return FollowSource(worker, worker.rounds)
-    return TurnSource(worker, worker.rounds, worker.turns)
+    return AssignmentSource(worker, worker.rounds, worker.assignments)

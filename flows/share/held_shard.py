@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.share.records import ShardRecord, key_of
 from gossip.engine.limits import FAILURES_BEFORE_PARK
-from gossip.operators.taking_turns import KILLS
-from gossip.operators.turns import Turn
+from gossip.operators.assigned import KILLS
+from gossip.operators.assignments import Assignment
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from gossip.operators.assignments import Assignments
     from gossip.operators.rounds import Rounds
-    from gossip.operators.turns import Turns
     from gossip.schemas.units import Target
 
 ANNOUNCED_MAX = 16
@@ -35,8 +35,10 @@ class HeldShard:
     What a scan cannot read is left to the shard's next holder, after a `pause` in seconds; the third time it is parked.
     """
 
-    def __init__(self, machine: str, targets: Iterable[Target], rounds: Rounds, turns: Turns, pause: float) -> None:
-        self.turn = Turn.FIRST
+    def __init__(
+        self, machine: str, targets: Iterable[Target], rounds: Rounds, assignments: Assignments, pause: float
+    ) -> None:
+        self.assignment = Assignment.FIRST
         """What its targets are given."""
         self.record: ShardRecord | None = None
         """As it was last stored."""
@@ -44,7 +46,7 @@ class HeldShard:
         """Since when its planners were told to let go."""
         self.accused = ""
         """The suspect that may be written down as under way: it is going to be alone on the machine."""
-        self._machine, self._rounds, self._turns, self._pause = machine, rounds, turns, pause
+        self._machine, self._rounds, self._assignments, self._pause = machine, rounds, assignments, pause
         self._targets = {target.index: target for target in sorted(targets, key=lambda t: key_of(t.name))}
         self._names = {index: target.name for index, target in self._targets.items()}
         self._waiting: deque[int] = deque()
@@ -78,7 +80,7 @@ class HeldShard:
         parked = {**record.parked, **{name: why for name, why in self._ended.items() if why}}
         tried = {name: machines for name, machines in record.tried.items() if name not in self._ended}
         tried |= {name: [*record.tried.get(name, ()), self._machine] for name in self._unread}
-        later = () if self._turns.once else filter(self._rounds.running, self._names)
+        later = () if self._assignments.once else filter(self._rounds.running, self._names)
         begun = (self._names[index] for index in (*self._running, *later))
         soon = (self._names[index] for index in islice(self._waiting, ANNOUNCED_MAX))
         names = (*begun, *(name for name in soon if name == self.accused or not record.suspects(name)))
@@ -95,7 +97,7 @@ class HeldShard:
         """The last target of a scan up to which all have ended, if that is beyond the one in the record."""
         assert self.record is not None
         open_ones, last = {*self._waiting, *self._running}, b""
-        for index, name in self._names.items() if self._turns.once else ():
+        for index, name in self._names.items() if self._assignments.once else ():
             if index in open_ones:
                 break
             last = key_of(name)
@@ -112,10 +114,10 @@ class HeldShard:
         self._running[index] = self._rounds.current(index) + 1
         return index
 
-    def give_turn(self, index: int) -> None:
+    def assign(self, index: int) -> None:
         """Tell its planner."""
         assert self.record is not None
-        self._turns.give(index, Turn.PARKED if self.record.kills(self._names[index]) else self.turn)
+        self._assignments.give(index, Assignment.PARKED if self.record.kills(self._names[index]) else self.assignment)
 
     @property
     def load(self) -> int:
@@ -149,14 +151,14 @@ class HeldShard:
 
     def _end(self, index: int, now: float) -> None:
         assert self.record is not None
-        name, why = self._names[index], KILLS if self._turns.of(index) is Turn.PARKED else ""
-        if self._turns.once and not why and self._rounds.lost(index):
+        name, why = self._names[index], KILLS if self._assignments.of(index) is Assignment.PARKED else ""
+        if self._assignments.once and not why and self._rounds.lost(index):
             attempts = len(self.record.tried.get(name, ())) + 1
             if attempts >= FAILURES_BEFORE_PARK:
                 why = UNREAD
             else:
                 self._unread.add(name)
-                self._pauses += [] if self._turns.given_up(index) else [now + self._pause * attempts]
+                self._pauses += [] if self._assignments.given_up(index) else [now + self._pause * attempts]
         self._ended[name] = why
         if why:
             self._left_out.add(index)
@@ -165,7 +167,7 @@ class HeldShard:
         """Let no round begin any more."""
         self.leaving = now
         for index in self._names:
-            self._turns.give(index, Turn.NONE)
+            self._assignments.give(index, Assignment.NONE)
         self._running = {t: number for t, number in self._running.items() if self._rounds.current(t) >= number}
 
     @property

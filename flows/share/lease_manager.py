@@ -19,14 +19,14 @@ from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord
 from gossip.flows.process.errors import error_of
 from gossip.flows.share.held_shard import HeldShard
-from gossip.operators.turns import Turn
+from gossip.operators.assignments import Assignment
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+    from gossip.operators.assignments import Assignments
     from gossip.operators.rounds import Rounds
-    from gossip.operators.turns import Turns
     from gossip.schemas.units import Target
 
 RENEWALS = 3
@@ -47,7 +47,7 @@ class Work:
 
     shards: Mapping[int, Sequence[Target]]
     rounds: Rounds
-    turns: Turns
+    assignments: Assignments
     window: int
     """Targets that are fetched and scanned at once; where they are quickly done, as many more as end in a second."""
     lease: float
@@ -87,7 +87,7 @@ class LeaseManager:
     @property
     def busy(self) -> bool:
         """Whether the next step should come soon."""
-        return self._work.turns.once or not all(each.done and each.leaving is None for each in self.held.values())
+        return self._work.assignments.once or not all(each.done and each.leaving is None for each in self.held.values())
 
     def renew(self) -> None:
         """Move the deadlines of all shards."""
@@ -108,7 +108,7 @@ class LeaseManager:
         staying = [held_shard for held_shard in self.held.values() if held_shard.leaving is None]
         for held_shard in staying[self.quota :]:
             held_shard.withdraw(now)
-        while self._give_turns(now) and len(self.held) < self.quota and self._work.hungry():
+        while self._assign(now) and len(self.held) < self.quota and self._work.hungry():
             if self._clock() > now + _CLAIMING_SECONDS or not self._claim(now):
                 break
 
@@ -149,9 +149,9 @@ class LeaseManager:
     def _let_go(self, shard: int, held_shard: HeldShard, now: float) -> None:
         """Complete a scan's shard whose targets have ended; release a watch's that was withdrawn, once it is quiet."""
         work = self._work
-        if work.turns.once and held_shard.done:
-            if held_shard.turn is Turn.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
-                held_shard.turn = Turn.NONE
+        if work.assignments.once and held_shard.done:
+            if held_shard.assignment is Assignment.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
+                held_shard.assignment = Assignment.NONE
                 self._settle(shard)
                 return
             self._leases.complete(shard, held_shard.noted, held_shard.cursor())
@@ -161,11 +161,11 @@ class LeaseManager:
         else:
             return
         del self.held[shard]
-        work.turns.change_hands(shard)
+        work.assignments.change_hands(shard)
         if not self.held:
             self._look_due = 0.0
 
-    def _give_turns(self, now: float) -> bool:
+    def _assign(self, now: float) -> bool:
         """Give waiting targets to the planners; whether there is room for more."""
         load = sum(held_shard.load for held_shard in self.held.values())
         self._ends.extend([now] * (self._load - load))
@@ -182,25 +182,25 @@ class LeaseManager:
                     return False
                 if name not in held_shard.record.under_way:
                     self._write(shard)
-                held_shard.give_turn(held_shard.take_next())
+                held_shard.assign(held_shard.take_next())
                 room, self._load = room - 1, self._load + 1
-        self._work.turns.let_all_begin()
+        self._work.assignments.let_all_begin()
         return room > 0
 
     def _try_alone(self, held_shard: HeldShard, name: str) -> None:
         """Scan a target beside which two machines have died, and nothing else: a third death is then its own."""
-        turns = self._work.turns
+        assignments = self._work.assignments
         if any(other.runs() for other in self.held.values()):
-            turns.let_all_begin()  # they may have got their turns just after another suspect
+            assignments.let_all_begin()  # they may have got their turns just after another suspect
             return
-        turns.hold_back()
+        assignments.hold_back()
         if self._work.rounds.quiet:
             held_shard.accused = name
             self.renew()
             self._work.say(f"{name}: two machines died while it was under way; it is scanned alone")
             self._alone = held_shard, held_shard.take_next()
-            turns.hold_back(but=self._alone[1])
-            held_shard.give_turn(self._alone[1])
+            assignments.hold_back(but=self._alone[1])
+            held_shard.assign(self._alone[1])
 
     def _suspect_has_ended(self) -> bool:
         if self._alone is not None and not self._alone[0].runs(self._alone[1]):
@@ -218,7 +218,7 @@ class LeaseManager:
         if shard is None:
             return False
         work = self._work
-        held_shard = HeldShard(self._machine, work.shards[shard], work.rounds, work.turns, work.lease / RENEWALS)
+        held_shard = HeldShard(self._machine, work.shards[shard], work.rounds, work.assignments, work.lease / RENEWALS)
         claim = self._leases.claim(shard, held_shard.begin)
         if claim is None:  # another machine is working its way through these
             self._free = self._candidates()
@@ -226,7 +226,7 @@ class LeaseManager:
         held_shard.stored(claim.record)
         self.held[shard] = held_shard
         if claim.had:
-            held_shard.turn = Turn.TAKEN_OVER
+            held_shard.assignment = Assignment.TAKEN_OVER
             self._settle(shard)
         if claim.expired:
             work.say(f"shard {shard} is taken over from a machine that fell silent")
@@ -246,4 +246,4 @@ class LeaseManager:
         for shard in shards:
             if leases.free(shard) and not leases.record(shard).leaves_to_others(self._machine, self.living):
                 yield shard
-        self.finished = work.turns.once and not self.held and all(map(leases.ended, work.shards))
+        self.finished = work.assignments.once and not self.held and all(map(leases.ended, work.shards))

@@ -78,7 +78,7 @@ class LeaseProcess:
         closing: Closing = self._pipe.recv()
         self._manager.close(crashed=closing.crashed)
         with suppress(GossipError):
-            if closing.for_good and self._work.turns.once:
+            if closing.for_good and self._work.assignments.once:
                 self._presence.write(replace(self._record(), left=True))
             elif closing.for_good:
                 self._presence.leave()
@@ -115,7 +115,7 @@ class LeaseProcess:
         manager.living = self._presence.living(work.lease)
         place, machines = manager.living.index(self._presence.id), len(manager.living)
         self._tell(first=place == 0)
-        if work.turns.once:
+        if work.assignments.once:
             return
         self._tell(unparked=read_unparked(self._member.store)[1] != self._member.unparked)
         manager.quota = len(work.shards) // machines + (place < len(work.shards) % machines)

@@ -30,8 +30,8 @@ from gossip.flows.share.lease_manager import Work
 from gossip.flows.share.leasing import Closing, LeaseProcess, Member, Standing
 from gossip.flows.share.session import SCAN, SharedSession
 from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
+from gossip.operators.assignments import Assignments
 from gossip.operators.shared import shared_counters
-from gossip.operators.turns import Turns
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.tables import OCCURRENCES
@@ -108,7 +108,7 @@ class Machine:
 
         To be overtaken by another machine is a failure of that cluster alone.
         """
-        worker.turns = Turns(len(worker.config.targets), session.state.shards, once=once)
+        worker.assignments = Assignments(len(worker.config.targets), session.state.shards, once=once)
         ours, theirs = multiprocessing.Pipe()
 
         def failed(err: BaseException) -> None:
@@ -159,12 +159,12 @@ class Machine:
 
     def _work(self, worker: Worker, looks: Looks, session: SharedSession) -> Work:
         assert worker.rounds is not None
-        assert worker.turns is not None
+        assert worker.assignments is not None
         units = worker.waiting_units
         return Work(
             by_shard(looks.named.targets, session.state.shards),
             worker.rounds,
-            worker.turns,
+            worker.assignments,
             window=2 * units.workers + 2,
             lease=self.settings.lease,
             hungry=lambda: units.left < _UNITS_WAITING * units.workers,

@@ -112,7 +112,7 @@ def test_a_slow_look_keeps_nobody_waiting() -> None:
     assert fake.rounds.current(0) == 0
 
 
-def test_plans_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_plans_take_assignments(monkeypatch: pytest.MonkeyPatch) -> None:
     """A target with a long plan does not keep another one from being planned."""
 
     def planned(_worker: object, target: int) -> Iterator[object]:

@@ -12,8 +12,8 @@ from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord, machine_id, read_shard, write_shard
 from gossip.flows.share.held_shard import ANNOUNCED_MAX
 from gossip.flows.share.lease_manager import LeaseManager, Work
+from gossip.operators.assignments import Assignment, Assignments
 from gossip.operators.rounds import Rounds
-from gossip.operators.turns import Turn, Turns
 from gossip.schemas.units import Target
 
 LEASE, WINDOW, TARGETS = 60.0, 3, 40
@@ -28,11 +28,11 @@ class World:
     def machine(self) -> LeaseManager:
         """The next one; the leases of the last have ended."""
         self.now, self.machines = self.now + 2 * LEASE, self.machines + 1
-        self.rounds, self.turns, self.changes = Rounds(TARGETS), Turns(TARGETS, 1, once=True), 0
+        self.rounds, self.assignments, self.changes = Rounds(TARGETS), Assignments(TARGETS, 1, once=True), 0
         self.running: list[int] = []
         targets = [Target("git", "", f"r{index:02d}", index=index) for index in range(TARGETS)]
         leases = Leases(self.store, self.machines, LEASE, lambda: self.now)
-        work = Work({0: targets}, self.rounds, self.turns, WINDOW, LEASE)
+        work = Work({0: targets}, self.rounds, self.assignments, WINDOW, LEASE)
         self.manager = LeaseManager(machine_id(self.machines), leases, work, lambda: self.now)
         return self.manager
 
@@ -44,10 +44,10 @@ class World:
         self.manager.step()
         for settling in self.manager._settling.values():
             settling.result()
-        self.changes, given = self.turns.since(self.changes)
+        self.changes, given = self.assignments.since(self.changes)
         self.running = list(given)
         for index in self.running:
-            assert self.turns.may_begin(index), "else the keeper would wait for ever"
+            assert self.assignments.may_begin(index), "else the keeper would wait for ever"
             self.rounds.begin(index)
         return self.running
 
@@ -58,7 +58,7 @@ class World:
             if begun := self.step():
                 steps.append(begun)
                 assert {f"r{index:02d}" for index in begun} <= set(self.record().under_way), "written down first"
-            if killer in begun and self.turns.of(killer) is not Turn.PARKED:
+            if killer in begun and self.assignments.of(killer) is not Assignment.PARKED:
                 break
         return steps
 
@@ -73,7 +73,7 @@ def world(tmp_path: Path) -> World:
     return World(tmp_path)
 
 
-def test_each_target_has_one_turn(world: World) -> None:
+def test_each_target_has_one_assignment(world: World) -> None:
     """In order, and few at a time; the record is written once for many."""
     steps = world.until_death(None)
     assert [index for step in steps for index in step] == list(range(TARGETS))
@@ -107,11 +107,11 @@ def test_an_innocent_between_two_suspects(world: World) -> None:
     assert (world.record().deaths, world.record().parked) == ({}, {})
 
 
-def test_turns_are_not_missed_by_a_slow_planner() -> None:
+def test_assignments_are_not_missed_by_a_slow_planner() -> None:
     """Where the ring has turned, it looks at all targets."""
-    turns = Turns(3, 1, once=False)
-    turns.give(2, Turn.FIRST)
-    assert [list(turns.since(changes)[1]) for changes in (0, 1)] == [[2], []]
+    assignments = Assignments(3, 1, once=False)
+    assignments.give(2, Assignment.FIRST)
+    assert [list(assignments.since(changes)[1]) for changes in (0, 1)] == [[2], []]
     for _ in range(6):
-        turns.give(1, Turn.NONE)
-    assert [list(turns.since(changes)[1]) for changes in (0, 1)] == [[0, 1, 2], [1]]
+        assignments.give(1, Assignment.NONE)
+    assert [list(assignments.since(changes)[1]) for changes in (0, 1)] == [[0, 1, 2], [1]]

@@ -11,7 +11,7 @@ from enum import IntEnum
 from gossip.operators.shared import shared_counters
 
 
-class Turn(IntEnum):
+class Assignment(IntEnum):
     """What a planner does with a target."""
 
     NONE = 0
@@ -24,7 +24,7 @@ class Turn(IntEnum):
     """Say that it is left out."""
 
 
-class Turns:
+class Assignments:
     """Counters in memory that forked processes share. Make it before they are forked.
 
     `once`: a target is scanned when its turn comes, and not followed after that.
@@ -32,27 +32,27 @@ class Turns:
 
     def __init__(self, targets: int, shards: int, *, once: bool) -> None:
         self.once = once
-        self._turns, self._tenures = shared_counters(targets), shared_counters(shards)
+        self._assignments, self._tenures = shared_counters(targets), shared_counters(shards)
         self._given_up = shared_counters(targets)
         self._log = shared_counters(2 * targets)
         """A ring of the targets whose turns have changed."""
         self._changes, self._alone = shared_counters(1), shared_counters(1)
 
-    def give(self, target: int, turn: Turn) -> None:
+    def give(self, target: int, assignment: Assignment) -> None:
         """Let a target's planner begin anew with it."""
-        self._turns[target], self._given_up[target] = turn, False
+        self._assignments[target], self._given_up[target] = assignment, False
         self._log[self._changes[0] % len(self._log)] = target
         self._changes[0] += 1
 
-    def of(self, target: int) -> Turn:
+    def of(self, target: int) -> Assignment:
         """What was last given."""
-        return Turn(self._turns[target])
+        return Assignment(self._assignments[target])
 
     def since(self, changes: int) -> tuple[int, Iterable[int]]:
         """How many turns were given, and the targets of those after the first `changes`."""
         now, size = self._changes[0], len(self._log)
         targets = dict.fromkeys(self._log[change % size] for change in range(max(changes, now - size), now))
-        return now, targets if self._changes[0] - changes <= size else range(len(self._turns))
+        return now, targets if self._changes[0] - changes <= size else range(len(self._assignments))
 
     def give_up(self, target: int) -> None:
         """A target's planner says that its round fails in a way that waiting would not mend."""
@@ -72,7 +72,7 @@ class Turns:
 
     def may_begin(self, target: int) -> bool:
         """Whether a target may be looked at, or its round begin."""
-        return self._turns[target] != Turn.NONE and self._alone[0] in (0, target + 1)
+        return self._assignments[target] != Assignment.NONE and self._alone[0] in (0, target + 1)
 
     def change_hands(self, shard: int) -> None:
         """This machine gives a shard back: what it has read of it may be out of date from now on."""
