@@ -1,6 +1,6 @@
 """Planners without an end: each looks at its targets from time to time, and plans those that have changed.
 
-A look is a source's fingerprint, taken on a thread beside the dataflow: it may wait for a network, and an epoch is a
+A poll is a source's fingerprint, taken on a thread beside the dataflow: it may wait for a network, and an epoch is a
 barrier for the whole cluster. A target with another fingerprint than at its last round is planned; what is done is told
 by the ledger, so a round too many costs little and a restart nothing.
 """
@@ -26,7 +26,7 @@ from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.units import PlanReport, Target
 
-LOOKS_AT_ONCE = 8
+POLLS_AT_ONCE = 8
 """Threads of a process that look: most of the time they wait."""
 INTERVAL_SECONDS = 60.0
 JITTER = 0.1
@@ -34,7 +34,7 @@ JITTER = 0.1
 RETRY_SECONDS = 30.0
 """After a round that could not read everything; doubled each time up to RETRY_SECONDS_MAX."""
 RETRY_SECONDS_MAX = 3600.0
-_LOOKING_SECONDS = 0.02
+_POLLING_SECONDS = 0.02
 _RUNNING_SECONDS = 0.2
 _IDLE_SECONDS = 1.0
 """However long nothing is due: so soon a stop is noticed."""
@@ -51,11 +51,11 @@ class Followed:
     due: float
     fingerprint: bytes | None = None
     """At the beginning of the last round; None where that round did not read everything."""
-    look: Future[bytes] | None = None
+    poll: Future[bytes] | None = None
     running: bool = False
     failures: int = 0
     called: int = 0
-    """How often it had been called when its last look began."""
+    """How often it had been called when its last poll began."""
 
 
 class FollowSource(FixedPartitionedSource[Planned, None]):
@@ -68,7 +68,7 @@ class FollowSource(FixedPartitionedSource[Planned, None]):
     @cached_property
     def _pool(self) -> ThreadPoolExecutor:
         """The threads that the planners of a process share. They begin after the fork."""
-        return ThreadPoolExecutor(LOOKS_AT_ONCE, thread_name_prefix="look")
+        return ThreadPoolExecutor(POLLS_AT_ONCE, thread_name_prefix="poll")
 
     def list_parts(self) -> list[str]:
         """As many planners as targets, up to PLANNERS_MAX."""
@@ -120,8 +120,8 @@ class FollowPartition(PacedPartition[Planned]):
         """No pause while there is something to plan."""
         if self._plans:
             return 0.0
-        if any(followed.look for followed in self._targets.values()):
-            return _LOOKING_SECONDS
+        if any(followed.poll for followed in self._targets.values()):
+            return _POLLING_SECONDS
         idle = [followed.due for followed in self._targets.values() if not followed.running]
         wait = max(0.0, min(idle) - self._clock()) if idle else _RUNNING_SECONDS
         return min(wait, _IDLE_SECONDS if len(idle) == len(self._targets) else _RUNNING_SECONDS)
@@ -140,19 +140,19 @@ class FollowPartition(PacedPartition[Planned]):
         if followed.running:
             if not self._rounds.running(followed.index):
                 self._ended(followed)
-        elif followed.look is not None:
-            if followed.look.done():
-                self._looked(followed, followed.look)
+        elif followed.poll is not None:
+            if followed.poll.done():
+                self._polled(followed, followed.poll)
         elif self._clock() >= followed.due or self._rounds.called(followed.index) != followed.called:
             followed.called = self._rounds.called(followed.index)
-            target, look = self._worker.config.targets[followed.index], self._worker.look
-            assert look is not None, "who follows targets has a way to look at them"
-            followed.look = self._submit(lambda: look(target))
+            target, poll = self._worker.config.targets[followed.index], self._worker.poll
+            assert poll is not None, "who follows targets has a way to look at them"
+            followed.poll = self._submit(lambda: poll(target))
 
-    def _looked(self, followed: Followed, look: Future[bytes]) -> None:
-        followed.look = None
+    def _polled(self, followed: Followed, poll: Future[bytes]) -> None:
+        followed.poll = None
         try:
-            found = look.result()
+            found = poll.result()
         except (GossipError, OSError) as err:
             self._unreachable(followed, err)
             return

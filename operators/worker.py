@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from gossip.schemas.memory import LedgerState, Memory
     from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
-FirstLook = Callable[[frozenset[int]], Detector]
+Precheck = Callable[[frozenset[int]], Detector]
 _PATHS_KNOWN_MAX = 16_384
 
 
-def _no_first_look(_again: frozenset[int]) -> Detector:
+def _no_precheck(_again: frozenset[int]) -> Detector:
     raise AssertionError("a scan that remembers nothing has no rules that look again")
 
 
@@ -53,11 +53,11 @@ class Worker:
         sources: SourceFactory,
         detector: Callable[[], Detector],
         memory: Memory | None = None,
-        first_look: FirstLook = _no_first_look,
+        precheck: Precheck = _no_precheck,
         observer: Observer = UNOBSERVED,
         *,
         rounds: Rounds | None = None,
-        look: Callable[[Target], bytes] | None = None,
+        poll: Callable[[Target], bytes] | None = None,
         committed: Callable[[int, float], None] = lambda _worker, _seconds: None,
     ) -> None:
         self.config = config
@@ -68,7 +68,7 @@ class Worker:
         """Of targets that are scanned again and again; None where each is scanned once."""
         self.assignments: Assignments | None = None
         """Which of these targets are this machine's, where machines share them."""
-        self.look = look
+        self.poll = poll
         """Gives the fingerprint of such a target, on whatever thread."""
         self.committed = committed
         """Is told the number of a worker, and the seconds that one of its commits took."""
@@ -82,7 +82,7 @@ class Worker:
         self._queues: tuple[WorkQueue, WorkQueue] | None = None
         self._sources = sources
         self._detector = detector
-        self._first_look = first_look
+        self._precheck = precheck
         """Builds the detector that tells whether some rules, by index, find anything in a document."""
         self.number = 0
         """Of this process in its cluster."""
@@ -125,7 +125,7 @@ class Worker:
         found = self._tools.get(thread)
         if found is None:
             found = self._tools[thread] = Tools(
-                self.config, self._sources, self._detector, self._first_look, self.rounds, self.observer
+                self.config, self._sources, self._detector, self._precheck, self.rounds, self.observer
             )
         return found
 
@@ -138,7 +138,7 @@ class Tools:
         config: ScanConfig,
         sources: SourceFactory,
         detector: Callable[[], Detector],
-        first_look: FirstLook = _no_first_look,
+        precheck: Precheck = _no_precheck,
         rounds: Rounds | None = None,
         observer: Observer = UNOBSERVED,
     ) -> None:
@@ -150,7 +150,7 @@ class Tools:
         self._sources: dict[int, tuple[int, Source]] = {}
         """By target: the round that the source was opened for, and the source."""
         self._items: dict[int, bytes] = {}
-        self._first_look = first_look
+        self._precheck = precheck
         self._deltas: dict[frozenset[int], DeltaDetector] = {}
 
     @cached_property
@@ -198,7 +198,7 @@ class Tools:
     def delta(self, again: frozenset[int]) -> DeltaDetector:
         """The detector for content at which only some rules have to look again."""
         if again not in self._deltas:
-            self._deltas[again] = DeltaDetector(self.detector, lambda: self._first_look(again), again)
+            self._deltas[again] = DeltaDetector(self.detector, lambda: self._precheck(again), again)
         return self._deltas[again]
 
     def history(self, target: int) -> HistorySource:

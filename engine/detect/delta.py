@@ -23,7 +23,7 @@ HELD_BYTES_MAX = 32 * 1024 * 1024
 """A longer document is not held for a second look: all rules look at it at once."""
 
 
-def first_look(rule_set: RuleSet, again: frozenset[int]) -> RuleSet:
+def precheck(rule_set: RuleSet, again: frozenset[int]) -> RuleSet:
     """The rules that tell whether a document has a match of one of the rules of `again`, each reported by itself."""
     chosen = (rule for number, rule in enumerate(rule_set.rules) if number in again and rule.regex is not None)
     alone = tuple(replace(rule, components=(), skip_report=False) for rule in chosen)
@@ -31,7 +31,7 @@ def first_look(rule_set: RuleSet, again: frozenset[int]) -> RuleSet:
 
 
 class DeltaDetector:
-    """Gives what `full` finds by the rules of `again`. `first` is built with `first_look` when it is first needed."""
+    """Gives what `full` finds by the rules of `again`. `first` is built with `precheck` when it is first needed."""
 
     def __init__(self, full: Detector, first: Callable[[], Detector], again: frozenset[int]) -> None:
         self._full = full

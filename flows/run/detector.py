@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.engine.detect.delta import first_look
+from gossip.engine.detect.delta import precheck
 from gossip.engine.detect.detector import Detector
 from gossip.engine.limits import DECODE_DEPTH_MAX, SEGMENT_BYTES
 from gossip.engine.rules.cache import Compiling, cached_builtin, cached_program
@@ -44,10 +44,10 @@ def build_detector(config: ScanConfig, compiling: Compiling = nullcontext) -> De
     return detector_maker(config, compiling)()
 
 
-def build_first_look(config: ScanConfig, detector: Detector, again: frozenset[int]) -> Detector:
+def build_precheck(config: ScanConfig, detector: Detector, again: frozenset[int]) -> Detector:
     """The detector that tells whether some of the rules, by index, find anything. Raises MisuseError."""
     beside = detector.rule_set if again & detector.wordless else None
-    return _maker(config, first_look(detector.rule_set, again), beside, nullcontext)()
+    return _maker(config, precheck(detector.rule_set, again), beside, nullcontext)()
 
 
 def _folder(config: ScanConfig) -> Path | None:

@@ -11,7 +11,7 @@ from gossip.connectors.report.display import visible
 from gossip.engine.rules.model import RuleSet
 from gossip.flows.process.errors import Interrupted
 from gossip.flows.process.stdio import say, say_compiling, tell
-from gossip.flows.run.detector import build_first_look, detector_maker
+from gossip.flows.run.detector import build_precheck, detector_maker
 from gossip.flows.run.report import RunReport
 from gossip.flows.scan.execution import execute
 from gossip.flows.scan.fetch_progress import fetching
@@ -102,8 +102,8 @@ def _worker(
     if session is not None:
         session.begin(config, detector)
         session.send_rest()
-    memory, first_look = session.memory if session else None, partial(build_first_look, config, detector)
-    return Worker(config, sources, lambda: detector, memory, first_look, observer), detector.rule_set
+    memory, precheck = session.memory if session else None, partial(build_precheck, config, detector)
+    return Worker(config, sources, lambda: detector, memory, precheck, observer), detector.rule_set
 
 
 def _say_repeated(config: ScanConfig, options: ScanOptions) -> None:

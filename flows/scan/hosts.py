@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.report import STDOUT, open_reporter
 from gossip.engine.identity import scan_policy, tenant_key_id
 from gossip.flows.run.config import scan_config
-from gossip.flows.run.detector import build_detector, build_first_look, detector_maker, load_rules
+from gossip.flows.run.detector import build_detector, build_precheck, detector_maker, load_rules
 from gossip.flows.run.keys import KEY_VARIABLE, given_key, tenant_key_of
 from gossip.flows.run.report import DirectWriter, RunReport
 from gossip.flows.scan.dataflow import build_flow
@@ -120,7 +120,7 @@ def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dat
         session.context = session.memory.context = replace(session.context, run_id=_run_id(session, settings))
         # Matches are kept where they were found and dropped where they are committed: they would pile up.
         session.pending.clear()
-    worker = Worker(config, open_source, detectors, session.memory, partial(build_first_look, config, detector))
+    worker = Worker(config, open_source, detectors, session.memory, partial(build_precheck, config, detector))
     # Bytewax gives the one partition of the results to its first worker.
     writer: ResultWriter = _RunWriter(_report(worker, typed), session) if cluster.me == 0 else _NoWriter()
     made = build_flow(worker, lambda: writer)

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
-    from gossip.flows.targets.looks import Looks
+    from gossip.flows.targets.poller import Poller
     from gossip.operators.worker import Worker
     from gossip.schemas.results import Result
 
@@ -102,7 +102,7 @@ class Machine:
 
     @contextmanager
     def leasing(
-        self, worker: Worker, looks: Looks, session: SharedSession, *, once: bool, last: Callable[[], bool]
+        self, worker: Worker, poller: Poller, session: SharedSession, *, once: bool, last: Callable[[], bool]
     ) -> Iterator[None]:
         """Give a worker turns, and hold leases while its cluster runs in the block. `last`: whether none will follow.
 
@@ -117,7 +117,7 @@ class Machine:
         def keep() -> None:
             ours.close()
             member = Member(self._store, self._id, lambda: self._record(len(worker.config.targets)), self._unparked)
-            LeaseProcess(member, self._work(worker, looks, session), theirs).run(failed)
+            LeaseProcess(member, self._work(worker, poller, session), theirs).run(failed)
 
         self.standing, self._pipe, crashed = Standing(), ours, False
         with theirs:
@@ -157,20 +157,20 @@ class Machine:
         (rounds, size, findings), seconds = self._tally, time.monotonic() - self._started
         return MachineRecord(socket.gethostname(), self.settings.lease, 0, targets, rounds, size, findings, seconds)
 
-    def _work(self, worker: Worker, looks: Looks, session: SharedSession) -> Work:
+    def _work(self, worker: Worker, poller: Poller, session: SharedSession) -> Work:
         assert worker.rounds is not None
         assert worker.assignments is not None
         units = worker.waiting_units
         return Work(
-            by_shard(looks.named.targets, session.state.shards),
+            by_shard(poller.named.targets, session.state.shards),
             worker.rounds,
             worker.assignments,
             window=2 * units.workers + 2,
             lease=self.settings.lease,
             hungry=lambda: units.left < _UNITS_WAITING * units.workers,
-            near=looks.has_mirror,
+            near=poller.has_mirror,
             settle=session.settle,
-            scanned=looks.discard,
+            scanned=poller.discard,
             say=self._say,
         )
 

@@ -17,7 +17,7 @@ from gossip.engine.incremental.records import PASSING_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
 from gossip.flows.process.tuning import usable_cpus
-from gossip.flows.run.detector import build_detector, build_first_look
+from gossip.flows.run.detector import build_detector, build_precheck
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import held_state, policy_of
@@ -32,8 +32,8 @@ from gossip.flows.service.loop import Service
 from gossip.flows.share.machine import Machine
 from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
-from gossip.flows.targets.looks import Looks, clones
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
+from gossip.flows.targets.poller import Poller, clones
 from gossip.flows.targets.sources import open_source
 from gossip.operators.rounds import Rounds
 from gossip.operators.worker import Worker
@@ -73,8 +73,8 @@ def run_shared_scan(options: ScanOptions) -> int:
         if known is not None:
             known.check_key(state.tenant_key, options.state)
         config = replace(named, tenant_key=state.tenant_key)
-        looks = Looks(config, remotes_of(config, own.targets), folder, keep=options.state is not None)
-        return SharedScan(own, settings, state, looks, to).run(known)
+        poller = Poller(config, remotes_of(config, own.targets), folder, keep=options.state is not None)
+        return SharedScan(own, settings, state, poller, to).run(known)
 
 
 def _settings(options: ScanOptions) -> ShareSettings:
@@ -94,12 +94,12 @@ class SharedScan(Service):
     _report: RunReport
 
     def __init__(
-        self, options: ScanOptions, settings: ShareSettings, state: State, looks: Looks, to: EventTopic | None
+        self, options: ScanOptions, settings: ShareSettings, state: State, poller: Poller, to: EventTopic | None
     ) -> None:
         super().__init__((), None, quiet=options.quiet)
-        self._options, self._state, self._looks, self._to = options, state, looks, to
+        self._options, self._state, self._poller, self._to = options, state, poller, to
         self._machine = Machine(settings, state, self.say)
-        self._detector = build_detector(looks.config)
+        self._detector = build_detector(poller.config)
         self._upkeep = Background()
         now = time.monotonic()
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
@@ -109,7 +109,7 @@ class SharedScan(Service):
 
     def run(self, known: KnownSecrets | None) -> int:
         """Until all is done, or a signal."""
-        config, options = self._looks.config, self._options
+        config, options = self._poller.config, self._options
         self._join()  # before an output is made: the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
         report = self._report = RunReport(config, outputs.reporters, self._detector.rule_set, known=known)
@@ -130,23 +130,23 @@ class SharedScan(Service):
         return report.summary.exit_code(exit_zero=options.exit_zero)
 
     def _join(self) -> None:
-        config, detector = self._looks.config, self._detector
-        policy, targets = policy_of(config, detector.rule_set).hex(), digest_of(self._looks.named.targets)
+        config, detector = self._poller.config, self._detector
+        policy, targets = policy_of(config, detector.rule_set).hex(), digest_of(self._poller.named.targets)
         self._session = self._machine.join(self._to, SCAN, policy, targets)
         self._session.begin(config, detector)
 
     def cluster(self) -> bool:
         """Run a cluster; another one follows only after a failure."""
-        looks, detector, machine = self._looks, self._detector, self._machine
-        config, processes = looks.config, self._options.jobs or usable_cpus()
-        rounds = Rounds(len(config.targets), clones(config.targets, looks.remotes))
-        first_look = partial(build_first_look, config, detector)
+        poller, detector, machine = self._poller, self._detector, self._machine
+        config, processes = poller.config, self._options.jobs or usable_cpus()
+        rounds = Rounds(len(config.targets), clones(config.targets, poller.remotes))
+        precheck = partial(build_precheck, config, detector)
         worker = Worker(
-            config, open_source, lambda: detector, self._session.memory, first_look, rounds=rounds, look=looks
+            config, open_source, lambda: detector, self._session.memory, precheck, rounds=rounds, poll=poller
         )
         worker.for_cluster(processes)
         try:
-            with machine.leasing(worker, looks, self._session, once=True, last=lambda: rounds.stopping):
+            with machine.leasing(worker, poller, self._session, once=True, last=lambda: rounds.stopping):
                 self.supervise(processes, rounds, partial(cluster_flow, worker), self._write)
         finally:
             if machine.standing.completed:
@@ -173,7 +173,7 @@ class SharedScan(Service):
         if isinstance(result, TargetEnd):
             self._ended.add(target)
         if passing := [loss for loss in result.losses if loss.kind in PASSING_LOSSES]:
-            say_losses(self._looks.config.targets[target].name, passing)
+            say_losses(self._poller.config.targets[target].name, passing)
             self._passing[target] += passing
             result.losses = [loss for loss in result.losses if loss.kind not in PASSING_LOSSES]
         self._report.write(result)
@@ -183,7 +183,7 @@ class SharedScan(Service):
         report, parked = self._report, self._machine.standing.parked
         left_out = frozenset(parked or ())
         for target, losses in self._passing.items():
-            if parked is None or self._looks.config.targets[target].name in left_out:
+            if parked is None or self._poller.config.targets[target].name in left_out:
                 report.summary.add_losses(losses, target)
         if parked is None:
             report.interrupted(f"by {self.stopped.name}" if self.stopped else "")
@@ -198,7 +198,7 @@ class SharedScan(Service):
         lake, name = self._state.lake.shown, self._machine.settings.name
         if parked is None:
             return ["Next: run it again, or leave the rest to the other machines"]
-        own = f"{len(self._ended):,} of {counted(len(self._looks.config.targets), 'target')}"
+        own = f"{len(self._ended):,} of {counted(len(self._poller.config.targets), 'target')}"
         lines = [f"The share {name} is done; this machine had {own}"]
         if parked:
             lines.append(f"Next: see the {counted(len(parked), 'target')} that it has left out:")

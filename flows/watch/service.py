@@ -18,7 +18,7 @@ from gossip.connectors.state.folder import unparked_of
 from gossip.flows.process.child import child
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.tuning import usable_cpus
-from gossip.flows.run.detector import build_detector, build_first_look
+from gossip.flows.run.detector import build_detector, build_precheck
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
 from gossip.flows.scan.dataflow import cluster_flow
@@ -29,7 +29,7 @@ from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
 from gossip.flows.share.machine import Machine
 from gossip.flows.share.session import WATCH, SharedSession
-from gossip.flows.targets.looks import Looks, clones
+from gossip.flows.targets.poller import Poller, clones
 from gossip.flows.targets.sources import open_source
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.push_events import follow_pushes
@@ -111,23 +111,23 @@ class Watch(Service):
         """Run a cluster with the present settings; another one always follows."""
         settings = self._settings
         _use_kafka(settings)
-        looks = Looks(settings.config, settings.remotes, self._state.folder)
-        config = self._scanned = looks.config
+        poller = Poller(settings.config, settings.remotes, self._state.folder)
+        config = self._scanned = poller.config
         detector = build_detector(config)
         session = self._session(settings)
         session.begin(config, detector)
         session.send_rest()
         session.pending.clear_others()
         rounds = Rounds(len(config.targets), clones(config.targets, settings.remotes))
-        commits, first_look = CommitClock(self._processes), partial(build_first_look, config, detector)
+        commits, precheck = CommitClock(self._processes), partial(build_precheck, config, detector)
         worker = Worker(
             config,
             open_source,
             lambda: detector,
             session.memory,
-            first_look,
+            precheck,
             rounds=rounds,
-            look=looks,
+            poll=poller,
             committed=commits.add,
         )
         worker.for_cluster(self._processes)
@@ -143,7 +143,7 @@ class Watch(Service):
         try:
             with (
                 child("gossip-events", pushes, log_failure("read events")) if settings.events else nullcontext(),
-                self._sharing(worker, looks, session),
+                self._sharing(worker, poller, session),
             ):
                 self.supervise(self._processes, rounds, partial(cluster_flow, worker), partial(self._write, journal))
         finally:
@@ -160,11 +160,11 @@ class Watch(Service):
         self._state = session.state
         return session
 
-    def _sharing(self, worker: Worker, looks: Looks, session: Session) -> AbstractContextManager[None]:
+    def _sharing(self, worker: Worker, poller: Poller, session: Session) -> AbstractContextManager[None]:
         if self._machine is None:
             return nullcontext()
         assert isinstance(session, SharedSession)
-        return self._machine.leasing(worker, looks, session, once=False, last=lambda: self.stopped is not None)
+        return self._machine.leasing(worker, poller, session, once=False, last=lambda: self.stopped is not None)
 
     def _write(self, journal: Journal, result: Result) -> None:
         if self._machine is not None:

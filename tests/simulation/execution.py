@@ -72,11 +72,11 @@ class Seat:
             execution.open_source,
             lambda: rules.detector(number),
             seat.memory,
-            lambda again: rules.first_look(number, again),
+            lambda again: rules.precheck(number, again),
         )
         seat.worker.clock = seat.worker.steady = execution.clock
         seat.worker.number = me
-        seat.worker.rounds, seat.worker.look = execution.rounds, execution.look
+        seat.worker.rounds, seat.worker.poll = execution.rounds, execution.poll
         seat.worker.units, seat.worker.walks = seat._spreads
         for spread, queue in zip(seat._spreads, execution.queues, strict=True):
             if spread is not None:
@@ -165,7 +165,7 @@ class Execution:
         for shard in staged_shards(folder):
             lake.outbox(shard)
 
-    def look(self, target: Target) -> bytes:
+    def poll(self, target: Target) -> bytes:
         """As a watch does, though nobody waits for it."""
         return cast("IncrementalSource", self.open_source(target)).fingerprint()
 

@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 
 from gossip.engine.detect.detector import Detector
-from gossip.flows.run.detector import build_detector, build_first_look
+from gossip.flows.run.detector import build_detector, build_precheck
 from gossip.schemas.config import ScanConfig
 
 _RED = "[[rules]]\nid = 'red'\nregex = '''RED[0-9]{4}'''\n"
@@ -51,6 +51,6 @@ def detector(number: int) -> Detector:
 
 
 @cache
-def first_look(number: int, again: frozenset[int]) -> Detector:
+def precheck(number: int, again: frozenset[int]) -> Detector:
     """The detector of the rules that look again."""
-    return build_first_look(config(number), detector(number), again)
+    return build_precheck(config(number), detector(number), again)

@@ -30,7 +30,7 @@ class _Fake:
         targets = [Target("files", f"/t{n}", f"t{n}", (("interval", each),), n) for n, each in enumerate(intervals)]
         self.config = ScanConfig(tuple(targets), bytes(32))
         self.prints: dict[int, bytes | Exception] = dict.fromkeys(range(len(targets)), b"1")
-        self.looks: list[int] = []
+        self.poller: list[int] = []
         self.now = 0.0
         self.rounds = Rounds(len(targets))
         self.slow: list[tuple[Future[bytes], Callable[[], bytes]]] | None = None
@@ -38,9 +38,9 @@ class _Fake:
             cast("Worker", self), self.rounds, targets, self._submit, lambda: self.now, jitter=lambda: 1.0
         )
 
-    def look(self, target: Target) -> bytes:
+    def poll(self, target: Target) -> bytes:
         """What the test says."""
-        self.looks.append(target.index)
+        self.poller.append(target.index)
         found = self.prints[target.index]
         if isinstance(found, Exception):
             raise found
@@ -86,14 +86,14 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
     assert fake.batches() == []  # its round goes on, however long ago it was due
     fake.rounds.end(0)
     assert fake.batches() == []
-    assert fake.looks == [0]
+    assert fake.poller == [0]
     assert 0.9 < fake.wait() <= 1.0  # though it is due in ten: a stop has to be noticed
     fake.now = 109.5
     assert fake.batches() == []
     assert 0.4 < fake.wait() <= 0.5
     fake.now = 110.0
     assert fake.batches() == []
-    assert fake.looks == [0, 0]
+    assert fake.poller == [0, 0]
     fake.prints[0] = b"2"
     fake.now = 120.0
     assert len(fake.batches()) == 2
@@ -152,7 +152,7 @@ def test_a_target_that_cannot_be_looked_at() -> None:
 
 
 def test_what_was_not_read_is_planned_again() -> None:
-    """Though nothing has changed that a look can see."""
+    """Though nothing has changed that a poll can see."""
     fake = _Fake("1")
     assert len(fake.batches()) == 2
     fake.rounds.end(0, lost=True)

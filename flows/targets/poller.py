@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 
-class Looks:
+class Poller:
     """The targets of a watch or a share as they lie on this machine, and the way to look at them.
 
     `remotes`: by target index, with logins; `state`: the folder whose mirrors they have. Without `keep`, no
