@@ -51,7 +51,7 @@ FlowFactory = Callable[[Callable[[], ResultWriter], int], Dataflow]
 """Makes the flow, given a factory of result writers and the number of the process it is for."""
 
 
-class Farewell(NamedTuple):
+class ExitReport(NamedTuple):
     """The last words of a child."""
 
     say: Callable[[int], Any]
@@ -112,13 +112,13 @@ def run_cluster(
     on_result: Callable[[Result], None],
     started: Callable[[], None] = lambda: None,
     tick: Callable[[], None] | None = None,
-    farewell: Farewell | None = None,
+    exit_report: ExitReport | None = None,
 ) -> None:
     """Run the flow on `processes` processes; every result is handed to `on_result` in this one.
 
     `started` is called once the children run: threads of the caller must not exist before, or they would not survive.
     `tick` is called about every second; with it, signals are the caller's, and what it raises ends the run.
-    `farewell`: what each child says when its work is done, and what is made of it here.
+    `exit_report`: what each child says when its work is done, and what is made of it here.
 
     Returns when all of them ended well. Raises ClusterError with the error of the first child that failed, Interrupted
     on SIGINT and SIGTERM, and whatever `on_result` raises; in each case no child is left.
@@ -129,9 +129,9 @@ def run_cluster(
     with interruptible() if tick is None else contextlib.nullcontext():
         try:
             for number in range(processes):
-                children.append(_start(number, addresses, make_flow, children, farewell))
+                children.append(_start(number, addresses, make_flow, children, exit_report))
             started()
-            _follow(children, on_result, tick, farewell)
+            _follow(children, on_result, tick, exit_report)
         finally:
             _end(children)
 
@@ -183,7 +183,7 @@ def free_ports(count: int) -> list[int]:
 
 
 def _start(
-    number: int, addresses: list[str], make_flow: FlowFactory, before: list[_Child], farewell: Farewell | None
+    number: int, addresses: list[str], make_flow: FlowFactory, before: list[_Child], exit_report: ExitReport | None
 ) -> _Child:
     ours, theirs = multiprocessing.Pipe(duplex=False)
     stderr = _scratch()  # closed with its child
@@ -195,7 +195,7 @@ def _start(
         # The runtime writes there when a process comes late; the parent's findings go to the same place.
         os.dup2(stderr.fileno(), 1)
         _child_main(number, addresses, make_flow, PipeWriter(theirs))
-        theirs.send(("end", farewell.say(number) if farewell else None))
+        theirs.send(("end", exit_report.say(number) if exit_report else None))
 
     with theirs:
         return _Child(start_child(f"gossip-{number}", work, PipeWriter(theirs).failed), ours, stderr)
@@ -238,7 +238,7 @@ def _follow(
     children: list[_Child],
     on_result: Callable[[Result], None],
     tick: Callable[[], None] | None,
-    farewell: Farewell | None,
+    exit_report: ExitReport | None,
 ) -> None:
     """Until every child reported its end."""
     due = time.monotonic()
@@ -259,8 +259,8 @@ def _follow(
                 on_result(value)
             elif kind == "end":
                 child.ended = True
-                if farewell is not None:
-                    farewell.hear(value)
+                if exit_report is not None:
+                    exit_report.hear(value)
             else:
                 text, lasting, of_kind = value
                 raise ClusterError(_first_error(text, child, children), lasting=lasting, kind=of_kind)

@@ -69,7 +69,7 @@ def _run_flow(
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in worker.config.targets):
         worker.for_cluster(processes)
         write = worker.observer.timed(OUTPUT, report.write)
-        run_cluster(processes, make_flow, write, started, farewell=profiles.farewell() if profiles else None)
+        run_cluster(processes, make_flow, write, started, exit_report=profiles.exit_report() if profiles else None)
     else:
         started()
         run_single(build_flow(worker, lambda: DirectWriter(report, worker.observer, owner=False)))

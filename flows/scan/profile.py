@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.engine.native import ENGINE, extension
-from gossip.flows.process.cluster import Farewell
+from gossip.flows.process.cluster import ExitReport
 from gossip.operators.profile import Profile, Spent
 from gossip.schemas.observer import PHASES, START
 
@@ -42,9 +42,9 @@ class Profiles:
         self.own.restart()
         self.own.add(START, time.process_time(), _seconds_since_start())
 
-    def farewell(self) -> Farewell:
+    def exit_report(self) -> ExitReport:
         """How each child sends its profile to this process."""
-        return Farewell(lambda number: self.own.spent(f"process {number}"), self._children.append)
+        return ExitReport(lambda number: self.own.spent(f"process {number}"), self._children.append)
 
     def table(self) -> str:
         """What all of them spent; and whether that could be less."""
