@@ -32,7 +32,7 @@ class Assignments:
 
     def __init__(self, targets: int, shards: int, *, once: bool) -> None:
         self.once = once
-        self._assignments, self._tenures = shared_counters(targets), shared_counters(shards)
+        self._assignments, self._lease_generations = shared_counters(targets), shared_counters(shards)
         self._given_up = shared_counters(targets)
         self._log = shared_counters(2 * targets)
         """A ring of the targets whose turns have changed."""
@@ -76,8 +76,8 @@ class Assignments:
 
     def change_hands(self, shard: int) -> None:
         """This machine gives a shard back: what it has read of it may be out of date from now on."""
-        self._tenures[shard] += 1
+        self._lease_generations[shard] += 1
 
-    def tenure(self, shard: int) -> int:
+    def lease_generation(self, shard: int) -> int:
         """How often a shard was given back."""
-        return self._tenures[shard]
+        return self._lease_generations[shard]

@@ -50,7 +50,7 @@ def commit(
         logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.steady, worker.observer)
         logic.took = partial(worker.committed, worker.number)
         if worker.assignments is not None:
-            logic.tenure = worker.assignments.tenure
+            logic.lease_generation = worker.assignments.lease_generation
         return PacedLogic(logic, worker.steady)
 
     committed = op.stateful_batch("lane", keyed, shard)
@@ -71,7 +71,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
     ) -> None:
         self.took: Callable[[float], None] = lambda _seconds: None
         """Told how many seconds each commit took."""
-        self.tenure: Callable[[int], int] = lambda _shard: 0
+        self.lease_generation: Callable[[int], int] = lambda _shard: 0
         """Differs for a shard once another machine may have had it."""
         self._observer = observer
         self._memory = memory
@@ -81,7 +81,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         self._rounds = rounds
         self._clock = clock
         self._shards: dict[int, tuple[int, Shard]] = {}
-        """By number: the tenure for which a shard was opened, and the shard."""
+        """By number: the lease generation for which a shard was opened, and the shard."""
         self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
         self._waiting: list[Result] = []
         self._added: list[str] = []
@@ -155,12 +155,12 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         number = shard_of(target_id, self._memory.shards)
         self._close_if_given(number)
         if number not in self._shards:  # most shards have nothing to commit
-            self._shards[number] = self.tenure(number), self._memory.shard(number)
+            self._shards[number] = self.lease_generation(number), self._memory.shard(number)
         return self._shards[number][1]
 
     def _close_if_given(self, number: int) -> None:
         """Forget a shard that this machine has given back. It does that only when all of its rounds have ended."""
-        if number in self._shards and self._shards[number][0] != self.tenure(number):
+        if number in self._shards and self._shards[number][0] != self.lease_generation(number):
             self._shards.pop(number)[1].close()
 
     def _commit(self) -> list[Result]:
