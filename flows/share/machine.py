@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.making import make_table
-from gossip.connectors.share.charter import SHARDS, Charter, agreed, folder_of
 from gossip.connectors.share.leases import LostShardError
 from gossip.connectors.share.machines import MachineRecord
+from gossip.connectors.share.manifest import SHARDS, Manifest, agreed, folder_of
 from gossip.connectors.share.opening import store_of
 from gossip.connectors.share.parked import read_unparked
 from gossip.connectors.state import folder
@@ -83,22 +83,22 @@ class Machine:
             make_table(state.lake, OCCURRENCES, SHARDS)
             return state.lake.table(OCCURRENCES).shards or folder.SHARDS
 
-        def ask() -> tuple[Charter, dict[str, int], str | None]:
-            own = Charter(kind, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
+        def ask() -> tuple[Manifest, dict[str, int], str | None]:
+            own = Manifest(kind, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
             return agreed(store, own, shards), *read_unparked(store)
 
         try:
-            charter, unparked, self._unparked = run_in_child(ask, _load_libraries)
+            manifest, unparked, self._unparked = run_in_child(ask, _load_libraries)
         except ClusterError as err:
             raise MisuseError(str(err)) if err.lasting else err from None
         if not self._joined:
             self._joined = True
             self._say(
-                f"joined the share {self.settings.name} as {socket.gethostname()}; its lake has {charter.lanes} shards"
+                f"joined the share {self.settings.name} as {socket.gethostname()}; its lake has {manifest.lanes} shards"
             )
             if state.tenant_key == open_tenant_key():
                 self._say(OPEN_KEY)
-        return SharedSession(replace(state, shards=charter.lanes, unparked=unparked), to, store, charter)
+        return SharedSession(replace(state, shards=manifest.lanes, unparked=unparked), to, store, manifest)
 
     @contextmanager
     def leasing(

@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import counted, size_of
-from gossip.connectors.share.charter import SHARDS
+from gossip.connectors.share.manifest import SHARDS
 from gossip.connectors.state.folder import is_state
 from gossip.engine.incremental.records import PASSING_LOSSES
 from gossip.flows.process.child import run_in_child

@@ -20,7 +20,7 @@ from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
-    from gossip.connectors.share.charter import Charter
+    from gossip.connectors.share.manifest import Manifest
     from gossip.connectors.share.outbox import SharedOutbox
     from gossip.connectors.share.store import Store
     from gossip.connectors.state.folder import State
@@ -32,12 +32,12 @@ SCAN, WATCH = "scan", "watch"
 class SharedSession(Session):
     """All machines of a scan are one run; each cluster of a watch is one of its own, as on a single machine."""
 
-    def __init__(self, state: State, to: EventTopic | None, store: Store, charter: Charter) -> None:
+    def __init__(self, state: State, to: EventTopic | None, store: Store, manifest: Manifest) -> None:
         super().__init__(state, to)
         self._store = store
-        self._share = charter.id
-        if charter.kind == SCAN:
-            self._run_id, self._started = charter.id, datetime.fromisoformat(charter.begun)
+        self._share = manifest.id
+        if manifest.kind == SCAN:
+            self._run_id, self._started = manifest.id, datetime.fromisoformat(manifest.begun)
 
     def _outbox(self) -> Callable[[int, Callable[[int, int], set[str]]], SharedOutbox] | None:
         if self._to is None:

@@ -6,7 +6,7 @@ from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from gossip.connectors.share.charter import folder_of
+from gossip.connectors.share.manifest import folder_of
 from gossip.connectors.state.folder import has_key
 from gossip.engine.findings import item_of
 from gossip.engine.identity import scan_policy

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.lake.status import parked_units
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.share import machines, records
-from gossip.connectors.share.charter import Charter, folder_of, read_charter
+from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest
 from gossip.connectors.share.opening import store_of
 from gossip.connectors.share.parked import read_unparked, unpark_targets, unpark_units
 from gossip.flows.process.command_line import command
@@ -31,7 +31,7 @@ _REQUESTS_AT_ONCE = 16
 
 def read_share(lake: Location, name: str) -> dict[str, Any]:
     """The status of a share, as JSON can hold it. Raises MisuseError and the store's errors."""
-    store, charter = _opened(lake, name)
+    store, manifest = _opened(lake, name)
     shards, listed = _shards(store), store.listed(machines.FOLDER)
     with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
         said = dict(zip(listed, pool.map(partial(machines.read_machine, store), listed), strict=True))
@@ -46,9 +46,9 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
     return {
         "lake": lake.shown,
         "share": name,
-        "kind": charter.kind,
-        "begun": charter.begun,
-        "run_id": charter.id if charter.kind == SCAN else None,
+        "kind": manifest.kind,
+        "begun": manifest.begun,
+        "run_id": manifest.id if manifest.kind == SCAN else None,
         "targets": whole["targets"],
         "lanes": {"free": max(whole["lanes"] - held - done, 0), "held": held, "done": done},
         "machines": sorted(rows, key=lambda row: (row["name"], row["id"])),
@@ -104,7 +104,7 @@ def share_lines(status: dict[str, Any]) -> Iterator[str]:
 
 def unpark_share(lake: Location, name: str, chosen: Iterable[str]) -> str:
     """Unpark the targets and units that are named, or all; says what was done. Raises as `read_share` does."""
-    store, charter = _opened(lake, name)
+    store, manifest = _opened(lake, name)
     units = parked_units(lake, read_unparked(store)[0])
     shards = {target: record.shard.id for record in _shards(store) for target in record.parked}
     named = set(chosen) or {*units, *shards}
@@ -115,16 +115,16 @@ def unpark_share(lake: Location, name: str, chosen: Iterable[str]) -> str:
     unpark_units(store, units)
     for shard in sorted({shards[target] for target in targets}):
         unpark_targets(store, shard, targets)
-    when = " when the scan is run again" if charter.kind == SCAN else ""
+    when = " when the scan is run again" if manifest.kind == SCAN else ""
     return f"{counted(len(targets), 'target')} and {counted(len(units), 'unit')} will be tried again{when}"
 
 
-def _opened(lake: Location, name: str) -> tuple[Store, Charter]:
+def _opened(lake: Location, name: str) -> tuple[Store, Manifest]:
     store = store_of(lake, folder_of(name))
-    charter = read_charter(store)
-    if charter is None:
+    manifest = read_manifest(store)
+    if manifest is None:
         raise MisuseError(f"{lake.shown}: no share {name} there; check both names")
-    return store, charter
+    return store, manifest
 
 
 def _shards(store: Store) -> list[ShardRecord]:

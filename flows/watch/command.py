@@ -6,7 +6,7 @@ from functools import partial
 
 from gossip.connectors.objects.access import use_options
 from gossip.connectors.report import open_reporter
-from gossip.connectors.share.charter import SHARDS
+from gossip.connectors.share.manifest import SHARDS
 from gossip.connectors.state.folder import is_state
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.lake_names import storage_options

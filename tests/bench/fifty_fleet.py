@@ -12,7 +12,7 @@ from math import exp, inf
 from statistics import NormalDist
 
 from gossip.connectors.git.packs.plan import UNIT_BYTES
-from gossip.connectors.share.charter import SHARDS
+from gossip.connectors.share.manifest import SHARDS
 from gossip.flows.service.background import UPKEEP_SECONDS
 from gossip.flows.share.held_shard import ANNOUNCED_MAX
 from gossip.flows.share.lease_manager import LOOK_SECONDS, RENEWALS

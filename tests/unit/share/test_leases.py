@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.share.charter import Charter, agreed, read_charter
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases, LostShardError
 from gossip.connectors.share.machines import MachineRecord, Presence
+from gossip.connectors.share.manifest import Manifest, agreed, read_manifest
 from gossip.connectors.share.parked import unpark_targets
 from gossip.connectors.share.records import ShardRecord, machine_id, read_shard
 from gossip.engine.shards.records import ShardStatus
@@ -156,13 +156,13 @@ def test_the_clock_is_the_store_s(off: int, tmp_path: Path, monkeypatch: pytest.
 def test_records_that_cannot_be_used(tmp_path: Path) -> None:
     """Of a later version, of another kind, damaged."""
     store = FolderStore(str(tmp_path))
-    first = agreed(store, Charter("watch", "key"))
-    assert agreed(store, Charter("watch", "key")) == first
+    first = agreed(store, Manifest("watch", "key"))
+    assert agreed(store, Manifest("watch", "key")) == first
     with pytest.raises(MisuseError, match="is that of a watch"):
-        agreed(store, Charter("scan", "key"))
+        agreed(store, Manifest("scan", "key"))
     store.put("share.json", b'{"format": 2, "more": 1}', "1")
     with pytest.raises(MisuseError, match="format 2 is newer"):
-        read_charter(store)
+        read_manifest(store)
     for shard, data in enumerate((b"", b"[]", b'{"status": "new"}')):
         store.put(f"lanes/{shard:04d}", data, None)
         with pytest.raises(PermanentError, match=f"lanes/{shard:04d} is damaged"):

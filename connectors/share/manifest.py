@@ -29,7 +29,7 @@ _DIFFERENCES = {
 
 
 @dataclass(frozen=True, slots=True)
-class Charter:
+class Manifest:
     """The terms of a share. Those of a watch have no policy, targets and topic: each machine keeps to its own file."""
 
     kind: str
@@ -54,7 +54,7 @@ def folder_of(name: str) -> str:
     return f"_share/{name}"
 
 
-def read_charter(store: Store) -> Charter | None:
+def read_manifest(store: Store) -> Manifest | None:
     """The terms of a share; None where there is no share. Raises errors of ours."""
     found = store.get(_FILE)
     if found is None:
@@ -62,14 +62,14 @@ def read_charter(store: Store) -> Charter | None:
     with decoded(store, _FILE, found.data) as said:
         if said["format"] > FORMAT:
             raise MisuseError(f"{store.shown}: format {said['format']} is newer than this Gossip knows; update Gossip")
-        return Charter(**said)
+        return Manifest(**said)
 
 
-def agreed(store: Store, own: Charter, shards: Callable[[], int] = lambda: SHARDS) -> Charter:
+def agreed(store: Store, own: Manifest, shards: Callable[[], int] = lambda: SHARDS) -> Manifest:
     """The terms of a share: if it is new, `own` with the lake's `shards`. Raises MisuseError where they differ, and
     errors of ours.
     """
-    found = read_charter(store)
+    found = read_manifest(store)
     if found is None:
         own = replace(own, lanes=shards())
         require_conditions(store)
