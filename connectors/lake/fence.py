@@ -34,7 +34,7 @@ class FencedTables:
         self.seen = {table.name: table.shard_version(shard) for table in (self.occurrences, self.ledger)}
         """The shard's last commit in either table, as far as this execution knows."""
 
-    def keep_promises(self) -> None:
+    def recover(self) -> None:
         """End the commit of an execution that died between its two writes."""
         for seq, rows in _unkept(self.occurrences, self.ledger, self.shard):
             write({self: seq}, self.ledger, rows)
@@ -65,7 +65,9 @@ def check(shards: Sequence[FencedTables], table: LakeTable) -> None:
             raise shard.fenced(why)
 
 
-def write(seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, promise: Columns | None = None) -> None:
+def write(
+    seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, write_ahead: Columns | None = None
+) -> None:
     """Append to one of the two tables for some shards, each under a number: for all of them, or for none.
 
     Raises FencedError, and errors of the storage.
@@ -73,7 +75,7 @@ def write(seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, pro
     from deltalake.exceptions import CommitFailedError
 
     try:
-        table.write(rows, {shard.shard: seq for shard, seq in seqs.items()}, promise)
+        table.write(rows, {shard.shard: seq for shard, seq in seqs.items()}, write_ahead)
     except CommitFailedError as err:
         check(list(seqs), table)
         raise RetryableError(f"{table.shown}: a commit lost its turn to other writers; try again") from err
@@ -108,4 +110,4 @@ def half_committed(location: Tables, shards: Iterable[str]) -> list[str]:
 def _unkept(occurrences: LakeTable, ledger: LakeTable, shard: str) -> list[tuple[int, Columns]]:
     """What the ledger was promised and has not got, each with the number of its commit."""
     written = ledger.shard_version(shard)
-    return occurrences.promises(shard, written) if occurrences.shard_version(shard) > written else []
+    return occurrences.write_ahead_records(shard, written) if occurrences.shard_version(shard) > written else []

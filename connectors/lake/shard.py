@@ -60,7 +60,7 @@ class CommitShard:
         self.waiting = 0
         """Rows that the next commit will write."""
         self.tables = FencedTables(location, shard)
-        self.tables.keep_promises()
+        self.tables.recover()
         self.written = Written(self.tables, context)
 
     def add(self, record: UnitRecord, known: Iterable[str] = ()) -> bool:
@@ -116,7 +116,7 @@ def commit_together(shards: Iterable[CommitShard]) -> dict[str, int]:
     seqs = {shard.tables: shard.tables.seq for shard in due}
     occurrences, rows = map(_joined, zip(*(shard.take() for shard in due), strict=True))
     hook("before-occurrences")
-    write(seqs, tables.occurrences, occurrences, promise=rows)
+    write(seqs, tables.occurrences, occurrences, write_ahead=rows)
     hook("after-occurrences")
     hook("before-ledger")
     write(seqs, tables.ledger, rows)

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from gossip.connectors.lake.held import HeldRows
 from gossip.connectors.lake.log import DataFile, ShardNumbers, listed
 from gossip.connectors.lake.making import make_table
-from gossip.connectors.lake.promises import number_in, promised, promising
 from gossip.connectors.lake.renaming import NAMING, renamed
 from gossip.connectors.lake.storage import NewerFormatError, Storage, classed, guarded
+from gossip.connectors.lake.write_ahead_records import number_in, write_ahead_metadata, written_ahead
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import (
@@ -150,13 +150,17 @@ class LakeTable:
         with guarded("read its log", self.shown):
             return self._numbers.of(self.delta, shard)
 
-    def write(self, columns: Columns, numbers: Mapping[str, int], promise: Columns | None = None) -> None:
-        """As `append`, from columns of Python values. `promise`: rows that the ledger is to get under the same numbers;
-        the commit holds them too.
+    def write(self, columns: Columns, numbers: Mapping[str, int], write_ahead: Columns | None = None) -> None:
+        """As `append`, from columns of Python values. `write_ahead`: rows that the ledger is to get under the same
+        numbers; the commit holds them too.
         """
-        self.append(arrow_table(self.name, columns), numbers, {} if promise is None else promising(promise, numbers))
+        self.append(
+            arrow_table(self.name, columns),
+            numbers,
+            {} if write_ahead is None else write_ahead_metadata(write_ahead, numbers),
+        )
 
-    def promises(self, shard: str, after: int) -> list[tuple[int, Columns]]:
+    def write_ahead_records(self, shard: str, after: int) -> list[tuple[int, Columns]]:
         """What commits of a shard with numbers above `after` promised the ledger, oldest first, each with its number."""
         wanted = range(after + 1, self.shard_version(shard) + 1)
         found: dict[int, Mapping[str, Any]] = {}
@@ -165,7 +169,7 @@ class LakeTable:
                 if len(found) < len(wanted):
                     log = self.delta.history(limit)
                     found = {seq: said for said in log if (seq := number_in(said, shard)) in wanted}
-        return [(seq, promised(found[seq], shard)) for seq in sorted(found)]
+        return [(seq, written_ahead(found[seq], shard)) for seq in sorted(found)]
 
     def append(self, rows: Any, numbers: Mapping[str, int], said: Mapping[str, str] | None = None) -> None:
         """Commit a `pyarrow.Table`, durably when this returns, together with a number for each of some shards, and with

@@ -49,11 +49,11 @@ LARGE = {"race": (RACE, 12_305)}
 """Each with the number of its states: a search that sees fewer has lost some."""
 
 
-def ledger_first(write: Any, seqs: Any, table: Any, rows: Any, promise: Any = None) -> None:
+def ledger_first(write: Any, seqs: Any, table: Any, rows: Any, write_ahead: Any = None) -> None:
     """Tables that take the two writes of a commit in the wrong order."""
-    if promise is not None:
-        write(seqs, next(iter(seqs)).ledger, promise)
-        write(seqs, table, rows, promise)
+    if write_ahead is not None:
+        write(seqs, next(iter(seqs)).ledger, write_ahead)
+        write(seqs, table, rows, write_ahead)
 
 
 def without_earlier_rows(rows: Any, table: LakeTable, columns: tuple[str, ...], *rest: Any) -> Any:

@@ -41,7 +41,7 @@ class Commit:
     columns: Columns
     app_id: str
     version: int
-    promise: Columns | None = None
+    write_ahead: Columns | None = None
 
 
 @dataclass
@@ -99,7 +99,7 @@ class MemoryTable:
         """Number of the last commit of a shard, 0 where there is none."""
         return next((c.version for c in reversed(self._log[: self.seen]) if c.app_id == shard), 0)
 
-    def write(self, columns: Columns, numbers: Mapping[str, int], promise: Columns | None = None) -> None:
+    def write(self, columns: Columns, numbers: Mapping[str, int], write_ahead: Columns | None = None) -> None:
         """Commit rows, for all shards or none."""
         pause()
         lake = self._lake
@@ -107,16 +107,18 @@ class MemoryTable:
         if any(commit.app_id in numbers for commit in self._log[self.seen :]):
             raise CommitFailedError("a commit of one of the lanes came first")
         for shard, seq in numbers.items():
-            self._log.append(Commit(_of_shard(columns, shard), shard, seq, promise and _of_shard(promise, shard)))
+            self._log.append(
+                Commit(_of_shard(columns, shard), shard, seq, write_ahead and _of_shard(write_ahead, shard))
+            )
             lake.told(self.name, self._log[-1])
         self.seen = len(self._log)
         lake.may_fail(lake.trouble.unheard, self.name)
         pause()
 
-    def promises(self, shard: str, after: int) -> list[tuple[int, Columns]]:
+    def write_ahead_records(self, shard: str, after: int) -> list[tuple[int, Columns]]:
         """What later commits of a shard promised the ledger."""
         found = [c for c in self._log[: self.seen] if c.app_id == shard and c.version > after]
-        return [(commit.version, commit.promise) for commit in found if commit.promise is not None]
+        return [(commit.version, commit.write_ahead) for commit in found if commit.write_ahead is not None]
 
     def rows(
         self, columns: Sequence[str], shard: str, where: Mapping[str, str | int], without: Collection[str] = ()

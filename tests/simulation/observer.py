@@ -35,7 +35,7 @@ class Observer:
         """By table and shard: the last commit."""
         self.runs: defaultdict[str, list[str]] = defaultdict(list)
         """By shard: who has committed, one after the other."""
-        self.promised: dict[tuple[str, int], dict[str, list[Any]]] = {}
+        self.written_ahead: dict[tuple[str, int], dict[str, list[Any]]] = {}
         """By shard and number: rows that the ledger is to get."""
         self.keys: set[Any] = set()
         self.found: Counter[Unit] = Counter()
@@ -54,17 +54,17 @@ class Observer:
             raise Violation("numbers", f"{table} of {shard}: commit {number} after {last}")
         self.numbers[table, shard] = number
         if table == LEDGER:
-            if self.promised.pop((shard, number), None) != commit.columns:
+            if self.written_ahead.pop((shard, number), None) != commit.columns:
                 raise Violation(
                     "promise", f"{shard}: commit {number} of the ledger is not what the occurrences promised"
                 )
             return
-        if commit.promise is None:
+        if commit.write_ahead is None:
             raise Violation("promise", f"{shard}: commit {number} of the occurrences promises nothing")
-        self.promised[shard, number] = commit.promise
-        self._followed(shard, commit.promise["run_id"][0])
+        self.written_ahead[shard, number] = commit.write_ahead
+        self._followed(shard, commit.write_ahead["run_id"][0])
         self._occurrences(commit.columns)
-        self._ledger(commit.promise)
+        self._ledger(commit.write_ahead)
 
     def _followed(self, shard: str, run: str) -> None:
         runs = self.runs[shard]
@@ -120,5 +120,5 @@ class Observer:
 
     def settled(self) -> None:
         """Nothing runs, and the last execution came to its end."""
-        if self.promised:
-            raise Violation("orphan", f"{len(self.promised)} commits have occurrences, and no rows of the ledger")
+        if self.written_ahead:
+            raise Violation("orphan", f"{len(self.written_ahead)} commits have occurrences, and no rows of the ledger")

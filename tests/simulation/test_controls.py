@@ -47,7 +47,7 @@ def numbers(patch: Patch) -> None:
     patch.setattr(FencedTables, "seq", property(lambda self: max(self.seen.values()) + 2))
 
 
-def promise(patch: Patch) -> None:
+def write_ahead(patch: Patch) -> None:
     """A ledger that gets other rows than were promised."""
     write = shard.write
 
@@ -158,7 +158,7 @@ def truth(patch: Patch) -> None:
 
 CONTROLS: dict[Callable[[Patch], None], list[tuple[Step, ...]]] = {
     numbers: [()],
-    promise: [()],
+    write_ahead: [()],
     zombie: CUT_OFF,
     replay: [UNREAD],
     downgrade: [(*CLEAN, Scan())],

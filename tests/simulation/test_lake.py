@@ -66,10 +66,10 @@ def test_several_shards_in_one_commit(lake: Any) -> None:
     first, second = lake.table(LEDGER, create=True), lake.table(LEDGER, create=True)
     of_a, of_b = columns("a", 1, 1), columns("b", 4, 2)
     both = {name: of_a[name] + of_b[name] for name in of_a}
-    first.write(both, {"a": 1, "b": 4}, promise=both)
+    first.write(both, {"a": 1, "b": 4}, write_ahead=both)
     with pytest.raises(CommitFailedError):
         second.write(both, {"b": 4, "c": 1})
     second.refresh()
     assert [second.shard_version(shard) for shard in "abc"] == [1, 4, 0]
     assert (seen(second, "a"), seen(second, "b")) == ([("unit-1", 1, 1, [])], [("unit-2", 4, 2, [])])
-    assert [(seq, rows["unit_id"]) for seq, rows in second.promises("b", 3)] == [(4, ["unit-2"])]
+    assert [(seq, rows["unit_id"]) for seq, rows in second.write_ahead_records("b", 3)] == [(4, ["unit-2"])]

@@ -101,10 +101,14 @@ def test_one_of_its_shards_is_taken_over(point: str, wakes: bool, place: Locatio
 
 def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: pytest.MonkeyPatch) -> None:
     """It wrote one shard at a time, and said so in other words."""
-    promising = table.promising
+    write_ahead_metadata = table.write_ahead_metadata
 
     def earlier(*given: object) -> dict[str, str]:
-        return {"gossip.lane": "lane-0000", "gossip.seq": "1", "gossip.promise": promising(*given)["gossip.promise"]}
+        return {
+            "gossip.lane": "lane-0000",
+            "gossip.seq": "1",
+            "gossip.promise": write_ahead_metadata(*given)["gossip.promise"],
+        }
 
     def killed(point: str) -> None:
         if point == "before-ledger":

@@ -10,19 +10,19 @@ from typing import Any
 from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import LEDGER
 
-_SHARDS, _PROMISE = "gossip.lanes", "gossip.promise"
+_SHARDS, _WRITE_AHEAD = "gossip.lanes", "gossip.promise"
 _SHARD, _SEQ = "gossip.lane", "gossip.seq"
 """In the place of `_SHARDS`, in commits of versions that wrote one shard at a time."""
 
 
-def promising(rows: Columns, numbers: Mapping[str, int]) -> dict[str, str]:
+def write_ahead_metadata(rows: Columns, numbers: Mapping[str, int]) -> dict[str, str]:
     """What the log says of a commit of some shards, each with its number."""
     import pyarrow as pa
 
     table, sink = arrow_table(LEDGER, rows), pa.BufferOutputStream()
     with pa.ipc.new_stream(sink, table.schema, options=pa.ipc.IpcWriteOptions(compression="zstd")) as writer:
         writer.write_table(table)
-    return {_SHARDS: json.dumps(numbers), _PROMISE: b64encode(sink.getvalue()).decode()}
+    return {_SHARDS: json.dumps(numbers), _WRITE_AHEAD: b64encode(sink.getvalue()).decode()}
 
 
 def number_in(said: Mapping[str, Any], shard: str) -> int:
@@ -32,10 +32,10 @@ def number_in(said: Mapping[str, Any], shard: str) -> int:
     return int(json.loads(said.get(_SHARDS, "{}")).get(shard, 0))
 
 
-def promised(said: Mapping[str, Any], shard: str) -> Columns:
+def written_ahead(said: Mapping[str, Any], shard: str) -> Columns:
     """What a commit promises one of its shards."""
     import pyarrow as pa
 
-    columns = pa.ipc.open_stream(b64decode(said[_PROMISE])).read_all().to_pydict()
+    columns = pa.ipc.open_stream(b64decode(said[_WRITE_AHEAD])).read_all().to_pydict()
     own = [at for at, name in enumerate(columns["lane"]) if name == shard]
     return {name: [values[at] for at in own] for name, values in columns.items()}
