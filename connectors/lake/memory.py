@@ -136,7 +136,7 @@ class LakeMemory:
         commit_together(cast("LakeShard", shard).commits for shard in shards)
         self.verdicts.end_pause()
 
-    def settle(self, shards: Iterable[int] | None = None) -> None:
+    def recover(self, shards: Iterable[int] | None = None) -> None:
         """End the commits that a killed run began on some shards (default: all). Nobody else may have them open: who is
         between its two writes is fenced by this.
         """

@@ -103,7 +103,7 @@ class Session:
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
         """Write the run's row; what is pending is over then, unless it is to be kept. Raises errors of the storage."""
-        self.memory.settle()
+        self.memory.recover()
         self.write_run(summary)
         if not keep_pending and "interrupted" not in summary.losses:
             self.pending.clear()

@@ -55,7 +55,7 @@ class Work:
     """Whether so few units wait that the machine is not better left without another shard."""
     near: Callable[[Target], bool] = lambda _target: False
     """Whether a target's mirror is here."""
-    settle: Callable[[int], None] = lambda _shard: None
+    recover: Callable[[int], None] = lambda _shard: None
     """Ends what a shard's earlier holders have left: a half-written commit, events that were not sent."""
     scanned: Callable[[Target], None] = lambda _target: None
     """Is told of a scan's target that has ended."""
@@ -75,8 +75,8 @@ class LeaseManager:
         self.completed = 0
         self._machine, self._leases, self._work, self._clock = machine, leases, work, clock
         self._requests = ThreadPoolExecutor(_REQUESTS_AT_ONCE)
-        self._settler = ThreadPoolExecutor(1)
-        self._settling: dict[int, Future[None]] = {}
+        self._recovery = ThreadPoolExecutor(1)
+        self._recovering: dict[int, Future[None]] = {}
         self._alone: tuple[HeldShard, int] | None = None
         self._free: Iterator[int] = iter(())
         self._look_due = 0.0
@@ -99,9 +99,9 @@ class LeaseManager:
         for shard, held_shard in list(self.held.items()):
             for target in held_shard.follow(now):
                 self._work.scanned(target)
-            if shard in self._settling and self._settling[shard].done():
-                self._settled(shard)
-            if shard not in self._settling:
+            if shard in self._recovering and self._recovering[shard].done():
+                self._recovered(shard)
+            if shard not in self._recovering:
                 self._let_go(shard, held_shard, now)
         if self._work.rounds.stopping or not self._suspect_has_ended():
             return
@@ -134,13 +134,13 @@ class LeaseManager:
             if error is not None:
                 raise error
 
-    def _settled(self, shard: int) -> None:
+    def _recovered(self, shard: int) -> None:
         """The shard is of no use where settling has failed: that ends the cluster."""
-        if (error := self._settling.pop(shard).exception()) is not None:
+        if (error := self._recovering.pop(shard).exception()) is not None:
             raise error_of(error) from error
 
-    def _settle(self, shard: int) -> None:
-        self._settling[shard] = self._settler.submit(self._work.settle, shard)
+    def _recover(self, shard: int) -> None:
+        self._recovering[shard] = self._recovery.submit(self._work.recover, shard)
 
     def _write(self, shard: int) -> None:
         held_shard = self.held[shard]
@@ -152,7 +152,7 @@ class LeaseManager:
         if work.assignments.once and held_shard.done:
             if held_shard.assignment is Assignment.TAKEN_OVER:  # once more: its last holder may have woken up meanwhile
                 held_shard.assignment = Assignment.NONE
-                self._settle(shard)
+                self._recover(shard)
                 return
             self._leases.complete(shard, held_shard.noted, held_shard.cursor())
             self.completed += 1
@@ -172,7 +172,7 @@ class LeaseManager:
         room = self._work.window + sum(end > now - 1 for end in self._ends) - load
         self._load = load
         for shard, held_shard in self.held.items():
-            if shard in self._settling:
+            if shard in self._recovering:
                 room -= 1
                 continue
             while room > 0 and (name := held_shard.next_name) is not None:
@@ -227,7 +227,7 @@ class LeaseManager:
         self.held[shard] = held_shard
         if claim.had:
             held_shard.assignment = Assignment.TAKEN_OVER
-            self._settle(shard)
+            self._recover(shard)
         if claim.expired:
             work.say(f"shard {shard} is taken over from a machine that fell silent")
         return True

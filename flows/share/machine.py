@@ -169,7 +169,7 @@ class Machine:
             lease=self.settings.lease,
             hungry=lambda: units.left < _UNITS_WAITING * units.workers,
             near=poller.has_mirror,
-            settle=session.settle,
+            recover=session.recover,
             scanned=poller.discard,
             say=self._say,
         )

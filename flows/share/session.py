@@ -1,4 +1,4 @@
-"""An incremental run on a machine of a share: its outbox lies there, and it settles only its own shards."""
+"""An incremental run on a machine of a share: its outbox lies there, and it recovers only its own shards."""
 
 from __future__ import annotations
 
@@ -47,11 +47,11 @@ class SharedSession(Session):
         return partial(SharedOutbox, self._to, self._store, self._share)
 
     def send_rest(self) -> None:
-        """Nothing: that is done shard by shard, by `settle`."""
+        """Nothing: that is done shard by shard, by `recover`."""
 
-    def settle(self, shard: int) -> None:
+    def recover(self, shard: int) -> None:
         """End what earlier holders have left of a shard that is this machine's. Raises errors of ours."""
-        self.memory.settle([shard])
+        self.memory.recover([shard])
         if (outbox := self._outbox()) is not None:
             outbox(shard, self.memory.written).send_rest()
 
@@ -66,7 +66,7 @@ class SharedSession(Session):
             return
         whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
         with suppress(FencedError):  # another machine does the same
-            self.memory.settle()  # what runs before this share have left
+            self.memory.recover()  # what runs before this share have left
         with suppress(LakeMissingError):
             add_ledger_totals(self.memory.tables, self._run_id, whole)
         self.write_run(replace(whole, losses=whole.losses + Counter({PARKED: parked})))

@@ -44,9 +44,9 @@ def units(place: Location) -> list[tuple[str, int, str]]:
     return sorted(place.table(LEDGER).rows(("lane", "seq", "unit_id"), None, {}))
 
 
-def settle(place: Location, *numbers: int) -> None:
+def recover(place: Location, *numbers: int) -> None:
     """As a machine that takes shards over."""
-    LakeMemory(place, context(), 4, SimpleNamespace()).settle(numbers)
+    LakeMemory(place, context(), 4, SimpleNamespace()).recover(numbers)
 
 
 @pytest.fixture
@@ -69,12 +69,12 @@ def test_one_commit_for_all_shards(place: Location) -> None:
 
 @pytest.mark.parametrize("point", HOOK_POINTS)
 def test_a_healthy_machine_is_left_alone(point: str, place: Location) -> None:
-    """Wherever it is in its commit when another one commits and settles shards of its own."""
+    """Wherever it is in its commit when another one commits and recovers shards of its own."""
 
     def other(reached: str) -> None:
         if reached == point:
             commit(machine(place, 2, 3), 2)
-            settle(place, 2, 3)
+            recover(place, 2, 3)
 
     assert commit(machine(place, 0, 1, hook=other), 0) == {"lane-0000": 1, "lane-0001": 1}
     assert (units(place), verify(place).violations) == ([(shard_name(n), 1, f"unit-{n}") for n in range(4)], ())
@@ -94,7 +94,7 @@ def test_one_of_its_shards_is_taken_over(point: str, wakes: bool, place: Locatio
         commit(machine(place, 0, 1, hook=other), 0)
     begun = point != "before-occurrences"
     assert half_committed(place, map(shard_name, range(2))) == ["lane-0000"] * begun
-    settle(place, 0)
+    recover(place, 0)
     assert units(place) == [("lane-0000", 1, "unit-0")] * begun + [("lane-0001", 1, "unit-1")]
     assert verify(place).violations == ()
 
@@ -117,7 +117,7 @@ def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: p
     monkeypatch.setattr(table, "promising", earlier)
     with pytest.raises(KilledError):
         commit(machine(place, 0, hook=killed), 0)
-    settle(place, 0, 1)
+    recover(place, 0, 1)
     assert units(place) == [("lane-0000", 1, "unit-0")]
 
 

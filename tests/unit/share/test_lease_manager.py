@@ -42,7 +42,7 @@ class World:
             self.rounds.end(index)
         self.now += 2
         self.manager.step()
-        for settling in self.manager._settling.values():
+        for settling in self.manager._recovering.values():
             settling.result()
         self.changes, given = self.assignments.since(self.changes)
         self.running = list(given)
