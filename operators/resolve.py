@@ -74,8 +74,8 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
         result = UnitResult(gathered.target, [finding for finding in found if finding is not None])
         if unit.record is not None:
             result.findings = unit.record.findings + result.findings
-            lasting = all(finding is not None and not finding.unreachable for finding in found)
-            result.record = placed_record(unit.record, result, gathered.plan.reach, all_placed=lasting)
+            permanent = all(finding is not None and not finding.unreachable for finding in found)
+            result.record = placed_record(unit.record, result, gathered.plan.reach, all_placed=permanent)
         results.append(result)
     plan = gathered.plan
     history = _of_walks(tools, gathered.target, walks)

@@ -326,14 +326,14 @@ def _classed(err: Exception, address: Address, user: str | None) -> GossipError 
     if isinstance(err, errors.KafkaError):
         # A client that got confused by a broker's restart is of no more use, but the next one is: only what names the
         # message or the broker's release lasts.
-        kind = PermanentError if isinstance(err, _lasting(errors)) else RetryableError
+        kind = PermanentError if isinstance(err, _permanent(errors)) else RetryableError
         return kind(f"{address}: {' '.join(str(err).split()) or type(err).__name__}")
     if isinstance(err, OSError):
         return RetryableError(f"{brokers}: {err.strerror or err}")
     return None
 
 
-def _lasting(errors: Any) -> tuple[type[Exception], ...]:
+def _permanent(errors: Any) -> tuple[type[Exception], ...]:
     return (
         errors.MessageSizeTooLargeError,
         errors.RecordListTooLargeError,

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.kafka.client import DELIVERY_MS
-from gossip.connectors.kafka.sending import answered, event_of, foreseen, lasting, send
+from gossip.connectors.kafka.sending import answered, event_of, foreseen, permanent, send
 from gossip.schemas.stream import Outgoing, dead_letter
 from gossip.schemas.summary import Loss
 
@@ -127,7 +127,7 @@ class Delivery:
             return self._parcel(_LETTER, dead, dead_letter(kept, where, refusal.detail))
         plainer = _plainer(message, where, refusal) if parcel.what == _LETTER else message
         if plainer == message:
-            raise lasting(parcel.topic, parcel.what, refusal)
+            raise permanent(parcel.topic, parcel.what, refusal)
         return self._parcel(_LETTER, parcel.topic, plainer)
 
 

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.kafka.client import BLOCK_MS, FencedError, kafka_errors, let_go, within
-from gossip.connectors.kafka.sending import event_of, foreseen, lasting, send
+from gossip.connectors.kafka.sending import event_of, foreseen, permanent, send
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.stream import ANSWER_HEADERS, EVENT_HEADERS, Outgoing
 
@@ -64,7 +64,7 @@ class EventTopic:
         for event in events:
             refusal = foreseen(self.topic, event, self.client.security.compression)
             if refusal is not None:
-                raise lasting(self.topic, "an event", refusal)
+                raise permanent(self.topic, "an event", refusal)
             assert event.key is not None, "an event has the id of its finding as its key"
             send(producer, self.topic, event, int(event.key[:_HASH_CHARS], 16))
 

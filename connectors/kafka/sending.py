@@ -76,7 +76,7 @@ def answered(topic: Topic, message: Outgoing, err: BaseException) -> Loss | None
     return None
 
 
-def lasting(topic: Topic, what: str, refusal: Loss) -> PermanentError:
+def permanent(topic: Topic, what: str, refusal: Loss) -> PermanentError:
     """The error where what is refused cannot be set aside."""
     return PermanentError(f"{topic.address}: {what} cannot be sent: {refusal.detail}")
 

@@ -22,7 +22,7 @@ _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _DENIED = re.compile(r"permission denied|access[ _]?denied|forbidden|unauthorized|status 40[13]", re.IGNORECASE)
 NO_BUCKET = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
 """The store's own words. A bare 404 is what a gateway says of a store that is away, and a store of a lost file."""
-_PASSING = re.compile(
+_TRANSIENT = re.compile(
     r"time(?:d )?out|connect|no space left|quota|too many|slow ?down|generic \w+ error|error sending|resource busy",
     re.IGNORECASE,
 )
@@ -107,7 +107,7 @@ def classed(err: Exception, doing: str, where: str) -> GossipError:
     why = reason(err)
     if isinstance(err, PermissionError) or _DENIED.search(_said(err)):
         return MisuseError(f"{where}: permission denied, cannot {doing}; check who owns it and which keys are used")
-    if isinstance(err, OSError) or _PASSING.search(_said(err)):
+    if isinstance(err, OSError) or _TRANSIENT.search(_said(err)):
         return RetryableError(f"{where}: cannot {doing}: {why}; try again")
     return PermanentError(f"{where}: cannot {doing}: {why}")
 

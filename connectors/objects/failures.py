@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from gossip.connectors.objects.traces import Traces, seconds_asked, traces_of
 from gossip.schemas.errors import GossipError, PermanentError, RetryableError
 
-_PASSING_STATUS = frozenset({408, 425, 429, *range(500, 600)}) - {501, 505, 511}
-_PASSING_CODES = frozenset(
+_TRANSIENT_STATUS = frozenset({408, 425, 429, *range(500, 600)}) - {501, 505, 511}
+_TRANSIENT_CODES = frozenset(
     {"InternalError", "RequestTimeout", "ServiceUnavailable", "SlowDown", "Throttling", "ThrottlingException"}
     | {"TooManyRequests", "OperationTimedOut", "ServerBusy"}
 )
@@ -31,7 +31,7 @@ _NO_LOGIN = frozenset(
     {"NoCredentialsError", "PartialCredentialsError", "CredentialRetrievalError", "TokenRetrievalError"}
     | {"DefaultCredentialsError", "ProfileNotFound", "SSOTokenLoadError", "UnauthorizedSSOTokenError", "RefreshError"}
 )
-_PASSING_TYPES = frozenset(
+_TRANSIENT_TYPES = frozenset(
     {"ClientConnectionError", "ClientPayloadError", "ConnectionError", "EOFError", "HTTPClientError", "IncompleteRead"}
     | {"IncompleteReadError", "ProtocolError", "ResponseParserError", "ServiceRequestError", "ServiceResponseError"}
     | {"SSHException", "Timeout", "TimeoutError", "TransportError", "error_temp"}
@@ -97,7 +97,7 @@ class Problem:
     kind: type[GossipError]
     cause: str
     advice: str = ""
-    passing: bool = False
+    transient: bool = False
     """The same request may succeed in a moment."""
     wait: float | None = None
     """Seconds after which the server wants to be asked again."""
@@ -113,12 +113,12 @@ class Problem:
 def judged(err: BaseException, *, listed: bool = True) -> Problem:
     """What an error of a store means. `listed`: it is about an object that a listing named."""
     if isinstance(err, CutShortError):
-        return Problem(RetryableError, str(err), "try again", passing=True)
+        return Problem(RetryableError, str(err), "try again", transient=True)
     if isinstance(err, ForeignError):
         return Problem(PermanentError, str(err), "check the address, the login and what stands before the server")
     if isinstance(err, RateLimitError):
         cause = f"{err} is reached until {_clock(err.seconds)}"
-        return Problem(RetryableError, cause, err.advice, passing=True, wait=err.seconds, of_all=True)
+        return Problem(RetryableError, cause, err.advice, transient=True, wait=err.seconds, of_all=True)
     traces = traces_of(err)
     problem = _of_object(traces) or _of_access(traces) or _of_connection(traces) or _of_load(traces)
     if problem is not None:
@@ -162,7 +162,7 @@ def _of_access(traces: Traces) -> Problem | None:
     if traces.code == "RequestTimeTooSkewed":
         return Problem(PermanentError, f"the clocks differ too much ({said})", "set this machine's")
     denied = traces.status == 403 or (traces.status is None and "PermissionError" in traces.names)
-    if denied and traces.code not in _PASSING_CODES and not _limited(traces):
+    if denied and traces.code not in _TRANSIENT_CODES and not _limited(traces):
         return Problem(DeniedError, f"permission denied ({said})", "check what the credentials may read")
     return None
 
@@ -175,17 +175,17 @@ def _of_connection(traces: Traces) -> Problem | None:
     if traces.status is None and traces.names & _UNREACHABLE:
         said = "no such host" if "gaierror" in traces.names else traces.said
         cause = f"the server cannot be reached ({said})"
-        return Problem(RetryableError, cause, "is it up?", passing=True, unreachable=True)
+        return Problem(RetryableError, cause, "is it up?", transient=True, unreachable=True)
     return None
 
 
 def _of_load(traces: Traces) -> Problem | None:
-    broken = traces.status is None and traces.names & _PASSING_TYPES
-    if not (broken or traces.status in _PASSING_STATUS or traces.code in _PASSING_CODES or _limited(traces)):
+    broken = traces.status is None and traces.names & _TRANSIENT_TYPES
+    if not (broken or traces.status in _TRANSIENT_STATUS or traces.code in _TRANSIENT_CODES or _limited(traces)):
         return None
     wait = seconds_asked(traces.headers)
     advice = f"try again after {_clock(wait)}" if wait else "try again"
-    return Problem(RetryableError, traces.said, advice, passing=True, wait=wait, of_all=_limited(traces))
+    return Problem(RetryableError, traces.said, advice, transient=True, wait=wait, of_all=_limited(traces))
 
 
 def _limited(traces: Traces) -> bool:

@@ -74,7 +74,7 @@ class Asking:
             problem = judged(failure, listed=listed)
             wait = self._policy.wait(attempt, problem.wait, self._draw())
             quick = attempt < self._policy.attempts and self._clock() - asked < SLOW_SECONDS
-            if problem.passing and quick and not problem.wait:
+            if problem.transient and quick and not problem.wait:
                 self._sleep(wait)
             elif not self._again(where, problem, wait, began, listed=listed):
                 raise problem.error(where) from failure
@@ -82,7 +82,7 @@ class Asking:
 
     def _again(self, where: str, problem: Problem, wait: float, began: float, *, listed: bool) -> bool:
         """Wait for another attempt, if one is to be made."""
-        if not problem.passing:
+        if not problem.transient:
             self._server.answered()
             return False
         if problem.of_all and problem.wait:

@@ -72,7 +72,7 @@ class Store:
                 except FileNotFoundError as err:
                     # A file of credentials or an archive is missing, which says nothing of what was asked for.
                     problem = judged(err, listed=False)
-                    if problem.passing:
+                    if problem.transient:
                         raise
                     raise problem.error(self.place.shown) from err
             return self._opened
@@ -94,7 +94,7 @@ class Store:
             try:
                 return request()
             except Exception as err:
-                if self._alone and judged(err).passing:
+                if self._alone and judged(err).transient:
                     self._opened = None  # it has one connection, and makes no other by itself
                 raise
 

@@ -140,7 +140,7 @@ class WebStore(AnswerStore):
             async with await self._request(fs, key, method="HEAD") as answer:
                 return int(answer.content_length or -1)
         except StatusError as err:
-            if judged(err).passing:
+            if judged(err).transient:
                 raise
             return -1
 

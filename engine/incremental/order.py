@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gossip.engine.incremental.records import PASSING_LOSSES
+from gossip.engine.incremental.records import TRANSIENT_LOSSES
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
 from gossip.schemas.units import PlanReport
@@ -68,7 +68,7 @@ class TargetProgress:
             self._marks += 1
             return
         self._planned |= isinstance(item, PlanResult)
-        self.lost |= any(loss.kind in PASSING_LOSSES for loss in item.losses)
+        self.lost |= any(loss.kind in TRANSIENT_LOSSES for loss in item.losses)
         if isinstance(item, UnitResult) and item.record is not None:
             self._content_records += 1
             self._unfinished |= item.record.outcome == "failed_retryable"

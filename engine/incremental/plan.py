@@ -54,8 +54,8 @@ def _coverage(source: IncrementalSource, state: LedgerState) -> tuple[frozenset[
     if not state.covered or (state.missing and source.outdated(state.covered, [name for name, _ in state.missing])):
         return frozenset(), []  # what is missing, or has come back, is known by walking everything
     missing = [Loss("missing-object", *lost) for lost in state.missing]
-    lasting = (loss_of(text) for failure in state.failed.values() if failure.permanent for text in failure.losses)
-    return state.covered, [*missing, *(loss for loss in lasting if loss.kind != "missing-object")]
+    permanent = (loss_of(text) for failure in state.failed.values() if failure.permanent for text in failure.losses)
+    return state.covered, [*missing, *(loss for loss in permanent if loss.kind != "missing-object")]
 
 
 def _named(

@@ -15,7 +15,7 @@ from gossip.schemas.results import Result, UnitResult
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit
 
-PASSING_LOSSES = frozenset({"changed", "missing-object", "unreadable", "vanished"})
+TRANSIENT_LOSSES = frozenset({"changed", "missing-object", "unreadable", "vanished"})
 """What another run may be able to read. Every other loss is of the content itself, and content does not change."""
 _OBJECT_ID = re.compile("[0-9a-f]{40}|[0-9a-f]{64}")
 
@@ -108,6 +108,6 @@ def placed_record(record: UnitRecord, result: UnitResult, reach: str, *, all_pla
 def _outcome(losses: list[Loss]) -> tuple[Outcome, str, str]:
     if not losses:
         return "scanned", "", ""
-    passing = [loss for loss in losses if loss.kind in PASSING_LOSSES]
-    first = (passing or losses)[0]
-    return "failed_retryable" if passing else "failed_permanent", first.kind, first.detail
+    transient = [loss for loss in losses if loss.kind in TRANSIENT_LOSSES]
+    first = (transient or losses)[0]
+    return "failed_retryable" if transient else "failed_permanent", first.kind, first.detail

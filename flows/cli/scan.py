@@ -95,8 +95,8 @@ def _with_state(options: ScanOptions) -> ScanOptions:
     """The options with the environment's state, if the scan can be remembered. Raises MisuseError."""
     if options.state is not None and options.no_state:
         raise MisuseError("--state and --no-state exclude each other")
-    passing = options.staged or options.since is not None or any(map(is_pipe, options.targets))
-    if options.state is not None or options.no_state or passing or usual_state() is None:
+    transient = options.staged or options.since is not None or any(map(is_pipe, options.targets))
+    if options.state is not None or options.no_state or transient or usual_state() is None:
         return options
     # This state is used from many folders: its targets must not all be called `.`.
     whole = (os.path.realpath(name) if os.path.exists(name) else name for name in options.targets)

@@ -262,8 +262,8 @@ def _follow(
                 if exit_report is not None:
                     exit_report.hear(value)
             else:
-                text, lasting, of_kind = value
-                raise ClusterError(_first_error(text, child, children), lasting=lasting, kind=of_kind)
+                text, permanent, of_kind = value
+                raise ClusterError(_first_error(text, child, children), permanent=permanent, kind=of_kind)
 
 
 def _first_error(text: str, child: _Child, children: list[_Child]) -> str:

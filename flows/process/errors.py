@@ -13,13 +13,13 @@ from gossip.schemas.errors import GossipError, Interruption, RetryableError
 class ClusterError(GossipError):
     """A process of the cluster failed. The text is that process's own error.
 
-    `lasting`: it says of itself that the same would happen again. `kind`: the class of its error, if that was one of
+    `permanent`: it says of itself that the same would happen again. `kind`: the class of its error, if that was one of
     ours; a process that was killed or ran into a bug has none.
     """
 
-    def __init__(self, text: str, *, lasting: bool = False, kind: str = "") -> None:
+    def __init__(self, text: str, *, permanent: bool = False, kind: str = "") -> None:
         super().__init__(text)
-        self.lasting = lasting
+        self.permanent = permanent
         self.kind = kind
 
 
@@ -43,7 +43,7 @@ def error_of(err: BaseException) -> ClusterError:
     cause = root_cause(err)
     if isinstance(cause, ClusterError):
         return cause
-    return ClusterError(describe(err), lasting=not isinstance(cause, RetryableError), kind=kind_of(err))
+    return ClusterError(describe(err), permanent=not isinstance(cause, RetryableError), kind=kind_of(err))
 
 
 def kind_of(err: BaseException) -> str:

@@ -180,4 +180,4 @@ def _refuse_unfit_store(lake: Location, shards: int | None) -> None:
         try:
             run_in_child(begin)
         except ClusterError as err:
-            raise MisuseError(str(err)) if err.lasting else err from None
+            raise MisuseError(str(err)) if err.permanent else err from None

@@ -75,7 +75,7 @@ class Service(ABC):
                 self.say("not everything that was under way was committed in time; the next start goes on with it")
             except ClusterError as err:
                 self.failures = 1 if time.monotonic() - began > HEALTHY_SECONDS else self.failures + 1
-                if err.lasting or self.failures > RESTARTS_MAX:
+                if err.permanent or self.failures > RESTARTS_MAX:
                     raise
                 self._pause(err)
                 continue

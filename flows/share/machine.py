@@ -90,7 +90,7 @@ class Machine:
         try:
             manifest, unparked, self._unparked = run_in_child(ask, _load_libraries)
         except ClusterError as err:
-            raise MisuseError(str(err)) if err.lasting else err from None
+            raise MisuseError(str(err)) if err.permanent else err from None
         if not self._joined:
             self._joined = True
             self._say(

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.report.display import counted, size_of
 from gossip.connectors.share.manifest import SHARDS
 from gossip.connectors.state.folder import is_state
-from gossip.engine.incremental.records import PASSING_LOSSES
+from gossip.engine.incremental.records import TRANSIENT_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
 from gossip.flows.process.tuning import usable_cpus
@@ -104,7 +104,7 @@ class SharedScan(Service):
         now = time.monotonic()
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
         self._ended: set[int] = set()
-        self._passing: defaultdict[int, list[Loss]] = defaultdict(list)
+        self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
         """By target: what its last round could not read. Another one may, here or elsewhere."""
 
     def run(self, known: KnownSecrets | None) -> int:
@@ -169,20 +169,20 @@ class SharedScan(Service):
         self._machine.count(result)
         if target in self._ended:  # it is tried again
             self._ended.remove(target)
-            self._passing.pop(target, None)
+            self._transient.pop(target, None)
         if isinstance(result, TargetEnd):
             self._ended.add(target)
-        if passing := [loss for loss in result.losses if loss.kind in PASSING_LOSSES]:
-            say_losses(self._poller.config.targets[target].name, passing)
-            self._passing[target] += passing
-            result.losses = [loss for loss in result.losses if loss.kind not in PASSING_LOSSES]
+        if transient := [loss for loss in result.losses if loss.kind in TRANSIENT_LOSSES]:
+            say_losses(self._poller.config.targets[target].name, transient)
+            self._transient[target] += transient
+            result.losses = [loss for loss in result.losses if loss.kind not in TRANSIENT_LOSSES]
         self._report.write(result)
 
     def _end(self) -> tuple[str, ...] | None:
         """End the report, and the run if all is done. Returns the share's parked targets then."""
         report, parked = self._report, self._machine.standing.parked
         left_out = frozenset(parked or ())
-        for target, losses in self._passing.items():
+        for target, losses in self._transient.items():
             if parked is None or self._poller.config.targets[target].name in left_out:
                 report.summary.add_losses(losses, target)
         if parked is None:

@@ -165,5 +165,5 @@ class Membership:
             self._end()
             self._member, self._moved = None, True
         else:
-            text, lasting = value
-            raise ClusterError(text, lasting=lasting)
+            text, permanent = value
+            raise ClusterError(text, permanent=permanent)

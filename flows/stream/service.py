@@ -296,4 +296,4 @@ def _as_failure() -> Iterator[None]:
     except NoTopicError as err:
         raise ClusterError(f"{err.address}: the topic was deleted; waiting for a new one of this name") from err
     except GossipError as err:
-        raise ClusterError(str(err), lasting=not isinstance(err, RetryableError)) from err
+        raise ClusterError(str(err), permanent=not isinstance(err, RetryableError)) from err

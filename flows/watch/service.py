@@ -93,7 +93,7 @@ class Watch(Service):
         try:
             self.loop()
         except ClusterError as err:
-            why = "the same would happen again" if err.lasting else f"{self.failures} failures in a row"
+            why = "the same would happen again" if err.permanent else f"{self.failures} failures in a row"
             log(f"giving up: {why}", "error")
             raise
         finally:

@@ -137,9 +137,9 @@ def test_trouble_on_the_way(server: GitServer, origin: RepoWriter, tmp_path: Pat
         assert (ran.code, ran.summary["losses"]) == (1, {})
     add(origin, 40)
     server.trouble = Trouble(unavailable=100)
-    lasting = run(state, rules, [url, str(tree)], 1)
-    assert (found(lasting), lasting.code) == ([(str(tree), "t.txt")], 3)
-    assert [(loss["kind"], loss["where"], loss["detail"]) for loss in lasting.summary["losses_named"]] == [
+    permanent = run(state, rules, [url, str(tree)], 1)
+    assert (found(permanent), permanent.code) == ([(str(tree), "t.txt")], 3)
+    assert [(loss["kind"], loss["where"], loss["detail"]) for loss in permanent.summary["losses_named"]] == [
         ("unreadable", url, "unexpected http status code: 503")
     ]
     server.trouble = Trouble()

@@ -31,7 +31,7 @@ _PERMANENT = re.compile(
     r"|invalid (url|content|pkt)|content[ -]type|unexpected content|too many redirects|cannot redirect|no such file"
 )
 _USUAL = ("refs/heads/main", "refs/heads/master")
-_PASSING = re.compile(r"status code: (408|425|429|5\d\d)")
+_TRANSIENT = re.compile(r"status code: (408|425|429|5\d\d)")
 _HOST_KEY = "the server's key is not in ~/.ssh/known_hosts, or is another one; connect once with ssh to check it"
 _CLONE = "clone it with Git, and scan the clone"
 _HINTS = (
@@ -197,7 +197,7 @@ def explained(remote: Remote, err: Exception, callbacks: Callbacks) -> GossipErr
     said = f"{remote.name}: {text}{hint}"
     if "status code: 401" in lower or "authentication replays" in lower:
         return callbacks._refused()  # noqa: SLF001 - the same module
-    if _PERMANENT.search(lower) and not _PASSING.search(lower):
+    if _PERMANENT.search(lower) and not _TRANSIENT.search(lower):
         return PermanentError(said)
     return RetryableError(said)
 

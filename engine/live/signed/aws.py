@@ -84,7 +84,7 @@ def sign(request: Request, values: Mapping[str, str], now: datetime) -> Request:
 
 
 def _key_and_token(key_id: str, values: Mapping[str, str]) -> tuple[str, str]:
-    """STS calls a temporary key without its token invalid, and so a lasting key with the token of a neighbour."""
+    """STS calls a temporary key without its token invalid, and so a permanent key with the token of a neighbour."""
     key, token = shaped(values["key"], _KEY), values.get("token", "")
     if key_id.startswith("AKIA") and token != values["secret"]:
         return key, ""

@@ -27,7 +27,7 @@ NOW = datetime(2026, 3, 1, 1, 2, 3, tzinfo=timezone(timedelta(hours=9)))
 """In UTC it is still the day before."""
 AWS, SESSION, ALIBABA = "aws-secret-access-key", "aws-session-token", "alibaba-access-key-secret"
 AZURE, GOOGLE = "azure-storage-account-key", "gcp-service-account-key-id"
-LASTING, TEMPORARY = expand("AKIAQ<b32:15>", "id"), expand("ASIAQ<b32:15>", "id")
+PERMANENT, TEMPORARY = expand("AKIAQ<b32:15>", "id"), expand("ASIAQ<b32:15>", "id")
 KEY, TOKEN = expand("<b64:40>", "key"), expand("IQoJb3JpZ2lu<b64:400>", "token")
 SHARED, KEY_ID = expand("<b64:85>A==", "shared"), expand("<hex:40>", "kid")
 ACCOUNT = "ci@acme.iam.gserviceaccount.com"
@@ -73,7 +73,7 @@ def pem(key: rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey) -> str:
         ("sts.example:8443", "us-east-1"),
     ],
 )
-@pytest.mark.parametrize(("key_id", "token"), [(LASTING, ""), (TEMPORARY, TOKEN)], ids=["lasting", "temporary"])
+@pytest.mark.parametrize(("key_id", "token"), [(PERMANENT, ""), (TEMPORARY, TOKEN)], ids=["lasting", "temporary"])
 def test_aws_signs_as_botocore(host: str, region: str, key_id: str, token: str) -> None:
     """In each partition, for the region of its host."""
     from botocore.auth import SigV4Auth
@@ -99,13 +99,13 @@ def test_aws_token_and_key_ask_the_same() -> None:
 
 
 def test_aws_profiles_keep_their_own_values() -> None:
-    """With the token of its neighbour, a lasting key would be called invalid."""
+    """With the token of its neighbour, a permanent key would be called invalid."""
     text = (
-        f"[a]\naws_access_key_id = {LASTING}\naws_secret_access_key = {KEY}\n"
+        f"[a]\naws_access_key_id = {PERMANENT}\naws_secret_access_key = {KEY}\n"
         f"[b]\naws_access_key_id = {TEMPORARY}\naws_secret_access_key = {KEY[::-1]}\naws_session_token = {TOKEN}\n"
     )
     first, second = (asked(AWS, found(AWS, text, key)).headers for key in (KEY, KEY[::-1]))
-    assert LASTING in first["Authorization"]
+    assert PERMANENT in first["Authorization"]
     assert "X-Amz-Security-Token" not in first
     assert TEMPORARY in second["Authorization"]
     assert second["X-Amz-Security-Token"] == TOKEN
@@ -228,8 +228,8 @@ def test_google_leaves_what_is_no_key() -> None:
 @pytest.mark.parametrize(
     ("rule", "values"),
     [
-        (AWS, {"secret": KEY, "id": f"{LASTING}\n"}),
-        (AWS, {"secret": KEY[1:], "id": LASTING}),
+        (AWS, {"secret": KEY, "id": f"{PERMANENT}\n"}),
+        (AWS, {"secret": KEY[1:], "id": PERMANENT}),
         (AWS, {"secret": KEY, "id": TEMPORARY, "token": f"{TOKEN}\r\nA: b"}),
         (ALIBABA, {"secret": "a" * 30, "id": "a" * 16 + ",b"}),
         (ALIBABA, {"secret": "a" * 30, "id": "STS." + "a" * 20}),

@@ -157,11 +157,11 @@ CASES: list[tuple[BaseException, bool, type[GossipError], str, str]] = [
 
 
 @pytest.mark.parametrize(("err", "passing", "kind", "loss", "line"), CASES)
-def test_what_errors_mean(err: BaseException, passing: bool, kind: type[GossipError], loss: str, line: str) -> None:
+def test_what_errors_mean(err: BaseException, transient: bool, kind: type[GossipError], loss: str, line: str) -> None:
     """Class, loss and line; and nothing of the library's own text."""
     problem = judged(err)
     error = problem.error("w")
-    assert (problem.passing, isinstance(error, kind), error.loss_kind, str(error)) == (passing, True, loss, line)
+    assert (problem.transient, isinstance(error, kind), error.loss_kind, str(error)) == (transient, True, loss, line)
     assert "word" not in line
 
 

@@ -135,9 +135,9 @@ def test_a_closed_group_is_done_without(puppet: Puppet) -> None:
     ("call", "text", "lasting"),
     [((RetryableError("away"),), "away", False), ((PermanentError("no"),), "no", True), (("die", 1), "ended", False)],
 )
-def test_a_member_fails_as_a_worker_does(puppet: Puppet, call: tuple[object, ...], text: str, lasting: bool) -> None:
+def test_a_member_fails_as_a_worker_does(puppet: Puppet, call: tuple[object, ...], text: str, permanent: bool) -> None:
     """With its own words, and whether another attempt may help."""
     puppet.ours.send(call)
     with pytest.raises(ClusterError, match=text) as raised:
         puppet.membership.partitions(3, LONG)
-    assert raised.value.lasting == lasting
+    assert raised.value.permanent == permanent
