@@ -1,6 +1,6 @@
 """An archive in a store, as in `zip://::s3://bucket/backup.zip`: fsspec reads the archive, and the store is ours.
 
-So its bytes are of one version, come with our patience, and fail with their true cause.
+So its bytes are of one version, come with our retry deadline, and fail with their true cause.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ from typing import Any
 from gossip.connectors.objects.entries import Entry
 from gossip.connectors.objects.failures import GoneError, NotThereError
 from gossip.connectors.objects.names import Place
-from gossip.connectors.objects.patience import RetryPolicy
 from gossip.connectors.objects.reading import by_position
+from gossip.connectors.objects.retry_deadline import RetryPolicy
 from gossip.connectors.objects.stores import Store
 from gossip.schemas.errors import PermanentError
 

@@ -9,7 +9,7 @@ from gossip.connectors.objects.chains import ARCHIVES, ArchiveStore
 from gossip.connectors.objects.gcs import GcsStore
 from gossip.connectors.objects.github import GithubStore
 from gossip.connectors.objects.names import Place, parse_url
-from gossip.connectors.objects.patience import RetryPolicy
+from gossip.connectors.objects.retry_deadline import RetryPolicy
 from gossip.connectors.objects.s3 import S3Store
 from gossip.connectors.objects.sftp import SftpStore
 from gossip.connectors.objects.stores import Store

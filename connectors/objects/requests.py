@@ -1,6 +1,6 @@
 """Asking a store: at most so many requests at once, and again where that helps.
 
-Waits double and vary, and what would take longer than the patience fails at once. A request gives its permit back
+Waits double and vary, and what would take longer than the retry deadline fails at once. A request gives its permit back
 before it waits.
 """
 
@@ -15,11 +15,11 @@ from itertools import count
 from typing import TypeVar
 
 from gossip.connectors.objects.failures import Problem, judged
-from gossip.connectors.objects.patience import VARIABLE, RetryPolicy, announce, server_at
+from gossip.connectors.objects.retry_deadline import VARIABLE, RetryPolicy, announce, server_at
 from gossip.schemas.errors import GossipError, Interruption
 
 SLOW_SECONDS = 9.0
-"""An attempt that took so long has run into a timeout: only patience pays for another one."""
+"""An attempt that took so long has run into a timeout: only retry deadline pays for another one."""
 SILENT_SECONDS = 1.0
 """Trouble that is over within this time is not worth a line."""
 
@@ -96,17 +96,19 @@ class Asking:
         return False
 
     def _waited(self, where: str, problem: Problem, wait: float, began: float) -> bool:
-        """Wait so long, or as long as the patience lasts, unless that is less than the server wants."""
-        now, patience = self._clock(), self._policy.deadline
-        left = began + patience - now
+        """Wait so long, or as long as the retry deadline lasts, unless that is less than the server wants."""
+        now, retry_deadline = self._clock(), self._policy.deadline
+        left = began + retry_deadline - now
         if not self._server.patient(now):
             return False
         if left <= 0 or (problem.wait and wait > left):
-            if now - began >= patience / 2:  # else the server asked for too much at once, which has cost little
+            if now - began >= retry_deadline / 2:  # else the server asked for too much at once, which has cost little
                 self._server.waited_in_vain(now)
             return False
         wait = min(wait, left)
         if now + wait - began >= SILENT_SECONDS:
-            announce(self._endpoint, f"{where}: {problem.cause}; waiting for it, {patience:g} s at most ({VARIABLE})")
+            announce(
+                self._endpoint, f"{where}: {problem.cause}; waiting for it, {retry_deadline:g} s at most ({VARIABLE})"
+            )
         self._sleep(wait)
         return True

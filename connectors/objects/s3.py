@@ -17,7 +17,7 @@ class S3Store(AnswerStore, BucketStore):
 
     def _connect(self) -> tuple[Any, str]:
         fs, root = super()._connect()
-        fs.retries = 1  # ours know permits and patience
+        fs.retries = 1  # ours know permits and retry deadline
         return fs, root
 
     async def _call(self, fs: Any, method: str, asked: dict[str, Any]) -> Any:

@@ -15,8 +15,8 @@ from gossip.connectors.objects.access import endpoint_of
 from gossip.connectors.objects.entries import Entry, Note
 from gossip.connectors.objects.kinds import open_store
 from gossip.connectors.objects.names import check_protocol, parse_url
-from gossip.connectors.objects.patience import RetryPolicy, usual_policy
 from gossip.connectors.objects.reading import Reader
+from gossip.connectors.objects.retry_deadline import RetryPolicy, usual_policy
 from gossip.connectors.objects.stores import Store
 from gossip.connectors.objects.threads import Threads
 from gossip.schemas.errors import GossipError

@@ -14,8 +14,8 @@ from gossip.connectors.objects.access import endpoint_of, storage_options
 from gossip.connectors.objects.entries import Entry, Listed, size_of, version_of
 from gossip.connectors.objects.failures import CHANGED, ChangedError, CutShortError, GoneError, judged
 from gossip.connectors.objects.names import Place
-from gossip.connectors.objects.patience import REQUESTS_AT_ONCE, RetryPolicy
 from gossip.connectors.objects.requests import Asking
+from gossip.connectors.objects.retry_deadline import REQUESTS_AT_ONCE, RetryPolicy
 from gossip.schemas.errors import GossipError, PermanentError, RetryableError
 from gossip.schemas.summary import Loss
 

@@ -172,7 +172,7 @@ def _refuse_unfit_store(lake: Location, shards: int | None) -> None:
     def begin() -> None:
         try:
             make_table(lake, OCCURRENCES, shards)
-        except GossipError as err:  # the run meets any other again, and a service has patience with it
+        except GossipError as err:  # the run meets any other again, and a service has retry deadline with it
             if isinstance(err, UnfitStoreError):
                 raise
 

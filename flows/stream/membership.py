@@ -74,7 +74,7 @@ class Membership:
         """By the group; None while it decides."""
         self._asked = 0.0
         """Since when it decides."""
-        self._patience: float | None = None
+        self._retry_deadline: float | None = None
         """After so many seconds of that, all partitions are read meanwhile."""
         self._taken: tuple[int, ...] = ()
         self._moved = False
@@ -94,7 +94,7 @@ class Membership:
         waited = time.monotonic() - self._asked
         if self._given is not None:
             return self._given
-        if self._member is None or (self._patience is not None and waited >= self._patience):
+        if self._member is None or (self._retry_deadline is not None and waited >= self._retry_deadline):
             return tuple(range(count))
         if waited > JOIN_SECONDS:
             raise ClusterError(f"the group has not handed out the partitions within {JOIN_SECONDS:.0f} s")
@@ -134,7 +134,7 @@ class Membership:
     def _end(self) -> Member:
         assert self._stay is not None
         (member, process, pipe), self._stay = self._stay, None
-        self._given = self._patience = None
+        self._given = self._retry_deadline = None
         end_child(process)
         pipe.close()
         return member
@@ -151,7 +151,7 @@ class Membership:
 
     def _take(self, kind: str, value: Any) -> None:
         if kind == "partitions":
-            self._given, self._asked, self._patience = value, time.monotonic(), None
+            self._given, self._asked, self._retry_deadline = value, time.monotonic(), None
             self._moved |= value != self._taken
             self.guessed &= self._moved
         elif kind == "others":
@@ -159,7 +159,7 @@ class Membership:
             # and one with a dead member a session (github.com/dpkp/kafka-python/issues/941). If that is a mistake,
             # fences keep it exact. Only at the start: two that went on guessing could fence each other for ever.
             self._asked = time.monotonic()
-            self._patience = {0: 0.0, 1: HEIR_SECONDS}.get(value) if self._first else None
+            self._retry_deadline = {0: 0.0, 1: HEIR_SECONDS}.get(value) if self._first else None
         elif kind == "closed":
             self._say(f"{value}; reading all partitions, without other machines")
             self._end()

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from contextlib import redirect_stderr, suppress
 from zlib import crc32
 
-from gossip.connectors.objects.patience import tell_waits_to
+from gossip.connectors.objects.retry_deadline import tell_waits_to
 from gossip.connectors.report.display import visible
 from gossip.operators.shared import shared_counters
 

@@ -16,7 +16,7 @@ from gossip.connectors.conformance import SourceContract, World
 from gossip.connectors.files.source import FileSource
 from gossip.connectors.git.source import GitSource
 from gossip.connectors.objects.access import use_options
-from gossip.connectors.objects.patience import RetryPolicy
+from gossip.connectors.objects.retry_deadline import RetryPolicy
 from gossip.connectors.objects.source import ObjectSource
 from gossip.schemas.units import Target
 from tests.support import s3

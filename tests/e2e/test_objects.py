@@ -14,7 +14,7 @@ from tests.support import s3
 from tests.support.cli import TOKEN_RULES, Ran, scan
 from tests.support.proxy import Fault, Plan, Proxy
 from tests.support.repos import plain_token
-from tests.support.stores.scans import PATIENCE
+from tests.support.stores.scans import RETRY_DEADLINE
 from tests.support.watching import Watching
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ def through(server: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Ite
     rules = tmp_path / "rules.toml"
     rules.write_text(TOKEN_RULES)
     plan = Plan()
-    monkeypatch.setenv(PATIENCE, "0")
+    monkeypatch.setenv(RETRY_DEADLINE, "0")
     with Proxy(server, plan) as proxy:
         for name, value in s3.environment(proxy.port).items():
             monkeypatch.setenv(name, value)
@@ -95,9 +95,9 @@ def test_faults_that_pass(through: tuple[Plan, Callable[..., Ran]], kind: str) -
 def test_ten_seconds_of_503_now_and_then(
     through: tuple[Plan, Callable[..., Ran]], server: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With the patience that users get, all is scanned. The suite has time for one such outage, amid the reading."""
+    """With the retry deadline that users get, all is scanned. The suite has time for one such outage, amid the reading."""
     plan, run = through
-    monkeypatch.delenv(PATIENCE)
+    monkeypatch.delenv(RETRY_DEADLINE)
     s3.fill(server, "clean", {f"{number:02}.txt": b"nothing\n" for number in range(OBJECTS)})
     times: list[float] = []
 

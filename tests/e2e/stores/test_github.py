@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.repos import plain_token
 from tests.support.stores.github import primary_limit, said, secondary_limit
-from tests.support.stores.scans import PATIENCE, Outcome, Scans
+from tests.support.stores.scans import RETRY_DEADLINE, Outcome, Scans
 
 KIND = "github"
 FILES = {"a.txt": plain_token(1), "sub/b.txt": plain_token(2)}
@@ -16,7 +16,7 @@ FILES = {"a.txt": plain_token(1), "sub/b.txt": plain_token(2)}
 
 def test_a_limit_that_ends_late(scans: Scans, monkeypatch: pytest.MonkeyPatch) -> None:
     """The loss says when, and what raises it. Nothing more is asked."""
-    monkeypatch.delenv(PATIENCE)
+    monkeypatch.delenv(RETRY_DEADLINE)
     github, until = scans.service, time.time() + 1800
     github.put({"src/a/a.txt": plain_token(1), "src/b/b.txt": plain_token(2)})
     github.odd = lambda request, _usual: (
@@ -32,7 +32,7 @@ def test_a_limit_that_ends_late(scans: Scans, monkeypatch: pytest.MonkeyPatch) -
 @pytest.mark.parametrize("limit", ["primary", "secondary"])
 def test_a_limit_that_ends_soon(scans: Scans, monkeypatch: pytest.MonkeyPatch, limit: str) -> None:
     """It is waited for, without a request."""
-    monkeypatch.delenv(PATIENCE)
+    monkeypatch.delenv(RETRY_DEADLINE)
     github, times = scans.service, []
     github.put({f"src/{key}": data for key, data in FILES.items()})
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from tests.support.stores.service import Service
 
-PATIENCE = "GOSSIP_STORE_PATIENCE"
+RETRY_DEADLINE = "GOSSIP_STORE_PATIENCE"
 BUCKETS = ("s3", "gcs", "azure")
 
 
@@ -75,6 +75,6 @@ def scans_of(kind: str, folder: Path, patch: pytest.MonkeyPatch) -> Iterator[Sca
     """A service that runs, and is not waited for."""
     kinds = {"azure": Azure, "gcs": Gcs, "github": lambda: Github(folder / "tls"), "s3": S3, "web": Web}
     with kinds[kind]() as service:
-        for name, value in {**service.environment, PATIENCE: "0"}.items():
+        for name, value in {**service.environment, RETRY_DEADLINE: "0"}.items():
             patch.setenv(name, value)
         yield Scans(service, folder)

@@ -12,8 +12,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip.connectors.objects.failures import judged
-from gossip.connectors.objects.patience import FAILURES_IN_A_ROW_MAX, IMPATIENT_SECONDS, REQUESTS_AT_ONCE, RetryPolicy
 from gossip.connectors.objects.requests import Asking
+from gossip.connectors.objects.retry_deadline import (
+    FAILURES_IN_A_ROW_MAX,
+    IMPATIENT_SECONDS,
+    REQUESTS_AT_ONCE,
+    RetryPolicy,
+)
 from gossip.schemas.errors import GossipError, Interruption, MisuseError, PermanentError, RetryableError
 
 
@@ -209,7 +214,7 @@ def test_attempts_and_waits() -> None:
         Script()(Interruption(), "x")
 
 
-def test_patience_is_lost_once() -> None:
+def test_retry_deadline_is_lost_once() -> None:
     """Waits that help do not use it up. After one that did not, there is none for long, whatever else is answered."""
     server, outage = Script(), [*[_Web(503)] * 12, "x"]
     assert [server(*outage)[0] for _ in range(10)] == ["x"] * 10
@@ -239,7 +244,7 @@ def test_what_has_never_answered_is_not_waited_for() -> None:
 
 
 def test_a_server_says_when() -> None:
-    """It is waited for, but not past the patience."""
+    """It is waited for, but not past the retry deadline."""
     date = {"Retry-After": "Wed, 21 Oct 2026 07:28:30 GMT", "Date": "Wed, 21 Oct 2026 07:28:00 GMT"}
     assert Script()(_Web(503, {"Retry-After": "70"}), "x") == ("x", [70.0])
     assert Script()(_Boto(503, "SlowDown", {"retry-after": "2"}), "x") == ("x", [2.0])

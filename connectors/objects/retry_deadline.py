@@ -1,7 +1,7 @@
 """How long a server is waited for.
 
-A request is repeated until it has failed for as long as the patience lasts. Once one was waited for in vain, the server
-is not waited for again for a long time: so a run loses the patience once, not once an object.
+A request is repeated until it has failed for as long as the retry deadline lasts. Once one was waited for in vain, the
+server is not waited for again for a long time: so a run loses the retry deadline once, not once an object.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class RetryPolicy:
     jitter: float = 0.2
     """Waits differ by up to this part of them."""
     deadline: float = 180.0
-    """The patience."""
+    """The retry deadline."""
 
     def __post_init__(self) -> None:
         if self.attempts < 1 or not 0 <= self.jitter <= 1 or self.base < 0 or not 0 <= self.deadline < math.inf:
@@ -51,7 +51,7 @@ class RetryPolicy:
 
 
 def usual_policy() -> RetryPolicy:
-    """With the patience that the environment names. Raises MisuseError."""
+    """With the retry deadline that the environment names. Raises MisuseError."""
     text = os.environ.get(VARIABLE)
     try:
         return RetryPolicy(deadline=float(text)) if text else RetryPolicy()
@@ -88,7 +88,7 @@ class Server:
         return (hold[0] - now, hold[1]) if hold is not None and hold[0] > now else None
 
     def waited_in_vain(self, now: float) -> None:
-        """A request has used the patience up."""
+        """A request has used the retry deadline up."""
         self._impatient_until = now + IMPATIENT_SECONDS
 
     def given_up(self, now: float, problem: Problem) -> None:

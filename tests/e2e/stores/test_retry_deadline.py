@@ -16,7 +16,7 @@ import pytest
 from tests.support.cli import environment, gossip
 from tests.support.repos import plain_token
 from tests.support.s3 import free_port
-from tests.support.stores.scans import PATIENCE, Outcome, Scans, outcome
+from tests.support.stores.scans import RETRY_DEADLINE, Outcome, Scans, outcome
 from tests.support.stores.service import Reply, Request
 from tests.support.terminal import on_terminal
 from tests.support.warm import PARENT
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 KIND = "s3"
-WAITING = f"HTTP 503, SlowDown; waiting for it, 180 s at most ({PATIENCE})"
+WAITING = f"HTTP 503, SlowDown; waiting for it, 180 s at most ({RETRY_DEADLINE})"
 
 
 @pytest.fixture
 def patient(scans: Scans, monkeypatch: pytest.MonkeyPatch) -> Scans:
-    """With the patience that users get."""
-    monkeypatch.delenv(PATIENCE)
+    """With the retry deadline that users get."""
+    monkeypatch.delenv(RETRY_DEADLINE)
     return scans
 
 
@@ -76,8 +76,8 @@ def test_retry_after(patient: Scans, form: str) -> None:
 
 
 def test_a_store_that_is_down_for_good(scans: Scans, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The patience is lost once, and then most objects are not even asked for. The next scan has them."""
-    monkeypatch.setenv(PATIENCE, "1")
+    """The retry deadline is lost once, and then most objects are not even asked for. The next scan has them."""
+    monkeypatch.setenv(RETRY_DEADLINE, "1")
     store, content = scans.service, {f"{number:03}.txt": plain_token(number) for number in range(120)}
     store.put(content)
     store.odd = lambda request, _usual: store.busy if request.key else None
@@ -146,9 +146,9 @@ def test_the_line_in_a_watch(patient: Scans, tmp_path: Path) -> None:
     assert [line["message"] for line in lines if line["level"] != "info"] == [f"s3://bucket: {WAITING}"]
 
 
-def test_a_patience_that_is_no_number(scans: Scans, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_retry_deadline_that_is_no_number(scans: Scans, monkeypatch: pytest.MonkeyPatch) -> None:
     """Refused before anything is asked."""
-    monkeypatch.setenv(PATIENCE, "-1")
+    monkeypatch.setenv(RETRY_DEADLINE, "-1")
     ran = gossip(*scans.line(""))
-    said = f"gossip: {PATIENCE}: not a number of seconds, such as 600 or 0"
+    said = f"gossip: {RETRY_DEADLINE}: not a number of seconds, such as 600 or 0"
     assert (ran.code, ran.error_lines, scans.service.requests) == (2, [said], [])
