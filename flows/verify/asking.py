@@ -1,4 +1,4 @@
-"""Asking: threads take the inquiries of an endpoint one after the other. Secrets live here, and go to the client."""
+"""Asking: threads take the request plans of an endpoint one after the other. Secrets live here, and go to the client."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gossip.engine.live.model import SECRET, Check
 from gossip.engine.live.pace import pause_of
 from gossip.engine.live.requests import made_up
 from gossip.flows.verify.endpoints import AT_ONCE, Endpoints
-from gossip.flows.verify.inquiries import Attempt, Inquiry, request_for
+from gossip.flows.verify.request_plans import Attempt, RequestPlan, request_for
 from gossip.schemas.errors import GossipError
 from gossip.schemas.live import UNSENT, WORKING, Said, unclear
 
@@ -31,13 +31,13 @@ _TICK_SECONDS = 0.2
 
 
 class Listener(Protocol):
-    """Who is told of inquiries, from any thread. What it raises ends the run."""
+    """Who is told of request plans, from any thread. What it raises ends the run."""
 
-    def may_count(self, inquiry: Inquiry) -> bool:
+    def may_count(self, request_plan: RequestPlan) -> bool:
         """Whether a request may be made that counts at the provider."""
 
-    def answered(self, inquiry: Inquiry, endpoint: str, said: Said, rest: float) -> None:
-        """An inquiry has ended. `rest`: the seconds for which the endpoint is to be left alone."""
+    def answered(self, request_plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
+        """A request plan has ended. `rest`: the seconds for which the endpoint is to be left alone."""
 
 
 class Asker:
@@ -58,14 +58,14 @@ class Asker:
         self._controlling: dict[tuple[Server, str], threading.Lock] = {}
         self._failures: list[BaseException] = []
 
-    def ask(self, inquiries: Sequence[Inquiry], tick: Callable[[], None]) -> None:
+    def ask(self, request_plans: Sequence[RequestPlan], tick: Callable[[], None]) -> None:
         """Ask all; `tick` is called meanwhile. Whatever is raised, the requests under way are waited for first."""
-        lines: defaultdict[str, deque[Inquiry]] = defaultdict(deque)
+        lines: defaultdict[str, deque[RequestPlan]] = defaultdict(deque)
         rates: dict[str, float] = {}
-        for inquiry in inquiries:
-            lines[inquiry.endpoint].append(inquiry)
-            for name in (route.server.name for attempt in inquiry.attempts for route in attempt.routes):
-                rate = self._rate or inquiry.question.check.rate
+        for request_plan in request_plans:
+            lines[request_plan.endpoint].append(request_plan)
+            for name in (route.server.name for attempt in request_plan.attempts for route in attempt.routes):
+                rate = self._rate or request_plan.question.check.rate
                 rates[name] = min(rate, rates.get(name, rate))
         for name, rate in rates.items():
             self._endpoints.add(name, rate)
@@ -87,37 +87,37 @@ class Asker:
         if self._failures:
             raise self._failures[0]
 
-    def _work(self, turns: deque[deque[Inquiry]], end: threading.Event) -> None:
+    def _work(self, turns: deque[deque[RequestPlan]], end: threading.Event) -> None:
         try:
             while (line := _next(turns)) is not None:
-                while not self._endpoints.stop.is_set() and (inquiry := _next(line)) is not None:
-                    endpoint, said = self._inquire(inquiry)
-                    self._listener.answered(inquiry, endpoint, said, self._endpoints.rest_of(endpoint))
+                while not self._endpoints.stop.is_set() and (request_plan := _next(line)) is not None:
+                    endpoint, said = self._plan_requests(request_plan)
+                    self._listener.answered(request_plan, endpoint, said, self._endpoints.rest_of(endpoint))
         except BaseException as err:
             self._failures.append(err)
             self._endpoints.stop.set()
         finally:
             end.set()
 
-    def _inquire(self, inquiry: Inquiry) -> tuple[str, Said]:
+    def _plan_requests(self, request_plan: RequestPlan) -> tuple[str, Said]:
         """Who has the last word, and which. A secret is dead only if every server refuses it with all its values."""
         heard: list[tuple[str, Said]] = []
-        claims = [inquiry] if inquiry.question.check.effect == "counts" else []
+        claims = [request_plan] if request_plan.question.check.effect == "counts" else []
         try:
-            for attempt in inquiry.attempts:
-                heard.append(self._attempt(inquiry.question.check, attempt, claims))
+            for attempt in request_plan.attempts:
+                heard.append(self._attempt(request_plan.question.check, attempt, claims))
                 if heard[-1][1].status in WORKING:
                     return heard[-1]
         except _ClaimedError:
-            return inquiry.endpoint, unclear("not reached")
+            return request_plan.endpoint, unclear("not reached")
         except GossipError:
             raise
         except Exception:  # a bug in one check must not end the others; its message may hold the secret
-            return inquiry.endpoint, unclear("error")
+            return request_plan.endpoint, unclear("error")
         name, said = _doubt_first(heard)
-        return name, unclear("other values", said.code) if inquiry.held_back and said.status == "revoked" else said
+        return name, unclear("other values", said.code) if request_plan.held_back and said.status == "revoked" else said
 
-    def _attempt(self, check: Check, attempt: Attempt, claims: list[Inquiry]) -> tuple[str, Said]:
+    def _attempt(self, check: Check, attempt: Attempt, claims: list[RequestPlan]) -> tuple[str, Said]:
         heard: list[tuple[str, Said]] = []
         for route in attempt.routes:
             doubt = self._control(check, attempt.values, route) if check.needs_control else None
@@ -141,7 +141,7 @@ class Asker:
                 self._controls[key] = None
             return self._controls.get(key, said)
 
-    def _request(self, check: Check, values: Mapping[str, str], route: Route, claims: list[Inquiry]) -> Said:
+    def _request(self, check: Check, values: Mapping[str, str], route: Route, claims: list[RequestPlan]) -> Said:
         """What one server says. Once more if it was silent or asked for a short pause, unless requests count."""
         name, said = route.server.name, None
         for again in (check.effect != "counts", False):

@@ -11,7 +11,7 @@ from gossip.connectors.report.terminal import wrapped
 from gossip.flows.verify.text import left_out_lines, reason_lines, rest_lines
 
 if TYPE_CHECKING:
-    from gossip.flows.verify.inquiries import Inquiry
+    from gossip.flows.verify.request_plans import RequestPlan
     from gossip.flows.verify.run import Run
 
 
@@ -25,25 +25,25 @@ class _Way(NamedTuple):
     control: bool
 
 
-def _way(run: Run, inquiry: Inquiry) -> _Way | None:
+def _way(run: Run, request_plan: RequestPlan) -> _Way | None:
     """None for a secret that is not sent."""
-    check = inquiry.question.check
-    hosts = [route.server.name for attempt in inquiry.attempts for route in attempt.routes]
-    if inquiry.endpoint in run.rests:
+    check = request_plan.question.check
+    hosts = [route.server.name for attempt in request_plan.attempts for route in attempt.routes]
+    if request_plan.endpoint in run.rests:
         return None
     if not hosts:
-        unread = any(map(run.means.reader.targets.is_elsewhere, inquiry.question.places))
-        if not unread or inquiry.held_back not in {"unreadable", "incomplete"}:
+        unread = any(map(run.means.reader.targets.is_elsewhere, request_plan.question.places))
+        if not unread or request_plan.held_back not in {"unreadable", "incomplete"}:
             return None
         own = [server.name for server in run.means.routes.own(check)]
         hosts = own or ([check.fixed_host, *check.regions] if check.fixed_host else [])
-    name = check.endpoint or inquiry.question.by.rule_id
+    name = check.endpoint or request_plan.question.by.rule_id
     return _Way(name, tuple(dict.fromkeys(hosts)), check.effect, check.needs_control)
 
 
 def plan_pieces(run: Run, fmt: str, columns: int | None) -> Iterator[bytes]:
     """For standard output: a line for the secrets that go one way."""
-    ways = Counter(way for inquiry in run.inquiries if (way := _way(run, inquiry)) is not None)
+    ways = Counter(way for request_plan in run.request_plans if (way := _way(run, request_plan)) is not None)
     detour = run.means.routes.detour
     if ways and fmt == "table":
         yield b"secrets  host\n"
@@ -65,10 +65,10 @@ def plan_pieces(run: Run, fmt: str, columns: int | None) -> Iterator[bytes]:
 
 def plan_lines(run: Run, left_out: Mapping[str, int]) -> Iterator[str]:
     """For people: the totals, and what would not be asked."""
-    unsent = [inquiry for inquiry in run.inquiries if _way(run, inquiry) is None]
+    unsent = [request_plan for request_plan in run.request_plans if _way(run, request_plan) is None]
     detour = run.means.routes.detour
     whom = f"{visible(detour.name)}, in the place of these hosts," if detour else "these hosts"
-    sent = len(run.inquiries) - len(unsent)
+    sent = len(run.request_plans) - len(unsent)
     would = f"{whom} would get {counted(sent, 'secret')}" if sent else "nobody would be asked either"
     yield f"Nothing was sent; without --dry-run {would}"
     if run.outcomes:

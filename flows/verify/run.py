@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.live.due import due_after, holds, liveness_after
 from gossip.flows.verify.asking import Asker
-from gossip.flows.verify.inquiries import Inquiry, inquiry_of, unasked
+from gossip.flows.verify.request_plans import RequestPlan, request_plan_of, unasked
 from gossip.schemas.ledger import new_run_id
 from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said, unclear
 
@@ -46,13 +46,13 @@ class Run:
     dry: bool = False
     outcomes: dict[str, Outcome] = field(default_factory=dict)
     """By the hash of the secret."""
-    inquiries: list[Inquiry] = field(default_factory=list)
+    request_plans: list[RequestPlan] = field(default_factory=list)
     """Of the questions that are due."""
     rests: dict[str, datetime] = field(default_factory=dict)
     """Until when endpoints want no requests, of those that are not to be asked now."""
     _memory: Memory | None = None
-    _alike: dict[tuple[str, ...], list[Inquiry]] = field(default_factory=dict)
-    """Inquiries that would make the same request, such as the id of a key and the key: the first one makes it."""
+    _alike: dict[tuple[str, ...], list[RequestPlan]] = field(default_factory=dict)
+    """Request plans that would make the same request, such as the id of a key and the key: the first one makes it."""
     _claimed: set[str] = field(default_factory=set)
     """Secrets whose row `asking` needs a successor, even where nothing was sent after all."""
     _id: str = field(default_factory=new_run_id)
@@ -77,15 +77,15 @@ class Run:
                 needed[question] = tuple(one for one in check.companions if one.use != "host" or not routes.own(check))
         for question, readings in reader.read(needed, local=self.dry).items():
             homes = reader.targets.homes(question.places) if question.check.self_hosted else ()
-            self._add(inquiry_of(question, readings, routes, self.means.key, homes))
+            self._add(request_plan_of(question, readings, routes, self.means.key, homes))
 
     def ask(self, memory: Memory | None, progress: Callable[[int, int], None]) -> None:
         """Ask what is due. However that ends, every question has an outcome. Raises what the memory raises."""
         self._memory = memory
-        sent = sorted((inquiry for inquiry in self.inquiries if inquiry.attempts), key=self._turn)
-        for inquiry in sent:
-            self._alike.setdefault(_request_of(inquiry), []).append(inquiry)
-        others = len(self.outcomes) + len(self.inquiries) - len(sent)
+        sent = sorted((request_plan for request_plan in self.request_plans if request_plan.attempts), key=self._turn)
+        for request_plan in sent:
+            self._alike.setdefault(_request_of(request_plan), []).append(request_plan)
+        others = len(self.outcomes) + len(self.request_plans) - len(sent)
 
         def tick() -> None:
             progress(len(self.outcomes) - others, len(sent))
@@ -95,33 +95,33 @@ class Run:
         try:
             if memory is not None and sent:
                 memory.table.make()
-            for inquiry in self.inquiries:
-                if not inquiry.attempts:
-                    self._end(inquiry, inquiry.endpoint, unclear(inquiry.held_back))
+            for request_plan in self.request_plans:
+                if not request_plan.attempts:
+                    self._end(request_plan, request_plan.endpoint, unclear(request_plan.held_back))
             asker = Asker(self.means.client.send, self, self.means.routes.rate, set(self.rests))
             asker.ask([first for first, *_ in self._alike.values()], tick)
         finally:
-            for inquiry in self.inquiries:
-                if inquiry.question.secret_hash not in self.outcomes:
-                    self._end(inquiry, inquiry.endpoint, unclear("not reached"))
+            for request_plan in self.request_plans:
+                if request_plan.question.secret_hash not in self.outcomes:
+                    self._end(request_plan, request_plan.endpoint, unclear("not reached"))
 
-    def may_count(self, inquiry: Inquiry) -> bool:
+    def may_count(self, request_plan: RequestPlan) -> bool:
         """Write down that a request is made which counts; whether no other run has done so first."""
-        row = self._row(inquiry, inquiry.endpoint, Said("asking"))
-        if self._memory is not None and not self._memory.claim(row, self._last(inquiry.question)):
+        row = self._row(request_plan, request_plan.endpoint, Said("asking"))
+        if self._memory is not None and not self._memory.claim(row, self._last(request_plan.question)):
             return False
         self._claimed.add(row.secret_hash)
         return True
 
-    def answered(self, inquiry: Inquiry, endpoint: str, said: Said, rest: float) -> None:
-        """Take the end of an inquiry."""
+    def answered(self, request_plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
+        """Take the end of a request plan."""
         if rest:
             self.rests[endpoint] = datetime.now(UTC) + timedelta(seconds=rest)
-        for one in self._alike[_request_of(inquiry)]:
+        for one in self._alike[_request_of(request_plan)]:
             self._end(one, endpoint, said)
 
-    def _end(self, inquiry: Inquiry, endpoint: str, said: Said) -> None:
-        question, row = inquiry.question, self._row(inquiry, endpoint, said)
+    def _end(self, request_plan: RequestPlan, endpoint: str, said: Said) -> None:
+        question, row = request_plan.question, self._row(request_plan, endpoint, said)
         liveness = liveness_after(self.known.get(question.secret_hash), question.check, said, row.asked_at)
         self.outcomes[question.secret_hash] = Outcome(question, said, liveness, endpoint, said.reason not in UNSENT)
         last = self._last(question)
@@ -130,10 +130,10 @@ class Run:
         if self._memory is not None and (news or row.secret_hash in self._claimed):
             self._memory.add(row)
 
-    def _turn(self, inquiry: Inquiry) -> tuple[bool, float]:
+    def _turn(self, request_plan: RequestPlan) -> tuple[bool, float]:
         """What nobody has asked about comes first, and of that the newest: a run may be long, or be stopped."""
-        seen = max((place.seen_at.timestamp() for place in inquiry.question.places if place.seen_at), default=0)
-        return inquiry.question.secret_hash in self.known, -seen
+        seen = max((place.seen_at.timestamp() for place in request_plan.question.places if place.seen_at), default=0)
+        return request_plan.question.secret_hash in self.known, -seen
 
     def _last(self, question: Question) -> CheckRow | None:
         known = self.known.get(question.secret_hash)
@@ -154,14 +154,14 @@ class Run:
         new = any(place.seen_at is None or place.seen_at > last.asked_at for place in question.places)
         return matters and new and last.said.status not in WORKING
 
-    def _add(self, inquiry: Inquiry) -> None:
+    def _add(self, request_plan: RequestPlan) -> None:
         """An answer that holds gives way to new values alone."""
-        last = self._last(inquiry.question)
-        unchanged = last is not None and last.said.reason not in UNSENT and inquiry.with_key in {"", last.with_key}
-        if unchanged and self._holds(inquiry.question):
-            self._keep(inquiry.question)
+        last = self._last(request_plan.question)
+        unchanged = last is not None and last.said.reason not in UNSENT and request_plan.with_key in {"", last.with_key}
+        if unchanged and self._holds(request_plan.question):
+            self._keep(request_plan.question)
         else:
-            self.inquiries.append(inquiry)
+            self.request_plans.append(request_plan)
 
     def _keep(self, question: Question) -> None:
         known = self.known[question.secret_hash]
@@ -171,14 +171,14 @@ class Run:
             liveness = liveness_after(known, question.check, said, known.last.asked_at)
         self.outcomes[question.secret_hash] = Outcome(question, said, liveness, known.last.endpoint, asked=False)
 
-    def _row(self, inquiry: Inquiry, endpoint: str, said: Said) -> CheckRow:
-        question, now = inquiry.question, datetime.now(UTC)
+    def _row(self, request_plan: RequestPlan, endpoint: str, said: Said) -> CheckRow:
+        question, now = request_plan.question, datetime.now(UTC)
         return CheckRow(
             tenant=self.means.tenant,
             secret_hash=question.secret_hash,
             run_id=self._id,
             check_key=self._check_key(question),
-            with_key=inquiry.with_key,
+            with_key=request_plan.with_key,
             rule_id=question.by.rule_id,
             check_digest=question.check.digest,
             endpoint=endpoint,
@@ -189,6 +189,6 @@ class Run:
         )
 
 
-def _request_of(inquiry: Inquiry) -> tuple[str, ...]:
-    check = inquiry.question.check
-    return check.kind or check.digest, inquiry.endpoint, inquiry.with_key, inquiry.held_back
+def _request_of(request_plan: RequestPlan) -> tuple[str, ...]:
+    check = request_plan.question.check
+    return check.kind or check.digest, request_plan.endpoint, request_plan.with_key, request_plan.held_back

@@ -84,7 +84,7 @@ def _round(config: ScanConfig, options: WatchOptions, state: State, to: Topic) -
 
 def _log(run: Run, *, quiet: bool) -> None:
     """Each secret that is newly known to work, and the totals of what was due."""
-    outcomes = [run.outcomes[inquiry.question.secret_hash] for inquiry in run.inquiries]
+    outcomes = [run.outcomes[request_plan.question.secret_hash] for request_plan in run.request_plans]
     for outcome in outcomes:
         question, known = outcome.question, run.known.get(outcome.question.secret_hash)
         if outcome.said.status in WORKING and not (known and known.liveness and known.liveness.live in WORKING):

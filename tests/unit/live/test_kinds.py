@@ -82,9 +82,9 @@ class World:
             places = [place_of(one) for one in scan_folder(self.folder).findings if one.rule_id == rule.id]
             run = Run(self.means, {})
             run.prepare(self.means.questions(places)[0])
-            for inquiry in run.inquiries:
-                if inquiry.attempts:
-                    return inquiry.question, inquiry.attempts[0].values["secret"]
+            for request_plan in run.request_plans:
+                if request_plan.attempts:
+                    return request_plan.question, request_plan.attempts[0].values["secret"]
         raise AssertionError("no example of the rule is asked about")
 
     def verdict(self, question: Question, answer: Answer) -> str:

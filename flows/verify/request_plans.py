@@ -32,7 +32,7 @@ class Attempt:
 
 
 @dataclass(frozen=True, slots=True)
-class Inquiry:
+class RequestPlan:
     """A question that is ready to be asked, if it has attempts."""
 
     question: Question
@@ -50,16 +50,16 @@ def request_for(check: Check, values: Mapping[str, str], route: Route) -> Reques
     return request_of(check, values, route.server.name, datetime.now(UTC), route.server.prefix)
 
 
-def unasked(question: Question, reason: str, routes: Routes) -> Inquiry:
-    """The inquiry of a question for which nothing is sent."""
+def unasked(question: Question, reason: str, routes: Routes) -> RequestPlan:
+    """The request plan of a question for which nothing is sent."""
     named = [server.name for server in routes.own(question.check)]
     named += [question.check.fixed_host, question.check.endpoint, question.by.rule_id]
-    return Inquiry(question, (), reason, next(filter(None, named)))
+    return RequestPlan(question, (), reason, next(filter(None, named)))
 
 
-def inquiry_of(
+def request_plan_of(
     question: Question, readings: Sequence[Reading], routes: Routes, key: TenantKey, homes: Collection[str]
-) -> Inquiry:
+) -> RequestPlan:
     """What can be asked with some readings. `homes`: the servers of the secret's repositories."""
     sets, held_back = _sets_of(readings)
     check, attempts, refused = question.check, [], ""
@@ -75,8 +75,10 @@ def inquiry_of(
             proves = routes.proves_revoked(check, found, homes)
             attempts.append(Attempt(values, found, doubt if proves else "other server"))
     if not attempts:
-        return Inquiry(question, (), held_back, refused) if refused else unasked(question, held_back, routes)
-    return Inquiry(question, tuple(attempts), held_back, attempts[0].routes[0].server.name, _with_key(attempts, key))
+        return RequestPlan(question, (), held_back, refused) if refused else unasked(question, held_back, routes)
+    return RequestPlan(
+        question, tuple(attempts), held_back, attempts[0].routes[0].server.name, _with_key(attempts, key)
+    )
 
 
 def _sets_of(readings: Sequence[Reading]) -> tuple[list[dict[str, str]], str]:
