@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
+from gossip.flows.verify.candidates import place_of
 from gossip.flows.verify.means import Means
-from gossip.flows.verify.questions import place_of
 from gossip.flows.verify.session import ask_now
 from gossip.flows.verify.targets import Targets
 from gossip.flows.verify.text import for_people, summary_lines
@@ -38,8 +38,8 @@ class Verifying:
 
     def verified(self, findings: list[Finding]) -> list[Finding]:
         """The same findings, with their liveness where a check has asked. Raises errors of lake and topic."""
-        questions, left_out = self._means.questions(map(place_of, findings))
-        run, self.stop = ask_now(self._means, questions, self._state, self._to, quiet=self._quiet)
+        candidates, left_out = self._means.candidates(map(place_of, findings))
+        run, self.stop = ask_now(self._means, candidates, self._state, self._to, quiet=self._quiet)
         self.unverified = sum(outcome.said.failed for outcome in run.outcomes.values())
         self.said = for_people([*summary_lines(list(run.outcomes.values()), left_out, run.rests), *self._earlier()])
         known = {name: outcome.liveness for name, outcome in run.outcomes.items()}

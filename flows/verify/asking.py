@@ -65,7 +65,7 @@ class Asker:
         for request_plan in request_plans:
             lines[request_plan.endpoint].append(request_plan)
             for name in (route.server.name for attempt in request_plan.attempts for route in attempt.routes):
-                rate = self._rate or request_plan.question.check.rate
+                rate = self._rate or request_plan.candidate.check.rate
                 rates[name] = min(rate, rates.get(name, rate))
         for name, rate in rates.items():
             self._endpoints.add(name, rate)
@@ -102,10 +102,10 @@ class Asker:
     def _plan_requests(self, request_plan: RequestPlan) -> tuple[str, Said]:
         """Who has the last word, and which. A secret is dead only if every server refuses it with all its values."""
         heard: list[tuple[str, Said]] = []
-        claims = [request_plan] if request_plan.question.check.effect == "counts" else []
+        claims = [request_plan] if request_plan.candidate.check.effect == "counts" else []
         try:
             for attempt in request_plan.attempts:
-                heard.append(self._attempt(request_plan.question.check, attempt, claims))
+                heard.append(self._attempt(request_plan.candidate.check, attempt, claims))
                 if heard[-1][1].status in WORKING:
                     return heard[-1]
         except _ClaimedError:

@@ -47,16 +47,16 @@ def run_verify(options: VerifyOptions) -> int:
     config = config_of(Detection(rules=options.rules), tenant_key=state.tenant_key)
     permits = replace(options, level="low") if options.secrets else options
     means = Means(config, permits, Targets.of_state(state.folder), nullcontext if options.quiet else say_compiling)
-    questions, left_out = means.questions_in(state.lake, _wanted(options, state))
-    _refuse_idle_filters(options, means, state, found=bool(questions or left_out))
+    candidates, left_out = means.candidates_in(state.lake, _wanted(options, state))
+    _refuse_idle_filters(options, means, state, found=bool(candidates or left_out))
     out = Output(None)
     if options.dry_run:
         run = Run.on(LivenessTable(state.lake, means.tenant), means, again=options.again, dry=True)
-        run.prepare(questions)
+        run.prepare(candidates)
         _write(out, plan_pieces(run, fmt, out.columns))
         say("" if options.quiet else for_people(plan_lines(run, left_out)))
         return EXIT_CLEAN
-    run, stop = ask_now(means, questions, state, _topic(options), again=options.again, quiet=options.quiet)
+    run, stop = ask_now(means, candidates, state, _topic(options), again=options.again, quiet=options.quiet)
     outcomes = list(run.outcomes.values())
     _write(out, outcome_pieces(outcomes, left_out, fmt, out, everything=options.everything))
     if not options.quiet:

@@ -15,7 +15,7 @@ from gossip.connectors.live.client import Client
 from gossip.engine.identity import TenantKey
 from gossip.engine.live.routes import Routes
 from gossip.flows.run.detector import build_detector, load_rules
-from gossip.flows.verify.questions import NO_CHECK, Question, checks_by_rule, questions_of
+from gossip.flows.verify.candidates import NO_CHECK, Candidate, candidates_of, checks_by_rule
 from gossip.flows.verify.reading import PLACES_MAX, Reader
 from gossip.schemas.detection import DETECTION_OPTIONS, DecodeMode
 
@@ -47,19 +47,19 @@ class Means:
         modes: dict[DecodeMode, None] = {"anchors" if config.decode == "off" else config.decode: None, "thorough": None}
         self.reader = Reader(targets, self.key, [_detector(config, mode, compiling) for mode in modes])
 
-    def questions(self, places: Iterable[SecretPlace]) -> tuple[list[Question], Counter[str]]:
-        """As `questions_of`."""
-        return questions_of(places, self.checks, self.level, datetime.now(UTC))
+    def candidates(self, places: Iterable[SecretPlace]) -> tuple[list[Candidate], Counter[str]]:
+        """As `candidates_of`."""
+        return candidates_of(places, self.checks, self.level, datetime.now(UTC))
 
-    def questions_in(
+    def candidates_in(
         self, lake: Location, wanted: Wanted, targets: Container[str] | None = None
-    ) -> tuple[list[Question], Counter[str]]:
+    ) -> tuple[list[Candidate], Counter[str]]:
         """The same for findings of a lake; of all its targets, or of some by name. Raises its errors."""
         from gossip.connectors.lake.liveness import secret_places
 
         places, secrets = secret_places(lake, wanted, self.checks, self.tenant, PLACES_MAX)
-        questions, left_out = self.questions(one for one in places if targets is None or one.target in targets)
-        return questions, left_out + Counter({NO_CHECK: secrets - len(questions) - left_out.total()})
+        candidates, left_out = self.candidates(one for one in places if targets is None or one.target in targets)
+        return candidates, left_out + Counter({NO_CHECK: secrets - len(candidates) - left_out.total()})
 
 
 def _detector(config: ScanConfig, decode: DecodeMode, compiling: Compiling) -> Callable[[], Detector]:

@@ -27,17 +27,17 @@ class _Way(NamedTuple):
 
 def _way(run: Run, request_plan: RequestPlan) -> _Way | None:
     """None for a secret that is not sent."""
-    check = request_plan.question.check
+    check = request_plan.candidate.check
     hosts = [route.server.name for attempt in request_plan.attempts for route in attempt.routes]
     if request_plan.endpoint in run.rests:
         return None
     if not hosts:
-        unread = any(map(run.means.reader.targets.is_elsewhere, request_plan.question.places))
+        unread = any(map(run.means.reader.targets.is_elsewhere, request_plan.candidate.places))
         if not unread or request_plan.held_back not in {"unreadable", "incomplete"}:
             return None
         own = [server.name for server in run.means.routes.own(check)]
         hosts = own or ([check.fixed_host, *check.regions] if check.fixed_host else [])
-    name = check.endpoint or request_plan.question.by.rule_id
+    name = check.endpoint or request_plan.candidate.by.rule_id
     return _Way(name, tuple(dict.fromkeys(hosts)), check.effect, check.needs_control)
 
 
@@ -76,7 +76,7 @@ def plan_lines(run: Run, left_out: Mapping[str, int]) -> Iterator[str]:
     if unsent:
         yield f"{counted(len(unsent), 'secret')} would stay unclear:"
     yield from reason_lines(
-        [(one.question, "not reached" if one.attempts else one.held_back, one.endpoint) for one in unsent]
+        [(one.candidate, "not reached" if one.attempts else one.held_back, one.endpoint) for one in unsent]
     )
     yield from rest_lines(run.rests)
     yield from left_out_lines(left_out)

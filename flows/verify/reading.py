@@ -1,4 +1,4 @@
-"""Reading the secrets of questions again. A document is opened once for all that are sought in it at that time."""
+"""Reading the secrets of candidates again. A document is opened once for all that are sought in it at that time."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
     from gossip.engine.identity import TenantKey
     from gossip.engine.live.model import Companion
-    from gossip.flows.verify.questions import Question
+    from gossip.flows.verify.candidates import Candidate
     from gossip.flows.verify.targets import Targets
     from gossip.schemas.live import SecretPlace
 
@@ -35,30 +35,30 @@ class Reader:
         self.targets = targets
         self._rereaders = [Rereader(key, detector) for detector in detectors]
 
-    def read(self, needed: Mapping[Question, tuple[Companion, ...]], *, local: bool) -> dict[Question, list[Reading]]:
+    def read(self, needed: Mapping[Candidate, tuple[Companion, ...]], *, local: bool) -> dict[Candidate, list[Reading]]:
         """What places give: one for a secret that is enough by itself, else all. `local`: no server is asked."""
-        readings: dict[Question, list[Reading]] = {question: [] for question in needed}
-        left = {question: self._in_order(question, local=local) for question in needed}
-        while left := {question: places for question, places in left.items() if places}:
-            documents: defaultdict[tuple[str, ...], dict[Sought, Question]] = defaultdict(dict)
-            for question, places in left.items():
-                companions = needed[question]
+        readings: dict[Candidate, list[Reading]] = {candidate: [] for candidate in needed}
+        left = {candidate: self._in_order(candidate, local=local) for candidate in needed}
+        while left := {candidate: places for candidate, places in left.items() if places}:
+            documents: defaultdict[tuple[str, ...], dict[Sought, Candidate]] = defaultdict(dict)
+            for candidate, places in left.items():
+                companions = needed[candidate]
                 count = len(places) if companions else 1
                 for place in places[:count]:
                     document: tuple[str, ...] = (place.target, place.target_id, place.path, place.object_id)
-                    documents[document][Sought(place, companions)] = question
+                    documents[document][Sought(place, companions)] = candidate
                 del places[:count]
             for document in sorted(documents):
                 for one, reading in self._in_document(list(documents[document])):
-                    question = documents[document][one]
-                    readings[question].append(reading)
-                    left.pop(question, None)
+                    candidate = documents[document][one]
+                    readings[candidate].append(reading)
+                    left.pop(candidate, None)
         return readings
 
-    def _in_order(self, question: Question, *, local: bool) -> list[SecretPlace]:
+    def _in_order(self, candidate: Candidate, *, local: bool) -> list[SecretPlace]:
         """Local ones before remote ones, plain before decoded."""
         elsewhere = self.targets.is_elsewhere
-        places = (place for place in question.places if not (local and elsewhere(place)))
+        places = (place for place in candidate.places if not (local and elsewhere(place)))
         return sorted(places, key=lambda x: (elsewhere(x), bool(x.decode_path or x.container_path)))[:PLACES_MAX]
 
     def _in_document(self, sought: list[Sought]) -> Iterator[tuple[Sought, Reading]]:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from gossip.engine.identity import TenantKey
     from gossip.engine.live.model import Check
     from gossip.engine.rereading import Reading
-    from gossip.flows.verify.questions import Question
+    from gossip.flows.verify.candidates import Candidate
 
 SETS_MAX = 3
 """Of values near one secret, where its places disagree."""
@@ -33,9 +33,9 @@ class Attempt:
 
 @dataclass(frozen=True, slots=True)
 class RequestPlan:
-    """A question that is ready to be asked, if it has attempts."""
+    """A candidate that is ready to be asked, if it has attempts."""
 
-    question: Question
+    candidate: Candidate
     attempts: tuple[Attempt, ...] = ()
     held_back: str = ""
     """Why not all, or none, of its sets of values are tried: a reason of `unclear`."""
@@ -50,24 +50,24 @@ def request_for(check: Check, values: Mapping[str, str], route: Route) -> Reques
     return request_of(check, values, route.server.name, datetime.now(UTC), route.server.prefix)
 
 
-def unasked(question: Question, reason: str, routes: Routes) -> RequestPlan:
-    """The request plan of a question for which nothing is sent."""
-    named = [server.name for server in routes.own(question.check)]
-    named += [question.check.fixed_host, question.check.endpoint, question.by.rule_id]
-    return RequestPlan(question, (), reason, next(filter(None, named)))
+def unasked(candidate: Candidate, reason: str, routes: Routes) -> RequestPlan:
+    """The request plan of a candidate for which nothing is sent."""
+    named = [server.name for server in routes.own(candidate.check)]
+    named += [candidate.check.fixed_host, candidate.check.endpoint, candidate.by.rule_id]
+    return RequestPlan(candidate, (), reason, next(filter(None, named)))
 
 
 def request_plan_of(
-    question: Question, readings: Sequence[Reading], routes: Routes, key: TenantKey, homes: Collection[str]
+    candidate: Candidate, readings: Sequence[Reading], routes: Routes, key: TenantKey, homes: Collection[str]
 ) -> RequestPlan:
     """What can be asked with some readings. `homes`: the servers of the secret's repositories."""
     sets, held_back = _sets_of(readings)
-    check, attempts, refused = question.check, [], ""
+    check, attempts, refused = candidate.check, [], ""
     # Where one place is sure of its values, those that another one only has nearby say nothing.
     doubt = "" if any(reading.sure and not reading.lacking for reading in readings) else "other values"
     for values in sets:
         try:
-            found = routes.of(check, values, built_in=question.by.built_in)
+            found = routes.of(check, values, built_in=candidate.by.built_in)
             request_for(check, values, found[0])
         except Unasked as err:
             held_back, refused = err.reason, err.host if isinstance(err, Refused) else ""
@@ -75,9 +75,9 @@ def request_plan_of(
             proves = routes.proves_revoked(check, found, homes)
             attempts.append(Attempt(values, found, doubt if proves else "other server"))
     if not attempts:
-        return RequestPlan(question, (), held_back, refused) if refused else unasked(question, held_back, routes)
+        return RequestPlan(candidate, (), held_back, refused) if refused else unasked(candidate, held_back, routes)
     return RequestPlan(
-        question, tuple(attempts), held_back, attempts[0].routes[0].server.name, _with_key(attempts, key)
+        candidate, tuple(attempts), held_back, attempts[0].routes[0].server.name, _with_key(attempts, key)
     )
 
 

@@ -1,4 +1,4 @@
-"""One run over some questions: which are due, their secrets read again and asked about, and what comes of each."""
+"""One run over some candidates: which are due, their secrets read again and asked about, and what comes of each."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.liveness import LivenessTable
+    from gossip.flows.verify.candidates import Candidate
     from gossip.flows.verify.means import Means
     from gossip.flows.verify.memory import Memory
-    from gossip.flows.verify.questions import Question
 
 _NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
 """These say nothing of a secret: the lake stays as it is."""
@@ -26,7 +26,7 @@ _NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
 class Outcome(NamedTuple):
     """What a run knows of one secret in the end."""
 
-    question: Question
+    candidate: Candidate
     said: Said
     """Of this run's asking, or of the last one where that still holds."""
     liveness: Liveness
@@ -47,7 +47,7 @@ class Run:
     outcomes: dict[str, Outcome] = field(default_factory=dict)
     """By the hash of the secret."""
     request_plans: list[RequestPlan] = field(default_factory=list)
-    """Of the questions that are due."""
+    """Of the candidates that are due."""
     rests: dict[str, datetime] = field(default_factory=dict)
     """Until when endpoints want no requests, of those that are not to be asked now."""
     _memory: Memory | None = None
@@ -64,23 +64,23 @@ class Run:
         """A run that knows what a lake does."""
         return cls(means, table.known(), again, patient, dry, rests={} if again else table.rests())
 
-    def prepare(self, questions: Sequence[Question]) -> None:
+    def prepare(self, candidates: Sequence[Candidate]) -> None:
         """Find out what is due, and read that again. Nothing is sent or written."""
         routes, reader, needed = self.means.routes, self.means.reader, {}
-        for question in questions:
-            check = question.check
-            if self._holds(question) and not self._may_have_new_values(question):
-                self._keep(question)
-            elif question.rivalled or not routes.allows(check):
-                self._add(unasked(question, "ambiguous" if question.rivalled else "effect not allowed", routes))
+        for candidate in candidates:
+            check = candidate.check
+            if self._holds(candidate) and not self._may_have_new_values(candidate):
+                self._keep(candidate)
+            elif candidate.rivalled or not routes.allows(check):
+                self._add(unasked(candidate, "ambiguous" if candidate.rivalled else "effect not allowed", routes))
             else:
-                needed[question] = tuple(one for one in check.companions if one.use != "host" or not routes.own(check))
-        for question, readings in reader.read(needed, local=self.dry).items():
-            homes = reader.targets.homes(question.places) if question.check.self_hosted else ()
-            self._add(request_plan_of(question, readings, routes, self.means.key, homes))
+                needed[candidate] = tuple(one for one in check.companions if one.use != "host" or not routes.own(check))
+        for candidate, readings in reader.read(needed, local=self.dry).items():
+            homes = reader.targets.homes(candidate.places) if candidate.check.self_hosted else ()
+            self._add(request_plan_of(candidate, readings, routes, self.means.key, homes))
 
     def ask(self, memory: Memory | None, progress: Callable[[int, int], None]) -> None:
-        """Ask what is due. However that ends, every question has an outcome. Raises what the memory raises."""
+        """Ask what is due. However that ends, every candidate has an outcome. Raises what the memory raises."""
         self._memory = memory
         sent = sorted((request_plan for request_plan in self.request_plans if request_plan.attempts), key=self._turn)
         for request_plan in sent:
@@ -102,13 +102,13 @@ class Run:
             asker.ask([first for first, *_ in self._alike.values()], tick)
         finally:
             for request_plan in self.request_plans:
-                if request_plan.question.secret_hash not in self.outcomes:
+                if request_plan.candidate.secret_hash not in self.outcomes:
                     self._end(request_plan, request_plan.endpoint, unclear("not reached"))
 
     def may_count(self, request_plan: RequestPlan) -> bool:
         """Write down that a request is made which counts; whether no other run has done so first."""
         row = self._row(request_plan, request_plan.endpoint, Said("asking"))
-        if self._memory is not None and not self._memory.claim(row, self._last(request_plan.question)):
+        if self._memory is not None and not self._memory.claim(row, self._last(request_plan.candidate)):
             return False
         self._claimed.add(row.secret_hash)
         return True
@@ -121,10 +121,10 @@ class Run:
             self._end(one, endpoint, said)
 
     def _end(self, request_plan: RequestPlan, endpoint: str, said: Said) -> None:
-        question, row = request_plan.question, self._row(request_plan, endpoint, said)
-        liveness = liveness_after(self.known.get(question.secret_hash), question.check, said, row.asked_at)
-        self.outcomes[question.secret_hash] = Outcome(question, said, liveness, endpoint, said.reason not in UNSENT)
-        last = self._last(question)
+        candidate, row = request_plan.candidate, self._row(request_plan, endpoint, said)
+        liveness = liveness_after(self.known.get(candidate.secret_hash), candidate.check, said, row.asked_at)
+        self.outcomes[candidate.secret_hash] = Outcome(candidate, said, liveness, endpoint, said.reason not in UNSENT)
+        last = self._last(candidate)
         same = last is not None and last.said == said and holds(last, row.check_key, row.asked_at, patient=True)
         news = said.reason not in _NO_ROW and not (same and said.reason in UNSENT)
         if self._memory is not None and (news or row.secret_hash in self._claimed):
@@ -132,63 +132,63 @@ class Run:
 
     def _turn(self, request_plan: RequestPlan) -> tuple[bool, float]:
         """What nobody has asked about comes first, and of that the newest: a run may be long, or be stopped."""
-        seen = max((place.seen_at.timestamp() for place in request_plan.question.places if place.seen_at), default=0)
-        return request_plan.question.secret_hash in self.known, -seen
+        seen = max((place.seen_at.timestamp() for place in request_plan.candidate.places if place.seen_at), default=0)
+        return request_plan.candidate.secret_hash in self.known, -seen
 
-    def _last(self, question: Question) -> CheckRow | None:
-        known = self.known.get(question.secret_hash)
+    def _last(self, candidate: Candidate) -> CheckRow | None:
+        known = self.known.get(candidate.secret_hash)
         return None if known is None else known.last
 
-    def _check_key(self, question: Question) -> str:
-        parts = (question.check.digest, self.means.routes.spelled(question.check), question.secret_hash)
+    def _check_key(self, candidate: Candidate) -> str:
+        parts = (candidate.check.digest, self.means.routes.spelled(candidate.check), candidate.secret_hash)
         return self.means.key.check_key(part.encode() for part in parts).hex()
 
-    def _holds(self, question: Question) -> bool:
-        key = self._check_key(question)
-        return not self.again and holds(self._last(question), key, datetime.now(UTC), patient=self.patient)
+    def _holds(self, candidate: Candidate) -> bool:
+        key = self._check_key(candidate)
+        return not self.again and holds(self._last(candidate), key, datetime.now(UTC), patient=self.patient)
 
-    def _may_have_new_values(self, question: Question) -> bool:
+    def _may_have_new_values(self, candidate: Candidate) -> bool:
         """Whether a place was found since the last asking that may have what those before it lacked."""
-        last = self.known[question.secret_hash].last
-        matters = bool(question.check.companions) or last.said.reason in UNSENT
-        new = any(place.seen_at is None or place.seen_at > last.asked_at for place in question.places)
+        last = self.known[candidate.secret_hash].last
+        matters = bool(candidate.check.companions) or last.said.reason in UNSENT
+        new = any(place.seen_at is None or place.seen_at > last.asked_at for place in candidate.places)
         return matters and new and last.said.status not in WORKING
 
     def _add(self, request_plan: RequestPlan) -> None:
         """An answer that holds gives way to new values alone."""
-        last = self._last(request_plan.question)
+        last = self._last(request_plan.candidate)
         unchanged = last is not None and last.said.reason not in UNSENT and request_plan.with_key in {"", last.with_key}
-        if unchanged and self._holds(request_plan.question):
-            self._keep(request_plan.question)
+        if unchanged and self._holds(request_plan.candidate):
+            self._keep(request_plan.candidate)
         else:
             self.request_plans.append(request_plan)
 
-    def _keep(self, question: Question) -> None:
-        known = self.known[question.secret_hash]
+    def _keep(self, candidate: Candidate) -> None:
+        known = self.known[candidate.secret_hash]
         said, liveness = known.last.said, known.liveness
         if said.status == "asking" or liveness is None:
             said = unclear("cut off")
-            liveness = liveness_after(known, question.check, said, known.last.asked_at)
-        self.outcomes[question.secret_hash] = Outcome(question, said, liveness, known.last.endpoint, asked=False)
+            liveness = liveness_after(known, candidate.check, said, known.last.asked_at)
+        self.outcomes[candidate.secret_hash] = Outcome(candidate, said, liveness, known.last.endpoint, asked=False)
 
     def _row(self, request_plan: RequestPlan, endpoint: str, said: Said) -> CheckRow:
-        question, now = request_plan.question, datetime.now(UTC)
+        candidate, now = request_plan.candidate, datetime.now(UTC)
         return CheckRow(
             tenant=self.means.tenant,
-            secret_hash=question.secret_hash,
+            secret_hash=candidate.secret_hash,
             run_id=self._id,
-            check_key=self._check_key(question),
+            check_key=self._check_key(candidate),
             with_key=request_plan.with_key,
-            rule_id=question.by.rule_id,
-            check_digest=question.check.digest,
+            rule_id=candidate.by.rule_id,
+            check_digest=candidate.check.digest,
             endpoint=endpoint,
             said=said,
             asked_at=now,
-            due_at=now + due_after(question.check, said, self._last(question)),
+            due_at=now + due_after(candidate.check, said, self._last(candidate)),
             rests_until=self.rests.get(endpoint),
         )
 
 
 def _request_of(request_plan: RequestPlan) -> tuple[str, ...]:
-    check = request_plan.question.check
+    check = request_plan.candidate.check
     return check.kind or check.digest, request_plan.endpoint, request_plan.with_key, request_plan.held_back

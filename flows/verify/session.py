@@ -14,14 +14,14 @@ from gossip.flows.verify.run import Run
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
+    from gossip.flows.verify.candidates import Candidate
     from gossip.flows.verify.means import Means
     from gossip.flows.verify.memory import Memory
-    from gossip.flows.verify.questions import Question
 
 
 def ask_now(
     means: Means,
-    questions: Sequence[Question],
+    candidates: Sequence[Candidate],
     state: State | None,
     to: EventTopic | None,
     *,
@@ -37,7 +37,7 @@ def ask_now(
         run = Run(means, {}) if memory is None else Run.on(memory.table, means, again=again)
         try:
             with interruptible(), _progress(shown=not quiet and is_terminal(sys.stderr)) as progress:
-                run.prepare(questions)
+                run.prepare(candidates)
                 run.ask(memory, progress)
         except Interrupted as stop:
             return run, stop

@@ -15,13 +15,13 @@ from gossip.connectors.report.places import file_of, from_here
 from gossip.connectors.report.terminal import columns_of, use_color, wrapped
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
-from gossip.flows.verify.questions import BELOW_LEVEL, NO_CHECK, NOT_VALID
+from gossip.flows.verify.candidates import BELOW_LEVEL, NO_CHECK, NOT_VALID
 from gossip.schemas.finding import level_of
 from gossip.schemas.live import LIVE_STATUSES, REASONS, UNSENT, WORKING
 
 if TYPE_CHECKING:
     from gossip.connectors.report.base import Output
-    from gossip.flows.verify.questions import Question
+    from gossip.flows.verify.candidates import Candidate
     from gossip.flows.verify.run import Outcome
 
 _NAMED_MAX = 3
@@ -64,21 +64,21 @@ def outcome_pieces(
 
 
 def _urgency(outcome: Outcome) -> tuple[object, ...]:
-    place = outcome.question.places[0]
+    place = outcome.candidate.places[0]
     return LIVE_STATUSES.index(outcome.liveness.live), place.target, place.path, place.line, place.secret_hash
 
 
 def _record(outcome: Outcome) -> dict[str, object]:
-    question, place, revoking = outcome.question, outcome.question.places[0], outcome.question.check.revoking
+    candidate, place, revoking = outcome.candidate, outcome.candidate.places[0], outcome.candidate.check.revoking
     return {
         "type": "verdict",
-        "secret_hash": question.secret_hash,
-        "rule_id": question.by.rule_id,
+        "secret_hash": candidate.secret_hash,
+        "rule_id": candidate.by.rule_id,
         "preview": place.preview,
         **outcome.liveness.to_record(),
         "endpoint": outcome.endpoint,
         "asked": outcome.asked,
-        "finding_ids": sorted({one.finding_id for one in question.places}),
+        "finding_ids": sorted({one.finding_id for one in candidate.places}),
         "target": place.target,
         "path": place.path,
         "line": place.line,
@@ -100,10 +100,10 @@ def _summary(outcomes: Sequence[Outcome], left_out: Counter[str]) -> dict[str, o
 
 
 def _row(outcome: Outcome) -> Row:
-    place = outcome.question.places[0]
+    place = outcome.candidate.places[0]
     return Row(
         level=level_of(place.confidence),
-        rule=outcome.question.by.rule_id,
+        rule=outcome.candidate.by.rule_id,
         preview=place.preview,
         file=from_here(file_of(place.target, place.path, place.container_path)),
         line=place.line,
@@ -126,16 +126,16 @@ def summary_lines(
     yield f"Providers on {counted(len(outcomes), 'secret')}: {counts}" if outcomes else "No secret to ask about"
     if earlier:
         yield f"{asked:,} asked about now, {earlier:,} known from before; --again asks anew"
-    yield from reason_lines([(one.question, one.said.reason, one.endpoint) for one in outcomes if one.said.reason])
+    yield from reason_lines([(one.candidate, one.said.reason, one.endpoint) for one in outcomes if one.said.reason])
     yield from rest_lines(rests)
     yield from left_out_lines(left_out)
 
 
-def reason_lines(unclear: Sequence[tuple[Question, str, str]]) -> Iterator[str]:
-    """A line for each reason of some (question, reason, endpoint)."""
-    by_reason: defaultdict[str, list[tuple[Question, str]]] = defaultdict(list)
-    for question, reason, endpoint in unclear:
-        by_reason[reason].append((question, endpoint))
+def reason_lines(unclear: Sequence[tuple[Candidate, str, str]]) -> Iterator[str]:
+    """A line for each reason of some (candidate, reason, endpoint)."""
+    by_reason: defaultdict[str, list[tuple[Candidate, str]]] = defaultdict(list)
+    for candidate, reason, endpoint in unclear:
+        by_reason[reason].append((candidate, endpoint))
     for reason in (reason for reason in REASONS if reason in by_reason):
         hosts = Counter(endpoint for _, endpoint in by_reason[reason])
         named = sorted(hosts, key=lambda host: (-hosts[host], host))
@@ -144,15 +144,15 @@ def reason_lines(unclear: Sequence[tuple[Question, str, str]]) -> Iterator[str]:
         yield visible(f"- {hosts.total():,} {reason} ({where}): {said}")
 
 
-def _help(reason: str, unclear: Sequence[tuple[Question, str]], host: str) -> str:
+def _help(reason: str, unclear: Sequence[tuple[Candidate, str]], host: str) -> str:
     """What can be done about a reason, for the secrets of one host."""
-    question = next(question for question, endpoint in unclear if endpoint == host)
-    check, text = question.check, _HELP.get(reason, "")
+    candidate = next(candidate for candidate, endpoint in unclear if endpoint == host)
+    check, text = candidate.check, _HELP.get(reason, "")
     lacks_no_host = reason == "incomplete" and not any(one.use == "host" for one in check.companions)
     if lacks_no_host or ("{name}" in text and not check.endpoint):
         return ""
     effects = ",".join(sorted({one.check.effect for one, _ in unclear}))
-    return text.format(host=host, name=check.endpoint, effects=effects, id=question.places[0].finding_id[:12])
+    return text.format(host=host, name=check.endpoint, effects=effects, id=candidate.places[0].finding_id[:12])
 
 
 def rest_lines(rests: Mapping[str, datetime]) -> Iterator[str]:
@@ -180,4 +180,4 @@ def next_step(outcomes: Sequence[Outcome], state: str) -> Iterator[str]:
     first = min(outcomes, key=_urgency, default=None)
     if first is not None and first.liveness.live in WORKING:
         yield "Next: revoke what works. This says how, for the first:"
-        yield f"  {command('findings', 'show', first.question.places[0].finding_id[:12], *lake_words(state))}"
+        yield f"  {command('findings', 'show', first.candidate.places[0].finding_id[:12], *lake_words(state))}"

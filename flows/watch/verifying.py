@@ -72,23 +72,23 @@ def _round(config: ScanConfig, options: WatchOptions, state: State, to: Topic) -
     here = {t.name: t for t in config.targets if t.kind != "kafka" and (is_elsewhere(t) or os.path.lexists(t.location))}
     means = Means(config, options, Targets.of_run(here.values()))
     try:
-        questions, _ = means.questions_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
+        candidates, _ = means.candidates_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
     except LakeMissingError:
         return  # nothing was committed yet
     with memory_of(state, means.tenant, to(), lambda: None) as memory:
         run = Run.on(memory.table, means, patient=True)
-        run.prepare(questions)
+        run.prepare(candidates)
         run.ask(memory, lambda _done, _total: None)
     _log(run, quiet=options.quiet)
 
 
 def _log(run: Run, *, quiet: bool) -> None:
     """Each secret that is newly known to work, and the totals of what was due."""
-    outcomes = [run.outcomes[request_plan.question.secret_hash] for request_plan in run.request_plans]
+    outcomes = [run.outcomes[request_plan.candidate.secret_hash] for request_plan in run.request_plans]
     for outcome in outcomes:
-        question, known = outcome.question, run.known.get(outcome.question.secret_hash)
+        candidate, known = outcome.candidate, run.known.get(outcome.candidate.secret_hash)
         if outcome.said.status in WORKING and not (known and known.liveness and known.liveness.live in WORKING):
-            place, live, rule = question.places[0], outcome.said.status, question.by.rule_id
+            place, live, rule = candidate.places[0], outcome.said.status, candidate.by.rule_id
             text = f"{live}: {rule} in {place.target}, {place.path}:{place.line}, finding {place.finding_id[:12]}"
             log(text, "warning", live=live, rule_id=rule, finding_id=place.finding_id)
     failed = any(outcome.said.failed for outcome in outcomes)

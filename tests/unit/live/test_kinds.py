@@ -18,8 +18,8 @@ from gossip.engine.live.model import Check, Example
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.flows.run.config import scan_config
+from gossip.flows.verify.candidates import Candidate, place_of
 from gossip.flows.verify.means import Means
-from gossip.flows.verify.questions import Question, place_of
 from gossip.flows.verify.run import Run
 from gossip.flows.verify.targets import Targets
 from gossip.schemas.permits import Permits
@@ -75,29 +75,29 @@ class World:
         )
         self.means = Means(config, permits, Targets(lambda _name, _id: list(config.targets)))
 
-    def question(self, rule: Rule) -> tuple[Question, str]:
-        """A question of the rule that can be asked, and its secret."""
+    def candidate(self, rule: Rule) -> tuple[Candidate, str]:
+        """A candidate of the rule that can be asked, and its secret."""
         for text in _texts(rule):
             (self.folder / "a.txt").write_text(text)
             places = [place_of(one) for one in scan_folder(self.folder).findings if one.rule_id == rule.id]
             run = Run(self.means, {})
-            run.prepare(self.means.questions(places)[0])
+            run.prepare(self.means.candidates(places)[0])
             for request_plan in run.request_plans:
                 if request_plan.attempts:
-                    return request_plan.question, request_plan.attempts[0].values["secret"]
+                    return request_plan.candidate, request_plan.attempts[0].values["secret"]
         raise AssertionError("no example of the rule is asked about")
 
-    def verdict(self, question: Question, answer: Answer) -> str:
+    def verdict(self, candidate: Candidate, answer: Answer) -> str:
         """What comes of an answer. A made-up secret that goes first is refused."""
-        check, heard = question.check, self.provider.heard
+        check, heard = candidate.check, self.provider.heard
         refusal = next(one.answer for one in check.answers if one.gives == "revoked")
         plain = replace(answer, headers={name: text for name, text in answer.headers.items() if name != "retry-after"})
         heard.clear()
         self.provider.reply = lambda one: refusal if check.needs_control and _is_first(one.host, heard) else plain
         run = Run(self.means, {})
-        run.prepare([question])
+        run.prepare([candidate])
         run.ask(None, lambda _done, _total: None)
-        return spelled(run.outcomes[question.secret_hash].said)
+        return spelled(run.outcomes[candidate.secret_hash].said)
 
 
 def _is_first(host: str, heard: list) -> bool:
@@ -122,13 +122,13 @@ def _limited(check: Check) -> Example:
 def test_every_kind_with_every_answer(world: World, name: str) -> None:
     """Live, revoked and all other answers of its own; limited, throttled, pages, a redirect, a failure, odd ones."""
     check = check_of(RULES[name].live)
-    question, secret = world.question(RULES[name])
+    candidate, secret = world.candidate(RULES[name])
     examples = (*check.answers, _limited(check), *COMMON)
-    found = [world.verdict(question, example.answer) for example in examples]
+    found = [world.verdict(candidate, example.answer) for example in examples]
     assert [
         said if ":" in one.gives else said.partition(":")[0] for said, one in zip(found, examples, strict=True)
     ] == [example.gives for example in examples]
-    assert [world.verdict(question, answer) for answer in ODD] == ["unclear: odd answer"] * len(ODD)
+    assert [world.verdict(candidate, answer) for answer in ODD] == ["unclear: odd answer"] * len(ODD)
     last = world.provider.heard[-1]
     assert last.method == check.method
     assert last.host == check.fixed_host or not check.fixed_host

@@ -1,4 +1,4 @@
-"""Which secrets are asked about, and by whose check: one question a secret, for all its findings and places."""
+"""Which secrets are asked about, and by whose check: one candidate a secret, for all its findings and places."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class RuleCheck(NamedTuple):
 
 
 @dataclass(frozen=True, eq=False)
-class Question:
+class Candidate:
     """One secret, and who asks about it."""
 
     secret_hash: str
@@ -64,14 +64,14 @@ def place_of(finding: Finding) -> SecretPlace:
     return SecretPlace(**{name: getattr(finding, name) for name in SecretPlace._fields if name in finding._fields})
 
 
-def questions_of(
+def candidates_of(
     places: Iterable[SecretPlace], checks: Mapping[str, RuleCheck], level: Level, now: datetime
-) -> tuple[list[Question], Counter[str]]:
-    """The questions about some places, and how many of their secrets are left out, by cause."""
+) -> tuple[list[Candidate], Counter[str]]:
+    """The candidates about some places, and how many of their secrets are left out, by cause."""
     by_secret: defaultdict[str, list[SecretPlace]] = defaultdict(list)
     for place in places:
         by_secret[place.secret_hash].append(place)
-    questions, left_out = [], Counter[str]()
+    candidates, left_out = [], Counter[str]()
     for secret_hash, all_places in by_secret.items():
         checked = [place for place in all_places if place.rule_id in checks]
         sound = [place for place in checked if place.validation != "invalid" and not _has_expired(place, now)]
@@ -84,8 +84,8 @@ def questions_of(
         by = checks[first]
         own = tuple(place for place in sound if checks[place.rule_id].check.digest == by.check.digest)
         rivalled = any(checks[other].check.digest != by.check.digest for other in others)
-        questions.append(Question(secret_hash, by, own, rivalled))
-    return questions, left_out
+        candidates.append(Candidate(secret_hash, by, own, rivalled))
+    return candidates, left_out
 
 
 def _has_expired(place: SecretPlace, now: datetime) -> bool:
