@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
 from gossip.flows.verify.candidates import place_of
-from gossip.flows.verify.means import Means
 from gossip.flows.verify.session import ask_now
 from gossip.flows.verify.targets import Targets
 from gossip.flows.verify.text import for_people, summary_lines
+from gossip.flows.verify.verifier import Verifier
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
@@ -26,7 +26,7 @@ class Verifying:
     """Asks once, when the scan has ended. Raises MisuseError for permits that are wrong."""
 
     def __init__(self, config: ScanConfig, options: ScanOptions, state: State | None, to: EventTopic | None) -> None:
-        self._means = Means(config, options, Targets.of_run(config.targets))
+        self._verifier = Verifier(config, options, Targets.of_run(config.targets))
         self._quiet = options.quiet or options.no_progress
         self._state, self._to = state, to
         self.unverified = 0
@@ -38,8 +38,8 @@ class Verifying:
 
     def verified(self, findings: list[Finding]) -> list[Finding]:
         """The same findings, with their liveness where a check has asked. Raises errors of lake and topic."""
-        candidates, left_out = self._means.candidates(map(place_of, findings))
-        run, self.stop = ask_now(self._means, candidates, self._state, self._to, quiet=self._quiet)
+        candidates, left_out = self._verifier.candidates(map(place_of, findings))
+        run, self.stop = ask_now(self._verifier, candidates, self._state, self._to, quiet=self._quiet)
         self.unverified = sum(outcome.said.failed for outcome in run.outcomes.values())
         self.said = for_people([*summary_lines(list(run.outcomes.values()), left_out, run.rests), *self._earlier()])
         known = {name: outcome.liveness for name, outcome in run.outcomes.items()}

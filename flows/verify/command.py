@@ -18,12 +18,12 @@ from gossip.flows.process.stdio import is_terminal, say, say_compiling, silence
 from gossip.flows.run.config import config_of, refuse_empty_rules
 from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.lake_names import storage_options
-from gossip.flows.verify.means import Means
 from gossip.flows.verify.plan import plan_lines, plan_pieces
 from gossip.flows.verify.run import Outcome, Run
 from gossip.flows.verify.session import ask_now
 from gossip.flows.verify.targets import Targets
 from gossip.flows.verify.text import for_people, next_step, outcome_pieces, summary_lines
+from gossip.flows.verify.verifier import Verifier
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import WORKING
@@ -46,17 +46,19 @@ def run_verify(options: VerifyOptions) -> int:
     state = _state(options)
     config = config_of(Detection(rules=options.rules), tenant_key=state.tenant_key)
     permits = replace(options, level="low") if options.secrets else options
-    means = Means(config, permits, Targets.of_state(state.folder), nullcontext if options.quiet else say_compiling)
-    candidates, left_out = means.candidates_in(state.lake, _wanted(options, state))
-    _refuse_idle_filters(options, means, state, found=bool(candidates or left_out))
+    verifier = Verifier(
+        config, permits, Targets.of_state(state.folder), nullcontext if options.quiet else say_compiling
+    )
+    candidates, left_out = verifier.candidates_in(state.lake, _wanted(options, state))
+    _refuse_idle_filters(options, verifier, state, found=bool(candidates or left_out))
     out = Output(None)
     if options.dry_run:
-        run = Run.on(LivenessTable(state.lake, means.tenant), means, again=options.again, dry=True)
+        run = Run.on(LivenessTable(state.lake, verifier.tenant), verifier, again=options.again, dry=True)
         run.prepare(candidates)
         _write(out, plan_pieces(run, fmt, out.columns))
         say("" if options.quiet else for_people(plan_lines(run, left_out)))
         return EXIT_CLEAN
-    run, stop = ask_now(means, candidates, state, _topic(options), again=options.again, quiet=options.quiet)
+    run, stop = ask_now(verifier, candidates, state, _topic(options), again=options.again, quiet=options.quiet)
     outcomes = list(run.outcomes.values())
     _write(out, outcome_pieces(outcomes, left_out, fmt, out, everything=options.everything))
     if not options.quiet:
@@ -88,10 +90,10 @@ def _wanted(options: VerifyOptions, state: State) -> Wanted:
     return replace(chosen, statuses=OPEN_STATUSES)
 
 
-def _refuse_idle_filters(options: VerifyOptions, means: Means, state: State, *, found: bool) -> None:
+def _refuse_idle_filters(options: VerifyOptions, verifier: Verifier, state: State, *, found: bool) -> None:
     """Raise MisuseError for a slip of the pen, which would read as "none works"."""
     for glob in options.rule_globs:
-        if not any(fnmatchcase(name, glob) or name == glob for name in means.checks):
+        if not any(fnmatchcase(name, glob) or name == glob for name in verifier.checks):
             raise MisuseError(f"--rule {glob}: no rule of that name has a check (docs/rules/checks.md)")
     if options.targets and not found and not has_target(state.lake, options.targets):
         raise MisuseError(

@@ -32,10 +32,10 @@ def _way(run: Run, request_plan: RequestPlan) -> _Way | None:
     if request_plan.endpoint in run.rests:
         return None
     if not hosts:
-        unread = any(map(run.means.reader.targets.is_elsewhere, request_plan.candidate.places))
+        unread = any(map(run.verifier.reader.targets.is_elsewhere, request_plan.candidate.places))
         if not unread or request_plan.held_back not in {"unreadable", "incomplete"}:
             return None
-        own = [server.name for server in run.means.routes.own(check)]
+        own = [server.name for server in run.verifier.routes.own(check)]
         hosts = own or ([check.fixed_host, *check.regions] if check.fixed_host else [])
     name = check.endpoint or request_plan.candidate.by.rule_id
     return _Way(name, tuple(dict.fromkeys(hosts)), check.effect, check.needs_control)
@@ -44,7 +44,7 @@ def _way(run: Run, request_plan: RequestPlan) -> _Way | None:
 def plan_pieces(run: Run, fmt: str, columns: int | None) -> Iterator[bytes]:
     """For standard output: a line for the secrets that go one way."""
     ways = Counter(way for request_plan in run.request_plans if (way := _way(run, request_plan)) is not None)
-    detour = run.means.routes.detour
+    detour = run.verifier.routes.detour
     if ways and fmt == "table":
         yield b"secrets  host\n"
     for way, count in sorted(ways.items(), key=lambda pair: (-pair[1], pair[0])):
@@ -66,7 +66,7 @@ def plan_pieces(run: Run, fmt: str, columns: int | None) -> Iterator[bytes]:
 def plan_lines(run: Run, left_out: Mapping[str, int]) -> Iterator[str]:
     """For people: the totals, and what would not be asked."""
     unsent = [request_plan for request_plan in run.request_plans if _way(run, request_plan) is None]
-    detour = run.means.routes.detour
+    detour = run.verifier.routes.detour
     whom = f"{visible(detour.name)}, in the place of these hosts," if detour else "these hosts"
     sent = len(run.request_plans) - len(unsent)
     would = f"{whom} would get {counted(sent, 'secret')}" if sent else "nobody would be asked either"

@@ -16,8 +16,8 @@ from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said
 if TYPE_CHECKING:
     from gossip.connectors.lake.liveness import LivenessTable
     from gossip.flows.verify.candidates import Candidate
-    from gossip.flows.verify.means import Means
     from gossip.flows.verify.memory import Memory
+    from gossip.flows.verify.verifier import Verifier
 
 _NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
 """These say nothing of a secret: the lake stays as it is."""
@@ -39,7 +39,7 @@ class Outcome(NamedTuple):
 class Run:
     """`again`: whatever was said before. `patient`: see `due.holds`. `dry`: no server is asked for a document."""
 
-    means: Means
+    verifier: Verifier
     known: Mapping[str, Known]
     again: bool = False
     patient: bool = False
@@ -59,14 +59,14 @@ class Run:
 
     @classmethod
     def on(
-        cls, table: LivenessTable, means: Means, *, again: bool = False, patient: bool = False, dry: bool = False
+        cls, table: LivenessTable, verifier: Verifier, *, again: bool = False, patient: bool = False, dry: bool = False
     ) -> Run:
         """A run that knows what a lake does."""
-        return cls(means, table.known(), again, patient, dry, rests={} if again else table.rests())
+        return cls(verifier, table.known(), again, patient, dry, rests={} if again else table.rests())
 
     def prepare(self, candidates: Sequence[Candidate]) -> None:
         """Find out what is due, and read that again. Nothing is sent or written."""
-        routes, reader, needed = self.means.routes, self.means.reader, {}
+        routes, reader, needed = self.verifier.routes, self.verifier.reader, {}
         for candidate in candidates:
             check = candidate.check
             if self._holds(candidate) and not self._may_have_new_values(candidate):
@@ -77,7 +77,7 @@ class Run:
                 needed[candidate] = tuple(one for one in check.companions if one.use != "host" or not routes.own(check))
         for candidate, readings in reader.read(needed, local=self.dry).items():
             homes = reader.targets.homes(candidate.places) if candidate.check.self_hosted else ()
-            self._add(request_plan_of(candidate, readings, routes, self.means.key, homes))
+            self._add(request_plan_of(candidate, readings, routes, self.verifier.key, homes))
 
     def ask(self, memory: Memory | None, progress: Callable[[int, int], None]) -> None:
         """Ask what is due. However that ends, every candidate has an outcome. Raises what the memory raises."""
@@ -98,7 +98,7 @@ class Run:
             for request_plan in self.request_plans:
                 if not request_plan.attempts:
                     self._end(request_plan, request_plan.endpoint, unclear(request_plan.held_back))
-            asker = Asker(self.means.client.send, self, self.means.routes.rate, set(self.rests))
+            asker = Asker(self.verifier.client.send, self, self.verifier.routes.rate, set(self.rests))
             asker.ask([first for first, *_ in self._alike.values()], tick)
         finally:
             for request_plan in self.request_plans:
@@ -140,8 +140,8 @@ class Run:
         return None if known is None else known.last
 
     def _check_key(self, candidate: Candidate) -> str:
-        parts = (candidate.check.digest, self.means.routes.spelled(candidate.check), candidate.secret_hash)
-        return self.means.key.check_key(part.encode() for part in parts).hex()
+        parts = (candidate.check.digest, self.verifier.routes.spelled(candidate.check), candidate.secret_hash)
+        return self.verifier.key.check_key(part.encode() for part in parts).hex()
 
     def _holds(self, candidate: Candidate) -> bool:
         key = self._check_key(candidate)
@@ -174,7 +174,7 @@ class Run:
     def _row(self, request_plan: RequestPlan, endpoint: str, said: Said) -> CheckRow:
         candidate, now = request_plan.candidate, datetime.now(UTC)
         return CheckRow(
-            tenant=self.means.tenant,
+            tenant=self.verifier.tenant,
             secret_hash=candidate.secret_hash,
             run_id=self._id,
             check_key=self._check_key(candidate),

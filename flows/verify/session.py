@@ -15,12 +15,12 @@ if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
     from gossip.flows.verify.candidates import Candidate
-    from gossip.flows.verify.means import Means
     from gossip.flows.verify.memory import Memory
+    from gossip.flows.verify.verifier import Verifier
 
 
 def ask_now(
-    means: Means,
+    verifier: Verifier,
     candidates: Sequence[Candidate],
     state: State | None,
     to: EventTopic | None,
@@ -33,8 +33,8 @@ def ask_now(
     def waiting() -> None:
         say("" if quiet else "gossip: waiting for another run that asks with this state\n")
 
-    with nullcontext() if state is None else memory_of(state, means.tenant, to, waiting) as memory:
-        run = Run(means, {}) if memory is None else Run.on(memory.table, means, again=again)
+    with nullcontext() if state is None else memory_of(state, verifier.tenant, to, waiting) as memory:
+        run = Run(verifier, {}) if memory is None else Run.on(memory.table, verifier, again=again)
         try:
             with interruptible(), _progress(shown=not quiet and is_terminal(sys.stderr)) as progress:
                 run.prepare(candidates)

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from gossip.connectors.state.folder import State
     from gossip.engine.detect.detector import Detector
     from gossip.flows.service.endpoint import MetricsPage
-    from gossip.flows.watch.verifying import Verifier
+    from gossip.flows.watch.verifying import BackgroundVerifier
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.results import Result
@@ -248,15 +248,15 @@ class Watch(Service):
         self.drain()
 
 
-def _verifier(options: WatchOptions, settings: WatchSettings) -> Verifier | None:
+def _verifier(options: WatchOptions, settings: WatchSettings) -> BackgroundVerifier | None:
     """Raises MisuseError."""
     if not options.verify:
         if options.verify_every is not None:
             raise MisuseError("--verify-every is for asking providers: give --verify too")
         return None
-    from gossip.flows.watch.verifying import Verifier
+    from gossip.flows.watch.verifying import BackgroundVerifier
 
-    return Verifier(options, settings.config)
+    return BackgroundVerifier(options, settings.config)
 
 
 def _use_kafka(settings: WatchSettings) -> None:

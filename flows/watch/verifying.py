@@ -12,11 +12,11 @@ from gossip.flows.service.background import Background
 from gossip.flows.service.durations import option_seconds
 from gossip.flows.service.log import log
 from gossip.flows.targets.urls import is_elsewhere
-from gossip.flows.verify.means import Means
 from gossip.flows.verify.run import Run
 from gossip.flows.verify.session import memory_of
 from gossip.flows.verify.targets import Targets
 from gossip.flows.verify.text import summary_lines
+from gossip.flows.verify.verifier import Verifier
 from gossip.schemas.live import WORKING
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 
@@ -34,12 +34,12 @@ GATHER_SECONDS = 10.0
 """Between two rounds for new findings, each of which reads the lake."""
 
 
-class Verifier:
+class BackgroundVerifier:
     """Starts a round when there are new findings, and on a timer."""
 
     def __init__(self, options: WatchOptions, config: ScanConfig) -> None:
         """Raises MisuseError for options that are wrong."""
-        Means(config, options, Targets.of_run(()))
+        Verifier(config, options, Targets.of_run(()))
         self._options = options
         every = options.verify_every
         self._every = EVERY_SECONDS if every is None else option_seconds("--verify-every", every)
@@ -70,13 +70,13 @@ def _round(config: ScanConfig, options: WatchOptions, state: State, to: Topic) -
     from gossip.connectors.lake.storage import LakeMissingError
 
     here = {t.name: t for t in config.targets if t.kind != "kafka" and (is_elsewhere(t) or os.path.lexists(t.location))}
-    means = Means(config, options, Targets.of_run(here.values()))
+    verifier = Verifier(config, options, Targets.of_run(here.values()))
     try:
-        candidates, _ = means.candidates_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
+        candidates, _ = verifier.candidates_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
     except LakeMissingError:
         return  # nothing was committed yet
-    with memory_of(state, means.tenant, to(), lambda: None) as memory:
-        run = Run.on(memory.table, means, patient=True)
+    with memory_of(state, verifier.tenant, to(), lambda: None) as memory:
+        run = Run.on(memory.table, verifier, patient=True)
         run.prepare(candidates)
         run.ask(memory, lambda _done, _total: None)
     _log(run, quiet=options.quiet)

@@ -19,9 +19,9 @@ from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.flows.run.config import scan_config
 from gossip.flows.verify.candidates import Candidate, place_of
-from gossip.flows.verify.means import Means
 from gossip.flows.verify.run import Run
 from gossip.flows.verify.targets import Targets
+from gossip.flows.verify.verifier import Verifier
 from gossip.schemas.permits import Permits
 from tests.support.provider import Provider
 from tests.support.scanning import scan_folder
@@ -73,15 +73,15 @@ class World:
         permits = Permits(
             hosts=("*",), level="low", effects=("prolongs,counts",), endpoints=(f"*={provider.url}",), rate="10000"
         )
-        self.means = Means(config, permits, Targets(lambda _name, _id: list(config.targets)))
+        self.verifier = Verifier(config, permits, Targets(lambda _name, _id: list(config.targets)))
 
     def candidate(self, rule: Rule) -> tuple[Candidate, str]:
         """A candidate of the rule that can be asked, and its secret."""
         for text in _texts(rule):
             (self.folder / "a.txt").write_text(text)
             places = [place_of(one) for one in scan_folder(self.folder).findings if one.rule_id == rule.id]
-            run = Run(self.means, {})
-            run.prepare(self.means.candidates(places)[0])
+            run = Run(self.verifier, {})
+            run.prepare(self.verifier.candidates(places)[0])
             for request_plan in run.request_plans:
                 if request_plan.attempts:
                     return request_plan.candidate, request_plan.attempts[0].values["secret"]
@@ -94,7 +94,7 @@ class World:
         plain = replace(answer, headers={name: text for name, text in answer.headers.items() if name != "retry-after"})
         heard.clear()
         self.provider.reply = lambda one: refusal if check.needs_control and _is_first(one.host, heard) else plain
-        run = Run(self.means, {})
+        run = Run(self.verifier, {})
         run.prepare([candidate])
         run.ask(None, lambda _done, _total: None)
         return spelled(run.outcomes[candidate.secret_hash].said)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from gossip.schemas.permits import Permits
 
 
-class Means:
+class Verifier:
     """The checks of some rules, where they may ask, and how secrets are read again. Opens no socket."""
 
     def __init__(
