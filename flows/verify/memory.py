@@ -39,7 +39,7 @@ class Memory:
             self._asked.add(row)
 
     def claim(self, row: CheckRow, last: CheckRow | None) -> bool:
-        """Commit an `asking` row. False where another run has written one since `last`: that one goes on."""
+        """Commit an `verification` row. False where another run has written one since `last`: that one goes on."""
         with self._writing:
             self.table.append([row])
             runs = [one["run_id"] for one in self.table.rows_of("secret_hash", row.secret_hash)]

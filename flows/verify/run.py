@@ -8,8 +8,8 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.live.due import due_after, holds, liveness_after
-from gossip.flows.verify.asking import Asker
 from gossip.flows.verify.request_plans import RequestPlan, request_plan_of, unasked
+from gossip.flows.verify.verification import Asker
 from gossip.schemas.ledger import new_run_id
 from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said, unclear
 
@@ -54,7 +54,7 @@ class Run:
     _alike: dict[tuple[str, ...], list[RequestPlan]] = field(default_factory=dict)
     """Request plans that would make the same request, such as the id of a key and the key: the first one makes it."""
     _claimed: set[str] = field(default_factory=set)
-    """Secrets whose row `asking` needs a successor, even where nothing was sent after all."""
+    """Secrets whose row `verification` needs a successor, even where nothing was sent after all."""
     _id: str = field(default_factory=new_run_id)
 
     @classmethod
