@@ -27,7 +27,7 @@ LOSSES_SAID_MAX = 5
 """Of one result; the others are counted."""
 
 
-class Lasting:
+class SharedReporter:
     """A reporter that outlives the runs it reports for: it is closed by its owner alone."""
 
     def __init__(self, reporter: Reporter) -> None:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from gossip.flows.process.cluster import FlowFactory, run_cluster
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.service.endpoint import MetricsPage
-from gossip.flows.service.journal import Lasting
+from gossip.flows.service.journal import SharedReporter
 from gossip.flows.service.log import log
 from gossip.flows.service.metrics import Metrics
 from gossip.operators.rounds import Rounds
@@ -45,7 +45,7 @@ class Service(ABC):
         self.failures = 0
         """Of clusters, in a row."""
         self.metrics = Metrics()
-        self.reporters = [Lasting(reporter) for reporter in reporters]
+        self.reporters = [SharedReporter(reporter) for reporter in reporters]
         self.page = page
         self.quiet = quiet
         self._rounds: Rounds | None = None
