@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 
-from gossip.operators.assignments import Assignment, Assignments
 from gossip.operators.follow import Followed, FollowPartition, FollowSource
 from gossip.operators.plans import Planned
-from gossip.operators.rounds import Rounds
+from gossip.operators.rounds import Assignment, Assignments, Rounds
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError, RetryableError
 from gossip.schemas.summary import PARKED, Loss

@@ -22,8 +22,7 @@ from gossip.schemas.units import Place, Target
 
 if TYPE_CHECKING:
     from gossip.engine.incremental.records import Records
-    from gossip.operators.assignments import Assignments
-    from gossip.operators.rounds import Rounds
+    from gossip.operators.rounds import Assignments, Rounds
     from gossip.operators.spread import Spread, WorkQueue
     from gossip.schemas.memory import LedgerState, Memory
     from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit

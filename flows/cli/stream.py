@@ -6,8 +6,7 @@ import sys
 
 import click
 
-from gossip.flows.cli.options import detection_options
-from gossip.flows.cli.service_options import logged, service_options
+from gossip.flows.cli.options import detection_options, logged, service_options
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.stream.options import StreamOptions
 

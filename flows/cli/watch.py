@@ -6,8 +6,7 @@ import sys
 
 import click
 
-from gossip.flows.cli.options import permit_options, refuse_idle_permits, state_option
-from gossip.flows.cli.service_options import logged, service_options
+from gossip.flows.cli.options import logged, permit_options, refuse_idle_permits, service_options, state_option
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.watch.options import WatchOptions
 

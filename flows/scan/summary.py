@@ -1,23 +1,171 @@
-"""What `gossip scan` says on stderr when it ends: the summary, and advice."""
+"""What `gossip scan` says on stderr when it ends: the summary, and advice.
+
+The end of a scan's summary: what lies in the scanned root and was not used, and the next step.
+
+No file of a target is used by itself: whoever can write to a repository could silence its scan.
+"""
 
 from __future__ import annotations
 
+import os
 import sys
 from collections import Counter
-from typing import TYPE_CHECKING
+from collections.abc import Collection
+from dataclasses import asdict, replace
+from itertools import chain, count
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.git.detect import small_text
+from gossip.connectors.report.display import counted, shell_line, visible
+from gossip.connectors.report.formats import format_of
 from gossip.connectors.report.listing import ROWS_SHOWN
+from gossip.connectors.report.places import from_here
 from gossip.connectors.report.summary import Shown, summary_lines
 from gossip.connectors.report.terminal import columns_of, use_color
-from gossip.flows.process.stdio import is_terminal, say, tell
-from gossip.flows.scan.advice import Advice
+from gossip.flows.process.command_line import command
+from gossip.flows.process.stdio import is_pipe, is_terminal, say, tell
+from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
+from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
+from gossip.schemas.credentials import without_credentials
+from gossip.schemas.options import options_of
+from gossip.schemas.permits import Permits
+from gossip.schemas.summary import PARKED
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
     from gossip.flows.run.baseline import KnownSecrets
     from gossip.flows.run.report import RunReport
     from gossip.flows.scan.listing import ListReporter
-    from gossip.flows.scan.options import ScanOptions
     from gossip.schemas.config import ScanConfig
+    from gossip.schemas.summary import Summary
+    from gossip.schemas.units import Target
+
+_RULE_FILES = (".gitleaks.toml", ".betterleaks.toml")
+_IGNORE_FILES = (".gitleaksignore", ".betterleaksignore", ".secrets.baseline")
+
+
+class Advice:
+    """Lines without their ends. A command has a line of its own, which is indented."""
+
+    def __init__(self, options: ScanOptions, targets: Sequence[Target]) -> None:
+        self._options = options
+        self._targets = targets
+
+    def unused(self) -> Iterator[str]:
+        """Files of rules and of known secrets in the roots of the targets, each with the command that uses it."""
+        found = [(target.name, name) for target in self._targets for name in self._unused_in(target.name)]
+        if found and len(self._targets) > 1:
+            names = ", ".join(sorted({name for _, name in found}))
+            yield f"Not used: {names}, in {counted(len(dict(found)), 'target')}; a scan of one says how to use them"
+            return
+        for root, name in found:
+            path, baseline = (from_here(os.path.join(root, each)) for each in (name, BASELINE_NAME))
+            if name == BASELINE_NAME:
+                yield f"Not used: {name}. If you trust it, leave out what it knows:"
+                yield self._again("--baseline", path)
+            elif name in _RULE_FILES:
+                yield f"Not used: {name}. If you trust it, scan with its rules:"
+                yield self._again("--rules", path)
+            else:
+                rules = ("--rules", self._options.rules) if self._options.rules else ()
+                elsewhere = (root, "-b", baseline) if baseline != BASELINE_NAME else ()
+                yield f"Not used: {name}. If you trust it, make a baseline of it:"
+                yield f"  {command('baseline', 'import', path, *elsewhere, *rules)}"
+
+    def _unused_in(self, root: str) -> list[str]:
+        def there(*names: str) -> list[str]:
+            return [name for name in names if os.path.isfile(os.path.join(root, name))]
+
+        rules = [] if self._options.rules else there(*_RULE_FILES)
+        # Beside a baseline of ours, the files of others have been taken over.
+        return rules + ([] if self._options.baseline else there(BASELINE_NAME) or there(*_IGNORE_FILES))
+
+    def baseline_check(self) -> str:
+        """The command that checks this scan's baseline against its targets."""
+        if not can_be_repeated(self._options):
+            return command("baseline", "check")
+        shared = {"baseline", "rules", "decode", "tenant_key_file"}
+        return command("baseline", "check", *_words(self._options, shared))
+
+    def state(self) -> Iterator[str]:
+        """Which state was used, where the command does not show it."""
+        state = self._options.state
+        if state is not None and state == usual_state():
+            yield f"State: {visible(state)}, from {VARIABLE}; --no-state scans without it"
+
+    def next_step(self, summary: Summary, *, cut: bool) -> Iterator[str]:
+        """What to do now. `cut`: the list did not show all secrets."""
+        options = self._options
+        if "interrupted" in summary.losses:
+            goes_on = "it goes on where it was" if options.state else "with --state DIR a stopped scan goes on"
+            yield f"Next: run it again; {goes_on}"
+        elif PARKED in summary.losses:
+            yield "Next: mend what could not be read, and let the next scan try it again:"
+            yield f"  {command('unpark', *lake_words(options.state))}"
+        elif options.state is not None:
+            yield "Next: see all that is open, and decide on it:"
+            yield f"  {command('findings', *lake_words(options.state))}"
+        elif summary.findings:
+            yield from self._look_closer(cut=cut)
+        elif summary.losses:
+            yield "Next: look into what was not scanned; it may hold secrets"
+        elif self._lacks_hook():
+            yield "Next: keep it so, with a hook that refuses commits with secrets:"
+            yield f"  {command('install-hook', self._targets[0].name)}"
+
+    def _look_closer(self, *, cut: bool) -> Iterator[str]:
+        options = self._options
+        pages = [path for path in options.outputs if format_of(None, path) == "html"]
+        if pages:
+            yield f"Next: open {visible(pages[0])} in a browser"
+        elif cut:
+            yield "Next: see all of them, here with --all, or on a page:"
+            yield self._again("-o", _free_name())
+        elif options.fmt == "text":
+            yield "Next: revoke those that are real; to take them out of the files is not enough"
+        else:
+            yield "Next: revoke those that are real. Their commits, and what each is for:"
+            yield self._again("-v")
+
+    def _lacks_hook(self) -> bool:
+        """Whether the one target is a plain clone in which a hook can be installed without ado."""
+        folder = Path(self._targets[0].name, ".git")
+        if len(self._targets) > 1 or not os.path.isdir(folder) or os.path.lexists(folder / "hooks" / "pre-commit"):
+            return False
+        return "hookspath" not in small_text(folder / "config").lower()
+
+    def _again(self, *more: str) -> str:
+        """The same scan with more options; it writes, sends and remembers nothing."""
+        if not can_be_repeated(self._options):
+            return f"  (the same command with {shell_line(*more)})"
+        plain: dict[str, Any] = {"state": None, "lake": None, "to": None, "fmt": None, "outputs": (), "verify": False}
+        plain |= asdict(Permits())
+        again = replace(self._options, **plain, everything=False, no_state=usual_state() is not None)
+        return f"  {command('scan', *_words(again), *more)}"
+
+
+def _free_name() -> str:
+    """A name for a page that replaces no file."""
+    names = (f"report-{number}.html" if number > 1 else "report.html" for number in count(1))
+    return next(name for name in names if not os.path.lexists(name))
+
+
+def can_be_repeated(options: ScanOptions) -> bool:
+    """Whether a printed command can do a scan again: standard input is gone, and what may be a login is never shown."""
+    urls = (target for target in options.targets if "://" in target)
+    logins = any("?" in url or without_credentials(url) != url for url in urls)
+    spent = any(map(is_pipe, options.targets))
+    return not (logins or spent or options.storage_options or options.kafka_options)
+
+
+def _words(options: ScanOptions, only: Collection[str] | None = None) -> Iterator[str]:
+    """The targets, and those options that are not as by default; `only`: of the fields with these names."""
+    yield from (f"./{target}" if target.startswith("-") else target for target in options.targets)
+    for name, one in options_of(ScanOptions).items():
+        if only is None or name in only:
+            yield from chain.from_iterable(one.spelled(getattr(options, name)))
 
 
 def say_summary(  # noqa: PLR0913

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
 from gossip.flows.verify.candidates import place_of
+from gossip.flows.verify.reading import Targets
+from gossip.flows.verify.run import Verifier
 from gossip.flows.verify.session import ask_now
-from gossip.flows.verify.targets import Targets
 from gossip.flows.verify.text import for_people, summary_lines
-from gossip.flows.verify.verifier import Verifier
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic

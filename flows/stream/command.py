@@ -15,8 +15,8 @@ from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.session import Session, held_state
 from gossip.flows.run.topic import pairs_of
 from gossip.flows.service.endpoint import served
+from gossip.flows.stream.membership import why_alone
 from gossip.flows.stream.options import StreamOptions
-from gossip.flows.stream.peers import why_alone
 from gossip.flows.stream.service import StreamService
 from gossip.flows.stream.settings import stream_plan
 from gossip.schemas.errors import MisuseError

@@ -2,17 +2,22 @@
 
 The member is a process of its own. A client has threads, and the parent forks; and in a worker a long scan would keep
 it from its heartbeats, so that it is thrown out again and again (github.com/dpkp/kafka-python/issues/1435).
+
+With whom a stream shares its partitions: with those whose results go where its own go, under the same key.
 """
 
 from __future__ import annotations
 
 import multiprocessing
+import os
 import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.kafka.group import REBALANCE_MS, ClosedGroupError
-from gossip.flows.process.child import end_child, start_child
+from gossip.connectors.lake.location import LAKE_FOLDER, location
+from gossip.engine.identity import TAG_DISPLAY, derive, tenant_key_id
+from gossip.flows.process.child import end_child, run_in_child, start_child
 from gossip.flows.process.errors import ClusterError, describe
 from gossip.operators.shared import shared_counters
 from gossip.schemas.errors import MisuseError, PermanentError
@@ -23,6 +28,8 @@ if TYPE_CHECKING:
     from multiprocessing.process import BaseProcess
 
     from gossip.connectors.kafka.group import Member
+    from gossip.flows.run.session import Session
+    from gossip.flows.stream.settings import StreamPlan
 
 HANDOVER_SECONDS = 5.0
 """How long the group is kept waiting for what is under way; then the next holder fences it. Less than a session."""
@@ -167,3 +174,31 @@ class Membership:
         else:
             text, permanent = value
             raise ClusterError(text, permanent=permanent)
+
+
+_DIGITS = 12
+
+
+def why_alone(session: Session | None, *, key_given: bool) -> str | None:
+    """What keeps a stream with this state from sharing partitions; None where nothing does."""
+    if session is None:
+        return None
+    if session.state.lake.uri == location(os.path.join(session.state.folder, LAKE_FOLDER)).uri:
+        return "its lake lies in its state folder (see --lake)"
+    return None if key_given else "its tenant key is that of its state folder (see --tenant-key-file)"
+
+
+def members_group(plan: StreamPlan, session: Session | None) -> str:
+    """The name of the group in which it meets them. Raises ClusterError where the lake cannot be opened.
+
+    A lake is told by its id: one path on two machines may be two lakes, each of which would lack what the other got.
+    """
+    route, outputs = plan.route, plan.route.outputs
+    topics = (route.source, outputs.findings, outputs.forward, outputs.dead)
+    same = [topic.address.topic if topic else "" for topic in topics]
+    same.append(tenant_key_id(plan.config.tenant_key).hex())
+    if session is not None:
+        from gossip.connectors.lake.stream import lake_id
+
+        same.append(run_in_child(lambda: lake_id(session.state.lake)))
+    return f"{route.group}-members-{derive(TAG_DISPLAY, ' '.join(same).encode()).hex()[:_DIGITS]}"

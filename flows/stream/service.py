@@ -1,10 +1,24 @@
 """One cluster after the other on one topic: each goes on where the positions say, whatever ended the one before.
 
 A cluster has fixed partitions. When the machine's group hands them out anew, it is drained and the next one is forked.
+
+How a worker of a stream uses its memory: it runs for weeks, with the client library's threads beside its own.
+
+Scans look rarely for garbage in circles and let one thread run for long, see `flows/process/tuning.py`. Here both would
+be wrong. The client library leaves each request and its answer in a circle, so what a fetch brought stays until
+somebody looks; and its threads, which do the waiting for brokers, have to get their turn, and in time.
+
+What a stream learns by asking its cluster: that a topic has changed, or that no broker answers.
 """
 
 from __future__ import annotations
 
+import contextlib
+import ctypes
+import gc
+import sys
+import threading
+import time
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
@@ -23,15 +37,13 @@ from gossip.connectors.lake.fence import FencedError as ShardFencedError
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError
+from gossip.flows.process.tuning import set_slack
 from gossip.flows.run.report import RunReport
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log
 from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
-from gossip.flows.stream.changes import Changes
-from gossip.flows.stream.heap import give_back, settle_stream
-from gossip.flows.stream.membership import Membership
-from gossip.flows.stream.peers import members_group
+from gossip.flows.stream.membership import Membership, members_group
 from gossip.flows.stream.settings import StreamPlan
 from gossip.operators.emit import PARTITION, ResultSink
 from gossip.operators.messages import PartitionJudge
@@ -44,6 +56,7 @@ from gossip.schemas.stream import Stored, StreamResult
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from gossip.connectors.kafka.address import Address
     from gossip.engine.detect.detector import Detector
     from gossip.flows.run.session import Session
     from gossip.flows.service.endpoint import MetricsPage
@@ -51,6 +64,74 @@ if TYPE_CHECKING:
     from gossip.schemas.results import Result
     from gossip.schemas.stream import StreamLedger
     from gossip.schemas.summary import Summary
+
+_GARBAGE_OBJECTS = 2_000
+"""Circles of the client library are found after so many new objects: a few fetches."""
+_SWITCH_SECONDS = 0.001
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8
+_ARENAS = 2
+"""Pools that the C library takes small pieces from. By default it has eight a processor, each of which keeps the most
+that its threads ever needed at once."""
+_LARGE_BYTES = 128 << 10
+"""Pieces from this size on, as fetches and batches are, go back to the system as soon as they are free."""
+
+
+def settle_stream() -> None:
+    """Call it in a worker, before it has threads. Where the C library is not glibc, memory is left as it is."""
+    gc.set_threshold(_GARBAGE_OBJECTS, 10, 10)
+    sys.setswitchinterval(_SWITCH_SECONDS)
+    set_slack(0)
+    with contextlib.suppress(OSError, AttributeError):
+        library = ctypes.CDLL(None)
+        library.mallopt(_M_ARENA_MAX, _ARENAS)
+        # Said once, it stays: else it grows to the largest piece that was ever freed.
+        library.mallopt(_M_MMAP_THRESHOLD, _LARGE_BYTES)
+        library.mallopt(_M_TRIM_THRESHOLD, 2 * _LARGE_BYTES)
+
+
+def give_back() -> None:
+    """Return to the system what compiling the rules left free, before workers are forked that would share it."""
+    gc.collect()
+    with contextlib.suppress(OSError, AttributeError):
+        ctypes.CDLL(None).malloc_trim(0)
+
+
+SILENCE_SECONDS = 10.0
+"""For so long a cluster may be away without a word: leaders change, brokers are restarted."""
+
+
+class Changes:
+    """A worker asks, for a client has threads and the parent forks; the parent tells. Made before the fork."""
+
+    def __init__(self, address: Address) -> None:
+        self._address = address
+        self._answered = shared_counters(1)
+        self._waiting = False
+        self.answered()
+
+    def follow(self, lookout: Lookout, rounds: Rounds) -> None:
+        """In one worker: stop the rounds once a topic has changed."""
+
+        def run() -> None:
+            try:
+                lookout.await_change(self.answered)
+            finally:
+                rounds.stop()
+
+        threading.Thread(target=run, name="lookout", daemon=True).start()
+
+    def answered(self) -> None:
+        """The cluster has just done so."""
+        self._answered[0] = int(time.monotonic())
+
+    def tell(self, now: float) -> None:
+        """In the parent: a line when a wait begins, and one when it ends."""
+        waiting = now - self._answered[0] > SILENCE_SECONDS
+        if waiting != self._waiting:
+            self._waiting = waiting
+            text = "no answer from the cluster; waiting for it" if waiting else "the cluster answers again"
+            log(f"{self._address}: {text}", "warning")
+
 
 STORE_SECONDS = 1.0
 WAIT_SECONDS = 0.1

@@ -18,12 +18,10 @@ from gossip.flows.process.stdio import is_terminal, say, say_compiling, silence
 from gossip.flows.run.config import config_of, refuse_empty_rules
 from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.lake_names import storage_options
-from gossip.flows.verify.plan import plan_lines, plan_pieces
-from gossip.flows.verify.run import Outcome, Run
+from gossip.flows.verify.reading import Targets
+from gossip.flows.verify.run import Outcome, Run, Verifier
 from gossip.flows.verify.session import ask_now
-from gossip.flows.verify.targets import Targets
-from gossip.flows.verify.text import for_people, next_step, outcome_pieces, summary_lines
-from gossip.flows.verify.verifier import Verifier
+from gossip.flows.verify.text import for_people, next_step, outcome_pieces, plan_lines, plan_pieces, summary_lines
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import WORKING

@@ -1,27 +1,130 @@
-"""Reading the secrets of candidates again. A document is opened once for all that are sought in it at that time."""
+"""Reading the secrets of candidates again. A document is opened once for all that are sought in it at that time.
+
+The targets in which secrets were found, as they lie on this machine. Nothing is fetched.
+"""
 
 from __future__ import annotations
 
+import os
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import cache, lru_cache
 from itertools import product
 from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.presence import raw_paths
+from gossip.connectors.git.detect import enclosing, is_repository
+from gossip.connectors.git.remote.urls import is_remote, normal_url, parse_remote
+from gossip.connectors.git.repository import Repository
+from gossip.connectors.state.folder import folders_of
 from gossip.engine.decode.content import Content, Policy, contents
+from gossip.engine.findings import item_of
 from gossip.engine.rereading import Reading, Rereader, Sought
+from gossip.flows.targets.mirrors import MIRRORS_FOLDER
+from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.urls import is_elsewhere, is_url, url_target
 from gossip.schemas.errors import GossipError
+from gossip.schemas.live import SecretPlace
 from gossip.schemas.protocols import Document, RereadSource
+from gossip.schemas.units import Target
 
 if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
     from gossip.engine.identity import TenantKey
     from gossip.engine.live.model import Companion
     from gossip.flows.verify.candidates import Candidate
-    from gossip.flows.verify.targets import Targets
-    from gossip.schemas.live import SecretPlace
+
+_OPEN_MAX = 8
+"""Sources that stay open: each holds the files of its packs."""
+
+
+class Targets:
+    """Finds the target of a place. `named` gives those that a name and a target's id may mean."""
+
+    def __init__(self, named: Callable[[str, str], list[Target]]) -> None:
+        self._named = cache(named)
+        self._opened = lru_cache(_OPEN_MAX)(open_source)
+        self._home = cache(_home)
+
+    @classmethod
+    def of_run(cls, targets: Iterable[Target]) -> Targets:
+        """Those of a scan or a watch."""
+        by_name = {target.name: target for target in targets}
+        return cls(lambda name, _id: [by_name[name]] if name in by_name else [])
+
+    @classmethod
+    def of_state(cls, folder: str) -> Targets:
+        """Those that were ever scanned with a state folder."""
+        return cls(_Remembered(folder).named)
+
+    def sources(self, place: SecretPlace) -> Iterator[RereadSource]:
+        """The sources that may have a place, of those that can be opened."""
+        for target in self._named(place.target, place.target_id):
+            try:
+                source = self._opened(target)
+            except (GossipError, OSError):
+                continue
+            if isinstance(source, RereadSource):
+                yield source
+
+    def is_elsewhere(self, place: SecretPlace) -> bool:
+        """Whether a server has to be asked for a place."""
+        return any(map(is_elsewhere, self._named(place.target, place.target_id)))
+
+    def homes(self, places: Iterable[SecretPlace]) -> set[str]:
+        """The servers of the repositories in which some places lie: that of the URL, or a clone's `origin`."""
+        return {self._home(target) for place in places for target in self._named(place.target, place.target_id)}
+
+
+def _home(target: Target) -> str:
+    with suppress(GossipError, OSError):
+        root = enclosing(target.location) if target.kind in {"files", "git"} else None
+        origin = root and Repository(root, target.name).git.setting("remote.origin.url")
+        return normal_url(origin).partition("/")[0] if origin else ""
+    return ""
+
+
+class _Remembered:
+    """What the names in a lake mean."""
+
+    def __init__(self, folder: str) -> None:
+        self._folder = folder
+        self._folders = folders_of(folder)
+        self._by_id = cache(self._identified)
+
+    def named(self, name: str, target_id: str) -> list[Target]:
+        """Of folders with one name those with the id; else what the name means here, for a folder may have moved."""
+        try:
+            if name not in self._folders and is_remote(name):
+                return [self._mirror(name)]
+            # Positions in a topic move on, and its messages go.
+            if is_url(name):
+                return [] if name.startswith("kafka://") else [url_target(name, 0)]
+        except GossipError:
+            return []
+        return self._by_id(name).get(target_id) or [_local(name, name)]
+
+    def _identified(self, name: str) -> dict[str, list[Target]]:
+        found: dict[str, list[Target]] = {}
+        for path in self._folders.get(name, ()):
+            # A repository may have been scanned as a plain folder.
+            for target in {_local(name, path), Target("files", path, name)}:
+                with suppress(GossipError, OSError):
+                    source = open_source(target)
+                    found.setdefault(item_of(source.connector, source.instance).hex(), []).append(target)
+        return found
+
+    def _mirror(self, name: str) -> Target:
+        from gossip.connectors.git.remote.mirror import mirror_name
+
+        return Target("git", os.path.join(self._folder, MIRRORS_FOLDER, mirror_name(parse_remote(name))), name)
+
+
+def _local(name: str, path: str) -> Target:
+    return Target("git" if is_repository(path) else "files", path, name)
+
 
 PLACES_MAX = 8
 """Of one secret, that are tried."""

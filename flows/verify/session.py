@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gossip.connectors.state.folder import State
     from gossip.flows.verify.candidates import Candidate
     from gossip.flows.verify.memory import Memory
-    from gossip.flows.verify.verifier import Verifier
+    from gossip.flows.verify.run import Verifier
 
 
 def ask_now(

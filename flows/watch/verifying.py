@@ -12,11 +12,10 @@ from gossip.flows.service.background import Background
 from gossip.flows.service.durations import option_seconds
 from gossip.flows.service.log import log
 from gossip.flows.targets.urls import is_elsewhere
-from gossip.flows.verify.run import Run
+from gossip.flows.verify.reading import Targets
+from gossip.flows.verify.run import Run, Verifier
 from gossip.flows.verify.session import memory_of
-from gossip.flows.verify.targets import Targets
 from gossip.flows.verify.text import summary_lines
-from gossip.flows.verify.verifier import Verifier
 from gossip.schemas.live import WORKING
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 

@@ -14,8 +14,7 @@ from statistics import NormalDist
 from gossip.connectors.git.packs.plan import UNIT_BYTES
 from gossip.connectors.share.manifest import SHARDS
 from gossip.flows.service.background import UPKEEP_SECONDS
-from gossip.flows.share.held_shard import ANNOUNCED_MAX
-from gossip.flows.share.lease_manager import LOOK_SECONDS, RENEWALS
+from gossip.flows.share.lease_manager import ANNOUNCED_MAX, LOOK_SECONDS, RENEWALS
 from gossip.flows.share.machine import _UNITS_WAITING
 from gossip.flows.share.settings import LEASE_SECONDS
 from gossip.operators.commit import COMMIT_INTERVAL, COMMIT_PAUSE_MAX, COMMIT_PAUSE_TIMES

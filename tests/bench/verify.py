@@ -16,7 +16,7 @@ from contextlib import closing
 from pathlib import Path
 from random import Random
 
-from gossip.flows.verify.endpoints import AT_ONCE
+from gossip.flows.verify.sending import AT_ONCE
 from tests.bench.measure import machine
 from tests.support.provider import THREE_HUNDRED, Desk, Provider, plant_a_thousand
 

@@ -13,7 +13,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from gossip.engine.live.exchange import Answer
-from gossip.flows.verify.endpoints import AT_ONCE
+from gossip.flows.verify.sending import AT_ONCE
 from tests.support.provider import (
     LIVE,
     THREE_HUNDRED,

@@ -178,7 +178,7 @@ def _rules() -> Iterator[str]:
 def _files() -> Iterator[str]:
     """Keys of the file of a watch, what they take, and what they are by default; keys of its `kafka`."""
     from gossip.connectors.kafka.security import OPTIONS
-    from gossip.flows.watch.file import WatchFile
+    from gossip.flows.watch.settings import WatchFile
 
     found = {"WatchFile": WatchFile.model_json_schema(), **WatchFile.model_json_schema().get("$defs", {})}
     for name, schema in found.items():

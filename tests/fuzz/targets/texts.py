@@ -17,7 +17,7 @@ from gossip.engine.baseline.book import merged, parse, render
 from gossip.engine.baseline.foreign.reading import FORMATS, read_claims
 from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted, stand_in
-from gossip.flows.watch.file import read_watch_file
+from gossip.flows.watch.settings import read_watch_file
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import UnitResult
 from gossip.schemas.units import RedactedMatch

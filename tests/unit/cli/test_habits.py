@@ -8,8 +8,8 @@ import shlex
 import pytest
 
 from gossip.flows.cli.habits import translated
-from gossip.flows.scan.advice import can_be_repeated
 from gossip.flows.scan.options import ScanOptions
+from gossip.flows.scan.summary import can_be_repeated
 from gossip.schemas.errors import MisuseError
 from tests.support.cli import ROOT
 from tests.support.shells import accepts

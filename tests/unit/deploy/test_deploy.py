@@ -16,7 +16,7 @@ import yaml
 
 from gossip.flows.process.http import parse_place
 from gossip.flows.service.endpoint import _PAGES
-from gossip.flows.watch.file import WatchFile
+from gossip.flows.watch.settings import WatchFile
 from tests.support.cli import ROOT
 from tests.support.shells import accepts
 

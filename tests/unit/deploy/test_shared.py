@@ -8,7 +8,7 @@ import kubernetes_validate
 import pytest
 import yaml
 
-from gossip.flows.watch.file import WatchFile
+from gossip.flows.watch.settings import WatchFile
 from gossip.schemas.summary import EXIT_FINDINGS, EXIT_INCOMPLETE, EXIT_INTERNAL, EXIT_MISUSE
 from tests.support.shells import accepts
 from tests.unit.deploy.test_deploy import ENVIRONMENT_SECRETS, manifests

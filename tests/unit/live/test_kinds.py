@@ -19,9 +19,8 @@ from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.flows.run.config import scan_config
 from gossip.flows.verify.candidates import Candidate, place_of
-from gossip.flows.verify.run import Run
-from gossip.flows.verify.targets import Targets
-from gossip.flows.verify.verifier import Verifier
+from gossip.flows.verify.reading import Targets
+from gossip.flows.verify.run import Run, Verifier
 from gossip.schemas.permits import Permits
 from tests.support.provider import Provider
 from tests.support.scanning import scan_folder

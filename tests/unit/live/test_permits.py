@@ -15,7 +15,7 @@ from gossip.engine.live.form import read_check
 from gossip.engine.live.model import Check
 from gossip.engine.live.pace import Pace, pause_of
 from gossip.engine.live.routes import Routes
-from gossip.flows.verify.endpoints import Endpoints
+from gossip.flows.verify.sending import Endpoints
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Said, unclear
 from gossip.schemas.permits import Permits

@@ -10,10 +10,8 @@ import pytest
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord, machine_id, read_shard, write_shard
-from gossip.flows.share.held_shard import ANNOUNCED_MAX
-from gossip.flows.share.lease_manager import LeaseManager, Work
-from gossip.operators.assignments import Assignment, Assignments
-from gossip.operators.rounds import Rounds
+from gossip.flows.share.lease_manager import ANNOUNCED_MAX, LeaseManager, Work
+from gossip.operators.rounds import Assignment, Assignments, Rounds
 from gossip.schemas.units import Target
 
 LEASE, WINDOW, TARGETS = 60.0, 3, 40
