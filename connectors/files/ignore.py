@@ -2,17 +2,24 @@
 
 They are strangers' patterns on strangers' names: RE2 matches them, for whose time there is a bound. It reads bytes, as
 Git does.
+
+What a scan of a folder in a Git worktree leaves out, as a scan of the worktree does: the files that Git ignores.
+
+gitignore(5): patterns decide about untracked files alone, and nothing in an ignored folder can be taken in again.
 """
 
 from __future__ import annotations
 
+import os
 import re
 import warnings
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
+
+from gossip.connectors.git.detect import enclosing
+from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
-    # Importing it takes a tenth of a small scan, and most scans ask for no such file.
     import pathspec
     from pathspec.patterns.gitignore.spec import GitIgnoreSpecPattern
 
@@ -80,3 +87,97 @@ def _patterns(line: str) -> list[GitIgnoreSpecPattern]:
         except (ValueError, re.error):
             return []
         return [found]
+
+
+class Rules(Protocol):
+    """What decides in one folder of a tree."""
+
+    def within(self, folder: bytes, prefix: bytes, /) -> Rules:
+        """What decides in a folder below, whose path in the tree is `prefix` (ends in a slash)."""
+        ...
+
+    def ignored(self, path: bytes, /, *, is_folder: bool) -> bool:
+        """Whether a path of the tree is left out."""
+        ...
+
+
+class EveryFile:
+    """Leaves nothing out."""
+
+    def within(self, folder: bytes, prefix: bytes, /) -> EveryFile:
+        """The same below."""
+        return self
+
+    def ignored(self, path: bytes, /, *, is_folder: bool) -> bool:
+        """Never."""
+        return False
+
+
+class _Untracked:
+    """Leaves out what is ignored and not tracked."""
+
+    def __init__(self, rules: IgnoreRules, above: bytes, tracked: frozenset[bytes], *, all_of_it: bool = False) -> None:
+        """`above`: the tree's path in the worktree, which those of the rules begin with. `all_of_it`: the folder is
+        ignored itself, and holds something that is tracked.
+        """
+        self._rules, self._above, self._tracked, self._all = rules, above, tracked, all_of_it
+
+    def within(self, folder: bytes, prefix: bytes, /) -> Rules:
+        if os.path.lexists(os.path.join(folder, b".git")):
+            return EveryFile()  # another repository: these rules are not its
+        path = self._above + prefix
+        all_of_it = self._all or self._rules.ignored(path[:-1], is_folder=True)
+        return _Untracked(self._rules.within(folder, path), self._above, self._tracked, all_of_it=all_of_it)
+
+    def ignored(self, path: bytes, /, *, is_folder: bool) -> bool:
+        known = path + b"/" if is_folder else path
+        return known not in self._tracked and (
+            self._all or self._rules.ignored(self._above + path, is_folder=is_folder)
+        )
+
+
+def worktree_rules(folder: bytes) -> Rules | None:
+    """The rules of the worktree that a folder lies in; None where there is no worktree, or it cannot be read.
+
+    Who names a folder that is ignored itself wants it: nothing in it is left out.
+    """
+    root = enclosing(os.fsdecode(folder))
+    if root is None or not os.path.lexists(os.path.join(root, ".git")):
+        return None
+    from gossip.connectors.git.repository import Repository
+
+    try:
+        repository = Repository(root, root)
+        tracked = repository.tracked()
+    except (MisuseError, PermanentError):
+        return None
+    top = os.fsencode(root)
+    above = os.path.join(os.path.realpath(folder), b"")[len(os.path.join(top, b"")) :]
+    rules = IgnoreRules()
+    for file in (_everywhere(repository.git.setting("core.excludesfile")), repository.common / "info" / "exclude"):
+        rules = rules.beside(file, b"")
+    prefix = b""
+    for name in above.split(b"/")[:-1]:
+        rules = rules.within(os.path.join(top, prefix), prefix)
+        prefix += name + b"/"
+        if rules.ignored(prefix[:-1], is_folder=True):
+            return EveryFile()
+    below = {path[len(above) :] for path in tracked if path.startswith(above)}
+    return _Untracked(rules.within(folder, above), above, frozenset(below | _folders_of(below)))
+
+
+def _everywhere(named: str | None) -> Path:
+    """The user's own list; git-config(1) says of `core.excludesFile` where it is if the setting is not there."""
+    base = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
+    return Path(os.path.expanduser(named or os.path.join(base, "git", "ignore")))
+
+
+def _folders_of(files: set[bytes]) -> set[bytes]:
+    """All folders above files, each with a slash at its end."""
+    found: set[bytes] = set()
+    for path in files:
+        end = path.rfind(b"/")
+        while end > 0 and path[: end + 1] not in found:
+            found.add(path[: end + 1])
+            end = path.rfind(b"/", 0, end)
+    return found

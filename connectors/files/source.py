@@ -9,12 +9,10 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from gossip.connectors.disk.ahead import read_ahead
 from gossip.connectors.disk.presence import DiskHead
 from gossip.connectors.disk.reading import open_file, weak_version
-from gossip.connectors.disk.units import batched
-from gossip.connectors.files.ignore import IgnoreRules
-from gossip.connectors.files.worktree import EveryFile, Rules, worktree_rules
+from gossip.connectors.disk.units import batched, read_ahead
+from gossip.connectors.files.ignore import EveryFile, IgnoreRules, Rules, worktree_rules
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.summary import Loss

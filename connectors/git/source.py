@@ -17,15 +17,14 @@ from typing import TYPE_CHECKING, cast
 
 from blake3 import blake3
 
-from gossip.connectors.disk.ahead import read_ahead
 from gossip.connectors.disk.reading import open_file, weak_version
+from gossip.connectors.disk.units import read_ahead
 from gossip.connectors.git.history.graph import read_graph
 from gossip.connectors.git.history.walk import History, Introduced, Walker, introduce, walk_commits
 from gossip.connectors.git.modes.changes import INDEX, CommittedChange, StagedChange
 from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
 from gossip.connectors.git.modes.head import RepositoryHead
-from gossip.connectors.git.modes.history import WholeHistory
-from gossip.connectors.git.modes.plan import Plan
+from gossip.connectors.git.modes.history import Plan, WholeHistory
 from gossip.connectors.git.modes.unreachable import places_beyond
 from gossip.connectors.git.packs.plan import PackUnit
 from gossip.connectors.git.refs.selection import RefSelection

@@ -16,10 +16,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Literal
 
 from gossip.connectors.kafka.client import kafka_errors
-from gossip.connectors.kafka.delivery import Delivery, Outputs
+from gossip.connectors.kafka.delivery import Delivery, Outputs, Transactions
 from gossip.connectors.kafka.positions import group_position, version_text
 from gossip.connectors.kafka.reading import Gap, PartitionReader
-from gossip.connectors.kafka.transactions import Transactions
 from gossip.schemas.stream import JudgedMessages, Origin, Polled, Position, Stored
 from gossip.schemas.summary import Loss
 

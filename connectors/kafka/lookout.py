@@ -2,12 +2,16 @@
 
 A consumer is told nothing: it fetches by name, so that a topic which was made anew is read from the offset that the old
 one had come to, and a deleted one is merely quiet. Topic ids tell them apart (KIP-516), from Kafka 2.8 on.
+
+Following a topic from its end, without a position.
 """
 
 from __future__ import annotations
 
 import threading
 import time
+from collections.abc import Iterator
+from contextlib import closing
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from gossip.connectors.kafka.client import DELIVERY_MS, NoTopicError, described, has_gone, kafka_errors
@@ -87,3 +91,52 @@ class Lookout:
             except RetryableError:
                 self.close()  # the brokers that it knows may all have moved
                 raise
+
+
+_POLL_MS = 500
+
+
+def bodies(client: Client) -> Iterator[bytes]:
+    """Values of a topic's messages from now on, also of partitions that are added and of a topic that is made anew.
+    Raises errors of ours.
+
+    No position is kept: events only say where to look first, and whoever starts looks everywhere.
+    """
+    topic, offsets = client.topic(client.address), None
+    while True:
+        with closing(client.consumer(None)) as consumer, kafka_errors(client.address, client.security):
+            parts = _assigned(consumer, topic, offsets)
+            yield from _until_changed(consumer, Lookout(client, [topic]))
+            offsets = {part: consumer.position(part, timeout_ms=0) for part in parts}
+        before, topic = topic, client.topic(client.address)
+        if topic.id != before.id:
+            offsets = {}
+
+
+def _assigned(consumer: Any, topic: Topic, offsets: dict[Any, int] | None) -> list[Any]:
+    """All partitions: at their ends, or at these offsets, and without one at their starts."""
+    from kafka import TopicPartition
+
+    parts = [TopicPartition(topic.address.topic, number) for number in range(topic.partitions)]
+    consumer.assign(parts)
+    at = consumer.end_offsets(parts) if offsets is None else consumer.beginning_offsets(parts) | offsets
+    for part in parts:
+        consumer.seek(part, at[part])
+    return parts
+
+
+def _until_changed(consumer: Any, lookout: Lookout) -> Iterator[bytes]:
+    from kafka.errors import OffsetOutOfRangeError
+
+    with closing(lookout):
+        while not lookout.changed():
+            due = time.monotonic() + LOOK_SECONDS
+            while time.monotonic() < due:
+                try:
+                    polled = consumer.poll(timeout_ms=_POLL_MS)
+                except OffsetOutOfRangeError:
+                    if lookout.changed():
+                        return
+                    raise
+                for messages in polled.values():
+                    yield from (message.value for message in messages if message.value)

@@ -17,7 +17,7 @@ from gossip.schemas.rows import Columns
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.opened import Tables
+    from gossip.connectors.lake.location import Tables
 
 
 class FencedError(PermanentError):

@@ -12,7 +12,7 @@ from gossip.connectors.lake.found import ID_CHARS_MIN, Wanted, choose, id_range
 from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, needs_compaction
 from gossip.connectors.lake.merging import merge_files
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.turns import append_in_turn
+from gossip.connectors.lake.table import append_in_turn
 from gossip.connectors.lake.views import Explained, connect, connect_rows
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Facts, Known, Liveness, Said, SecretPlace, iso

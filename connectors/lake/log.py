@@ -2,19 +2,30 @@
 
 The Delta library tells the number of one shard by reading the log since its last checkpoint, anew for each question.
 https://github.com/delta-io/delta/blob/master/PROTOCOL.md#transaction-identifiers
+
+The rows of shards, read once and held in memory: a scan asks several things about each of a shard's targets.
+
+What a commit to the occurrences says in the log: the rows that the ledger is to get under the same numbers.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from base64 import b64decode, b64encode
+from collections import OrderedDict
+from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 from urllib.parse import unquote
 
+from gossip.schemas.rows import Columns, arrow_table
+from gossip.schemas.tables import LEDGER
+
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from deltalake import DeltaTable
 
     from gossip.connectors.lake.storage import Storage
@@ -112,3 +123,125 @@ class ShardNumbers:
     @cached_property
     def _filesystem(self) -> tuple[Any, str]:
         return self._location.filesystem()
+
+
+SHARD_BYTES_MAX = 32 << 20
+"""Of one shard's rows. Those of a larger one are read for each question, some columns at a time."""
+HELD_BYTES_MAX = 64 << 20
+"""Of all shards of a table, and as much of its small files; what was not asked for longest goes first."""
+SMALL_FILE_BYTES = 1 << 20
+"""Such a file is read whole, and serves each of its shards."""
+
+
+class Files(Protocol):
+    """The files of a table."""
+
+    def sizes(self, *, shard: str | None = None) -> dict[str, int]:
+        """Bytes of the files that may hold rows of a shard."""
+
+    def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
+        """The rows of some files in batches, each after the name of its file."""
+
+
+class _Held(NamedTuple):
+    number: int
+    """The shard's last commit: as long as that stays, so do its rows, in whatever files."""
+    files: frozenset[str]
+    batches: list[Any] | None
+    """None: too many."""
+
+
+class HeldRows:
+    """What one process has read of one table."""
+
+    def __init__(self, table: Files) -> None:
+        self._table = table
+        self._shards: OrderedDict[str, tuple[int, _Held]] = OrderedDict()
+        self._files: OrderedDict[str, tuple[int, list[Any]]] = OrderedDict()
+        """Both: each thing after its bytes."""
+
+    def of(self, shard: str, number: int) -> list[Any] | None:
+        """All rows of a shard that stands at a commit, as `pyarrow.RecordBatch`es; None where they are too many."""
+        size, held = self._shards.pop(shard, (0, _Held(-1, frozenset(), [])))
+        if held.number != number and held.batches is not None:
+            files = self._table.sizes(shard=shard)
+            read, batches = (held.files, held.batches) if held.files <= files.keys() else (frozenset(), [])
+            new = {name: size for name, size in files.items() if name not in read}
+            held = _Held(number, frozenset(files), self._with(batches, new, shard))
+            size = _bytes(held.batches or ())
+        self._shards[shard] = size, held
+        _trim(self._shards)
+        return held.batches
+
+    def _with(self, batches: list[Any], files: dict[str, int], shard: str) -> list[Any] | None:
+        """Some batches and a shard's rows in more files, as one batch."""
+        import pyarrow as pa
+        import pyarrow.compute as pc
+
+        large = {name: size for name, size in files.items() if size > SMALL_FILE_BYTES}
+        small = self._small({name: size for name, size in files.items() if name not in large})
+        found, size = list(batches), _bytes(batches)
+        for read in (small, self._table.read(large, pc.field("lane") == shard)):
+            for _, batch in read:
+                if (own := batch.filter(pc.equal(batch["lane"], shard))).num_rows:
+                    found.append(own)
+                    size += own.nbytes
+                if size > SHARD_BYTES_MAX:
+                    return None
+        return pa.Table.from_batches(found).combine_chunks().to_batches() if found else []
+
+    def _small(self, files: dict[str, int]) -> Iterator[tuple[str, Any]]:
+        unread = {name: size for name, size in files.items() if name not in self._files}
+        for name in files.keys() - unread.keys():
+            self._files.move_to_end(name)
+            yield from ((name, batch) for batch in self._files[name][1])
+        fresh: dict[str, list[Any]] = {name: [] for name in unread}
+        room = HELD_BYTES_MAX
+        for name, batch in self._table.read(unread):
+            yield name, batch
+            if (room := room - batch.nbytes) > 0:
+                fresh[name].append(batch)
+        if room > 0:
+            self._files.update({name: (_bytes(batches), batches) for name, batches in fresh.items()})
+            _trim(self._files)
+
+
+def _bytes(batches: Iterable[Any]) -> int:
+    return sum(batch.nbytes for batch in batches)
+
+
+def _trim(things: OrderedDict[str, tuple[int, Any]]) -> None:
+    over = sum(size for size, _ in things.values()) - HELD_BYTES_MAX
+    while over > 0:
+        over -= things.popitem(last=False)[1][0]
+
+
+_SHARDS, _WRITE_AHEAD = "gossip.lanes", "gossip.promise"
+_SHARD, _SEQ = "gossip.lane", "gossip.seq"
+"""In the place of `_SHARDS`, in commits of versions that wrote one shard at a time."""
+
+
+def write_ahead_metadata(rows: Columns, numbers: Mapping[str, int]) -> dict[str, str]:
+    """What the log says of a commit of some shards, each with its number."""
+    import pyarrow as pa
+
+    table, sink = arrow_table(LEDGER, rows), pa.BufferOutputStream()
+    with pa.ipc.new_stream(sink, table.schema, options=pa.ipc.IpcWriteOptions(compression="zstd")) as writer:
+        writer.write_table(table)
+    return {_SHARDS: json.dumps(numbers), _WRITE_AHEAD: b64encode(sink.getvalue()).decode()}
+
+
+def number_in(said: Mapping[str, Any], shard: str) -> int:
+    """The number under which a commit promises a shard something; 0 where it does not."""
+    if said.get(_SHARD) == shard:
+        return int(said[_SEQ])
+    return int(json.loads(said.get(_SHARDS, "{}")).get(shard, 0))
+
+
+def written_ahead(said: Mapping[str, Any], shard: str) -> Columns:
+    """What a commit promises one of its shards."""
+    import pyarrow as pa
+
+    columns = pa.ipc.open_stream(b64decode(said[_WRITE_AHEAD])).read_all().to_pydict()
+    own = [at for at, name in enumerate(columns["lane"]) if name == shard]
+    return {name: [values[at] for at in own] for name, values in columns.items()}

@@ -12,10 +12,10 @@ from itertools import chain
 from typing import TYPE_CHECKING, cast
 
 from gossip.connectors.lake.fence import half_committed, ledger_rows
-from gossip.connectors.lake.opened import OpenedTables
+from gossip.connectors.lake.location import OpenedTables
 from gossip.connectors.lake.shard import CommitShard, commit_together
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.verdicts import Verdicts
+from gossip.connectors.lake.triage import Verdicts
 from gossip.engine.identity import match_id, tenant_id
 from gossip.engine.incremental.ledger import ledger_state
 from gossip.engine.incremental.policies import LedgerRow, Running, Standing, standing

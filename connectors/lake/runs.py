@@ -11,8 +11,7 @@ from gossip.schemas.rows import run_columns
 from gossip.schemas.tables import LEDGER, RUNS
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.location import Location
-    from gossip.connectors.lake.opened import Tables
+    from gossip.connectors.lake.location import Location, Tables
     from gossip.schemas.ledger import RunRecord
     from gossip.schemas.summary import Summary
 

@@ -1,19 +1,39 @@
-"""One Delta table of the lake: create, append under a shard's number, read back."""
+"""One Delta table of the lake: create, append under a shard's number, read back.
+
+Finding ids of format 2 of the lake, which changed with every definition of a rule, become those that last.
+
+One commit replaces all rows of the table and brings the column that keeps the old ids. So whoever reads, or comes back
+to an earlier version because this was killed, has the table as it was, or as it is to be.
+
+Appending to a table that has no shards, beside whatever else writes to the lake.
+
+All its rows share one Delta transaction id, whose number rises by one a commit. Of two writers at once one loses the
+race, looks again and takes the next number: the rows of both are kept, and everybody sees the same last one, whatever
+their clocks say. A process that ends in the middle has either committed or not.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import os
+import random
 import shlex
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+import time
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from gossip.connectors.lake.held import HeldRows
-from gossip.connectors.lake.log import DataFile, ShardNumbers, listed
+from gossip.connectors.lake.log import (
+    DataFile,
+    HeldRows,
+    ShardNumbers,
+    listed,
+    number_in,
+    write_ahead_metadata,
+    written_ahead,
+)
 from gossip.connectors.lake.making import make_table
-from gossip.connectors.lake.renaming import NAMING, renamed
 from gossip.connectors.lake.storage import NewerFormatError, Storage, classed, guarded
-from gossip.connectors.lake.write_ahead_records import number_in, write_ahead_metadata, written_ahead
+from gossip.engine.identity import finding_id, tenant_id
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import (
@@ -22,6 +42,7 @@ from gossip.schemas.tables import (
     META_SHARDS,
     META_TABLE,
     META_VERSION,
+    OCCURRENCES,
     TABLE_VERSION,
     TABLES,
     arrow_schema,
@@ -29,6 +50,37 @@ from gossip.schemas.tables import (
 
 if TYPE_CHECKING:
     from deltalake import DeltaTable
+
+NAMING = ("finding_id", "tenant", "target_id", "rule_id", "secret_hash")
+
+
+def renamed(names: Iterable[tuple[Any, ...]], batches: Callable[[], Iterable[Any]]) -> Any:
+    """A reader of all occurrences with the ids that last, and the old ones beside them.
+
+    `names`: the columns NAMING of the rows of findings; `batches` gives all rows of the table.
+    """
+    import pyarrow as pa
+
+    found: dict[str, str] = {}
+    for old, tenant, target, rule, secret in names:
+        if old not in found:
+            item, hashed = bytes.fromhex(target), bytes.fromhex(secret)
+            found[old] = finding_id(tenant_id(tenant.encode()), item, rule, hashed).hex()
+    old_ids, new_ids = pa.array(found, pa.string()), pa.array(found.values(), pa.string())
+    del found  # it is as large as all that follows
+    return pa.RecordBatchReader.from_batches(arrow_schema(OCCURRENCES), _renamed(batches, old_ids, new_ids))
+
+
+def _renamed(batches: Callable[[], Iterable[Any]], old_ids: Any, new_ids: Any) -> Iterator[Any]:
+    import pyarrow.compute as pc
+
+    schema = arrow_schema(OCCURRENCES)
+    id_at, former_at = schema.get_field_index("finding_id"), schema.get_field_index(FORMER_ID)
+    for batch in batches():
+        former = batch["finding_id"]
+        changed = batch.set_column(id_at, schema.field(id_at), new_ids.take(pc.index_in(former, value_set=old_ids)))
+        yield changed.set_column(former_at, schema.field(former_at), former)
+
 
 X = TypeVar("X")
 
@@ -350,3 +402,33 @@ def _check_readable(folder: str, shown: str) -> None:
         return
     except OSError as err:
         raise classed(err, "read it", shown) from err
+
+
+TURNS_MAX = 50
+"""How often a writer lets others go first. Each of them has committed then, so somebody always gets on."""
+_PAUSE_SECONDS_MAX = 0.05
+
+
+def append_in_turn(
+    table: LakeTable, columns_of: Callable[[int], Columns], hook: Callable[[str], None] = lambda _point: None
+) -> int:
+    """Commit the columns for the next number, and return that; durable when this returns.
+
+    Raises RetryableError where others kept coming first, and errors of the storage. `hook` is called at `before` and
+    `after` the commit, for tests.
+    """
+    from deltalake.exceptions import CommitFailedError
+
+    for turn in range(TURNS_MAX):
+        seq = table.shard_version(table.name) + 1
+        columns = columns_of(seq)
+        hook("before")
+        try:
+            table.write(columns, {table.name: seq})
+        except CommitFailedError:
+            time.sleep(random.uniform(0, _PAUSE_SECONDS_MAX) * min(turn + 1, 10))  # noqa: S311 - no secret is drawn
+            table.refresh()
+            continue
+        hook("after")
+        return seq
+    raise RetryableError(f"{table.shown}: other writers came first {TURNS_MAX} times; try again")

@@ -8,8 +8,7 @@ from typing import Any
 from gossip.connectors.objects.access import CONNECT_SECONDS, READ_SECONDS
 from gossip.connectors.objects.buckets import NOT_THE_STORE, PAGE_KEYS, BucketStore, Page
 from gossip.connectors.objects.entries import STRONG, Entry, version_of
-from gossip.connectors.objects.failures import CutShortError, ForeignError
-from gossip.connectors.objects.traces import lowered
+from gossip.connectors.objects.failures import CutShortError, ForeignError, lowered
 
 
 class AzureStore(BucketStore):

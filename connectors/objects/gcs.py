@@ -13,8 +13,7 @@ from urllib.parse import quote
 from gossip.connectors.objects.answers import Answer, AnswerStore
 from gossip.connectors.objects.buckets import NOT_THE_STORE, PAGE_KEYS, BucketStore, Page
 from gossip.connectors.objects.entries import STRONG, Entry, version_of
-from gossip.connectors.objects.failures import CHANGED, ChangedError, ForeignError, StatusError
-from gossip.connectors.objects.traces import lowered
+from gossip.connectors.objects.failures import CHANGED, ChangedError, ForeignError, StatusError, lowered
 
 _FIELDS = "name,size,etag,generation"
 _ERROR_BYTES_MAX = 64 * 1024

@@ -15,10 +15,17 @@ from urllib.parse import quote
 
 from gossip.connectors.objects.access import CONNECT_SECONDS, READ_SECONDS, storage_options
 from gossip.connectors.objects.entries import STRONG, Entry
-from gossip.connectors.objects.failures import ForeignError, GoneError, NotThereError, RateLimitError, StatusError
+from gossip.connectors.objects.failures import (
+    ForeignError,
+    GoneError,
+    NotThereError,
+    RateLimitError,
+    StatusError,
+    lowered,
+    seconds_asked,
+)
 from gossip.connectors.objects.retry_deadline import REQUESTS_AT_ONCE
 from gossip.connectors.objects.stores import STREAM_BYTES, Children, Store, WholeOnlyError
-from gossip.connectors.objects.traces import lowered, seconds_asked
 from gossip.schemas.errors import PermanentError, RetryableError
 
 API = "https://api.github.com"

@@ -2,6 +2,10 @@
 
 Waits double and vary, and what would take longer than the retry deadline fails at once. A request gives its permit back
 before it waits.
+
+Threads for requests, which no process waits for when it ends.
+
+Those of the standard library are joined at exit: after Ctrl-C, a request that waits for its server would hold it up.
 """
 
 from __future__ import annotations
@@ -9,10 +13,13 @@ from __future__ import annotations
 import random
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
+from concurrent.futures import Executor, Future
 from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 from itertools import count
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from gossip.connectors.objects.failures import Problem, judged
 from gossip.connectors.objects.retry_deadline import VARIABLE, RetryPolicy, announce, server_at
@@ -112,3 +119,36 @@ class Asking:
             )
         self._sleep(wait)
         return True
+
+
+class Threads(Executor):
+    """At most so many. They begin when there is work, and end when there is none."""
+
+    def __init__(self, most: int) -> None:
+        self._free = most
+        self._todo: deque[tuple[Future[Any], Callable[[], Any]]] = deque()
+        self._lock = threading.Lock()
+
+    def submit(self, work: Callable[..., Any], /, *given: Any, **named: Any) -> Future[Any]:
+        """Have work done, after what was given before."""
+        future: Future[Any] = Future()
+        with self._lock:
+            self._todo.append((future, partial(work, *given, **named)))
+            if not self._free:
+                return future
+            self._free -= 1
+        threading.Thread(target=self._work, name="objects", daemon=True).start()
+        return future
+
+    def _work(self) -> None:
+        while True:
+            with self._lock:
+                if not self._todo:
+                    self._free += 1
+                    return
+                future, work = self._todo.popleft()
+            if future.set_running_or_notify_cancel():
+                try:
+                    future.set_result(work())
+                except BaseException as err:  # whoever waits for the result gets it
+                    future.set_exception(err)

@@ -7,8 +7,7 @@ from typing import Any
 from gossip.connectors.objects.answers import Answer, AnswerStore
 from gossip.connectors.objects.buckets import NOT_THE_STORE, PAGE_KEYS, BucketStore, Page
 from gossip.connectors.objects.entries import STRONG, Entry, version_of
-from gossip.connectors.objects.failures import CHANGED, ChangedError, ForeignError
-from gossip.connectors.objects.traces import lowered, traces_of
+from gossip.connectors.objects.failures import CHANGED, ChangedError, ForeignError, lowered, traces_of
 from gossip.schemas.errors import PermanentError
 
 

@@ -1,10 +1,14 @@
-"""A bucket, a prefix, an object, an index of a web server: whatever a URL that fsspec reads names."""
+"""A bucket, a prefix, an object, an index of a web server: whatever a URL that fsspec reads names.
+
+The table of stores: protocol to class.
+"""
 
 from __future__ import annotations
 
 import os
 from collections import Counter
 from dataclasses import replace
+from types import MappingProxyType
 from typing import TYPE_CHECKING
 from zlib import crc32
 
@@ -12,13 +16,19 @@ from blake3 import blake3
 
 from gossip.connectors.disk.presence import ReadHead
 from gossip.connectors.objects.access import endpoint_of
+from gossip.connectors.objects.azure import AzureStore
+from gossip.connectors.objects.chains import ARCHIVES, ArchiveStore
 from gossip.connectors.objects.entries import Entry, Note
-from gossip.connectors.objects.kinds import open_store
-from gossip.connectors.objects.names import check_protocol, parse_url
+from gossip.connectors.objects.gcs import GcsStore
+from gossip.connectors.objects.github import GithubStore
+from gossip.connectors.objects.names import Place, check_protocol, parse_url
 from gossip.connectors.objects.reading import Reader
+from gossip.connectors.objects.requests import Threads
 from gossip.connectors.objects.retry_deadline import RetryPolicy, usual_policy
+from gossip.connectors.objects.s3 import S3Store
+from gossip.connectors.objects.sftp import SftpStore
 from gossip.connectors.objects.stores import Store
-from gossip.connectors.objects.threads import Threads
+from gossip.connectors.objects.web import WebStore
 from gossip.schemas.errors import GossipError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
@@ -27,6 +37,31 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from gossip.schemas.protocols import Head, Opened
+
+_KINDS: MappingProxyType[str, type[Store]] = MappingProxyType(
+    {
+        "abfs": AzureStore,
+        "gcs": GcsStore,
+        "github": GithubStore,
+        "http": WebStore,
+        "https": WebStore,
+        "s3": S3Store,
+        "sftp": SftpStore,
+    }
+)
+
+
+def open_store(place: Place, policy: RetryPolicy | None = None) -> Store:
+    """The store of a place. Nothing is connected yet."""
+    _, chained, inner = place.url.partition("::")
+    if not chained:
+        return _KINDS.get(place.protocol, Store)(place, policy)
+    if place.protocol in ARCHIVES and "::" not in inner and "://" in inner:
+        holder = parse_url(inner)
+        if holder.protocol in _KINDS:
+            return ArchiveStore(place, policy, open_store(holder, policy))
+    return Store(place, policy)
+
 
 UNIT_BYTES = 4 * 1024 * 1024
 UNIT_OBJECTS_MAX = 256

@@ -39,7 +39,7 @@ FORMATS: Final[Mapping[str, Format]] = MappingProxyType(
         "gitlab": Format("gossip.connectors.report.gitlab:GitlabReporter", name="gl-secret-detection-report.json"),
         "html": Format("gossip.connectors.report.html_:HtmlReporter", (".html", ".htm")),
         "json": Format("gossip.connectors.report.json_:JsonReporter", (".json",)),
-        "jsonl": Format("gossip.connectors.report.jsonl:JsonlReporter", (".jsonl", ".ndjson"), streamed=True),
+        "jsonl": Format("gossip.connectors.report.json_:JsonlReporter", (".jsonl", ".ndjson"), streamed=True),
         "junit": Format("gossip.connectors.report.junit:JunitReporter", (".xml",)),
         "parquet": Format("gossip.connectors.report.parquet:ParquetReporter", (".parquet",)),
         "sarif": Format("gossip.connectors.report.sarif:SarifReporter", (".sarif",)),

@@ -6,7 +6,7 @@ import secrets
 from contextlib import suppress
 from typing import NamedTuple, Protocol
 
-from gossip.connectors.lake.conditional import NOT_IMPLEMENTED, UnfitStoreError
+from gossip.connectors.lake.making import NOT_IMPLEMENTED, UnfitStoreError
 from gossip.schemas.errors import GossipError, RetryableError
 
 

@@ -164,8 +164,7 @@ def held_state(
 
 def _refuse_unfit_store(lake: Location, shards: int | None) -> None:
     """Begin a lake at a URI before a new state is bound to it. Raises MisuseError for a store that cannot hold one."""
-    from gossip.connectors.lake.conditional import UnfitStoreError
-    from gossip.connectors.lake.making import make_table
+    from gossip.connectors.lake.making import UnfitStoreError, make_table
     from gossip.flows.process.child import run_in_child
     from gossip.flows.process.errors import ClusterError
 

@@ -227,7 +227,7 @@ class StreamService(Service):
         """What people have decided about the stream's secrets."""
         if self._session is None:
             return frozenset
-        from gossip.connectors.lake.verdicts import Verdicts
+        from gossip.connectors.lake.triage import Verdicts
 
         verdicts = Verdicts(self._session.state.lake, self._plan.config.tenant, VERDICTS_PAUSE)
         return lambda: verdicts.on(self._plan.judging.item.hex())

@@ -11,7 +11,7 @@ import duckdb
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from gossip.connectors.lake.checks import CHECKS
+from gossip.connectors.lake.maintain import CHECKS
 from gossip.connectors.lake.sql import VIEWS
 from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TRIAGE, arrow_schema
 

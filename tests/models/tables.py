@@ -21,7 +21,7 @@ from gossip.connectors.lake import shard
 from gossip.connectors.lake.location import Location
 from gossip.connectors.lake.log import ShardNumbers
 from gossip.connectors.lake.table import LakeTable
-from gossip.connectors.lake.verdicts import Verdicts
+from gossip.connectors.lake.triage import Verdicts
 from gossip.schemas.tables import LEDGER, META_TABLE, META_VERSION, OCCURRENCES, TABLE_VERSION, arrow_schema
 
 if TYPE_CHECKING:

@@ -20,7 +20,7 @@ from gossip.connectors.git.history.walk import History, Walker, introduce
 from gossip.connectors.git.native import GIT
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs import plan  # noqa: F401 - with the modules above, all that have C implementations
-from gossip.connectors.git.packs.headers import NONE
+from gossip.connectors.git.packs.layout import NONE
 from gossip.engine.native import IN_PYTHON, extension
 from gossip.schemas.errors import PermanentError
 from tests.unit.git import handmade

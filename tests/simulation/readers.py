@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import duckdb
 import pyarrow as pa
 
-from gossip.connectors.lake.checks import CHECKS
+from gossip.connectors.lake.maintain import CHECKS
 from gossip.connectors.lake.sql import VIEWS
 from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TRIAGE, arrow_schema
 from tests.simulation.lake import rows_of

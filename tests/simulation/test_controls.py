@@ -14,7 +14,7 @@ from gossip.connectors.kafka.events import Outbox
 from gossip.connectors.lake import shard, written
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.memory import LakeMemory
-from gossip.connectors.lake.written import Written
+from gossip.connectors.lake.shard import Written
 from gossip.engine.incremental import plan, retractions
 from gossip.engine.incremental.decision import Decided, Decision
 from gossip.engine.incremental.head import HeadVersion

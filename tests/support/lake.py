@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.shard import CommitShard
-from gossip.connectors.lake.turns import append_in_turn
+from gossip.connectors.lake.table import append_in_turn
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import ShardContext, UnitRecord
 from gossip.schemas.live import CheckRow, Said

@@ -13,8 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.checkout.attributes import Attributes
-from gossip.connectors.git.checkout.cleaning import Cleaning
+from gossip.connectors.git.checkout.cleaning import Attributes, Cleaning
 from gossip.connectors.git.checkout.index import Changed, Index, read_index, times_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.objects.loose import MissingObjectError

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import planned_commits, tree_of
-from gossip.connectors.git.modes.before import change_of_trees, trees_of
+from gossip.connectors.git.modes.changes import change_of_trees, trees_of
 from gossip.connectors.git.modes.documents import open_object
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.repository import Repository, Surroundings

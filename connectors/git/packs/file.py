@@ -7,10 +7,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
-from gossip.connectors.git.packs.headers import Headers
-from gossip.connectors.git.packs.index import Index, PackIndex
-from gossip.connectors.git.packs.layout import Layout
-from gossip.connectors.git.packs.multi import MultiPackIndex, PartIndex
+from gossip.connectors.git.packs.index import Index, MultiPackIndex, PackIndex, PartIndex
+from gossip.connectors.git.packs.layout import Headers, Layout
 from gossip.connectors.git.packs.pack import BLOB, COMMIT, TAG, TREE, Pack
 from gossip.schemas.errors import PermanentError
 

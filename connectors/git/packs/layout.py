@@ -1,4 +1,7 @@
-"""Where the entries of a pack lie, in flat arrays: a pack may have millions, and every process looks at them."""
+"""Where the entries of a pack lie, in flat arrays: a pack may have millions, and every process looks at them.
+
+What the headers of a pack's entries say, in flat arrays: read once, for whoever plans or reads its objects.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +10,14 @@ from bisect import bisect_left, bisect_right
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.native import in_c
+from gossip.connectors.git.packs.pack import OFS_DELTA, TAG, header_at
+from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
+    import mmap
+
     from gossip.connectors.git.packs.index import Index
+    from gossip.connectors.git.packs.pack import Pack
 
 
 @in_c
@@ -43,3 +51,78 @@ class Layout:
     def end_of(self, offset: int) -> int:
         """Where the entry after the one at `offset` begins: an offset before the end."""
         return self.at[bisect_right(self.at, offset, 0, len(self.at) - 1)]
+
+
+NONE, FOREIGN = -1, -2
+"""In the place of a base: it is stored whole; its base is not in this pack."""
+UNKNOWN = 0
+"""The kind of what is damaged, or made of something that lies behind it or elsewhere."""
+SIZE_MAX = 0xFFFF_FFFF
+
+Columns = tuple[bytearray, bytearray, "array[int]", "array[int]"]
+"""Kinds, skips, sizes and bases, as `Headers` has them."""
+
+
+@in_c
+def plain_headers(data: mmap.mmap | bytes, name_bytes: int, at: array[int], first: int, columns: Columns) -> int:
+    """Fill the columns from a position on, with whole objects and deltas by distance whose bases are of a known kind.
+    Returns the position of the first other entry, or the number of all.
+    """
+    kinds, skips, sizes, bases = columns
+    for place in range(first, len(kinds)):
+        try:
+            kind, size, start, offset = header_at(data, name_bytes, at[place])
+        except PermanentError:
+            return place
+        base = NONE
+        if kind > TAG:
+            base = bisect_left(at, offset, 0, place)
+            if kind != OFS_DELTA or base == place or at[base] != offset or kinds[base] == UNKNOWN:
+                return place
+            kind = kinds[base]
+        kinds[place], skips[place], sizes[place], bases[place] = kind, start - at[place], min(size, SIZE_MAX), base
+    return len(kinds)
+
+
+class Headers:
+    """By position in the pack. Kinds pass from base to delta, so nothing has to be inflated to know them."""
+
+    __slots__ = ("bases", "damaged", "kinds", "layout", "sizes", "skips", "sound")
+
+    def __init__(self, pack: Pack, index: Index, layout: Layout) -> None:
+        self.layout = layout
+        count = len(layout.order)
+        self.kinds = bytearray(count)
+        self.skips = bytearray(count)
+        """How long a header is: the compressed data begins behind it."""
+        self.sizes: array[int] = array("I", [0]) * count
+        """Inflated bytes: the object's, or its delta's; SIZE_MAX stands for more, too."""
+        self.bases: array[int] = array("i", [NONE]) * count
+        self.damaged: list[tuple[int, str]] = []
+        """(offset, reason) of headers that cannot be read."""
+        self.sound = True
+        """Whether every delta leads to an object of this pack. A base by distance lies before its delta, so only bases
+        by name, a distance of nothing or to no entry, and damaged headers can prevent that; most packs have none.
+        """
+        columns, place = (self.kinds, self.skips, self.sizes, self.bases), 0
+        while (place := plain_headers(pack.map, pack.form.size, layout.at, place, columns)) < count:
+            try:
+                self._read_delta(pack, index, place)
+            except PermanentError as err:
+                self.damaged.append((layout.at[place], str(err)))
+            self.sound = self.sound and self.kinds[place] != UNKNOWN
+            place += 1
+
+    def _read_delta(self, pack: Pack, index: Index, place: int) -> None:
+        """One whose base is given by name, or is not as it should be. Raises PermanentError."""
+        kind, size, data, base = pack.entry(self.layout.at[place])
+        parent = self.layout.position(base) if kind == OFS_DELTA else self._named(pack, index, data)
+        self.kinds[place] = self.kinds[parent] if 0 <= parent < place else UNKNOWN
+        self.bases[place] = parent if parent >= 0 else FOREIGN
+        self.skips[place] = data - self.layout.at[place]
+        self.sizes[place] = min(size, SIZE_MAX)
+
+    def _named(self, pack: Pack, index: Index, data: int) -> int:
+        """The position of a base by name, whose id ends at `data`."""
+        entry = index.find(pack.base_name(data))
+        return FOREIGN if entry is None else self.layout.position(index.offset(entry))

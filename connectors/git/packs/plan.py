@@ -11,8 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.git.native import in_c
-from gossip.connectors.git.packs.headers import FOREIGN, NONE, Headers
-from gossip.connectors.git.packs.layout import Layout
+from gossip.connectors.git.packs.layout import FOREIGN, NONE, Headers, Layout
 from gossip.connectors.git.packs.pack import BLOB
 
 if TYPE_CHECKING:

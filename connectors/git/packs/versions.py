@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.packs.delta import copies_of
 from gossip.connectors.git.packs.entries import Tree, differing, paired, parse_entries, without
-from gossip.connectors.git.packs.headers import NONE
+from gossip.connectors.git.packs.layout import NONE
 from gossip.connectors.git.packs.pack import TREE
 from gossip.schemas.errors import PermanentError
 

@@ -21,8 +21,7 @@ from dulwich.pack import load_pack_index_file
 from gossip.connectors.git.history.commit_graph import read_commit_graph
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.delta import copies_of
-from gossip.connectors.git.packs.index import PackIndex
-from gossip.connectors.git.packs.multi import MultiPackIndex, PartIndex
+from gossip.connectors.git.packs.index import MultiPackIndex, PackIndex, PartIndex
 from gossip.schemas.errors import PermanentError
 from tests.fuzz.harness import target
 from tests.unit.git import handmade

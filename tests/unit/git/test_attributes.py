@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.git.checkout.attributes import Attributes
+from gossip.connectors.git.checkout.cleaning import Attributes
 from tests.support.hooks import git, needs_git
 from tests.support.realgit import git as fed
 

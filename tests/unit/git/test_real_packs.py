@@ -13,8 +13,7 @@ from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.file import PackFile
 from gossip.connectors.git.packs.formats import SHA1, SHA256, ObjectFormat
-from gossip.connectors.git.packs.index import PackIndex
-from gossip.connectors.git.packs.multi import MultiPackIndex
+from gossip.connectors.git.packs.index import MultiPackIndex, PackIndex
 from gossip.connectors.git.packs.pack import BLOB, OFS_DELTA, REF_DELTA, Pack
 from gossip.schemas.errors import PermanentError
 from tests.support.realgit import as_git_reads, as_libgit2_reads, chained_history, git, needs_git, pack_some, packs_of

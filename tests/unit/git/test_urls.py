@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.remote.logins import Login, http_logins, key_files
+from gossip.connectors.git.remote.client import Login, http_logins, key_files
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.units import Target

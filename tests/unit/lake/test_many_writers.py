@@ -11,11 +11,10 @@ import pytest
 
 from gossip.connectors.lake import held, making, table
 from gossip.connectors.lake.fence import FencedError, half_committed
-from gossip.connectors.lake.location import Location, location
+from gossip.connectors.lake.location import Location, OpenedTables, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
 from gossip.connectors.lake.maintain import compact, vacuum, verify
 from gossip.connectors.lake.memory import LakeMemory, shard_name
-from gossip.connectors.lake.opened import OpenedTables
 from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, commit_together
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.support.lake import context, finding, unit

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 import pygit2
 import pytest
 
-from gossip.connectors.live.client import ANSWER_BYTES_MAX, Client, Silence
-from gossip.connectors.live.proxies import Proxies
+from gossip.connectors.live.client import ANSWER_BYTES_MAX, Client, Proxies, Silence
 from gossip.engine.live.exchange import Answer, Request, Unasked
 from gossip.engine.live.routes import Route, Server
 from gossip.schemas.errors import MisuseError

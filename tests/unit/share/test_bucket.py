@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from gossip.connectors.lake.conditional import UnfitStoreError
+from gossip.connectors.lake.making import UnfitStoreError
 from gossip.connectors.lake.storage import LakeMissingError, Storage
 from gossip.connectors.share.opening import store_of
 from gossip.connectors.share.store import OvertakenError, Store, require_conditions
