@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.content import Content, Text
 from gossip.engine.identity import TenantKey, norm_hash
-from gossip.engine.live.exchange import Unasked
-from gossip.engine.live.model import SECRET, Companion
+from gossip.engine.live.model import SECRET, Companion, Unasked
 from gossip.engine.live.near import REACH_BYTES, Near
 from gossip.engine.rules.companions import Value, value_near
 

@@ -108,8 +108,8 @@ def _digest(files: Iterable[tuple[str, str]]) -> str:
 def _report(
     options: EvalOptions, files: list[tuple[str, str]], hits: list[Hit], about: dict[str, Any]
 ) -> dict[str, Any]:
-    from gossip.engine.evaluation.corpora import read_counts, read_creddata, read_manifest
     from gossip.engine.evaluation.matching import compare
+    from gossip.engine.evaluation.readers import read_counts, read_creddata, read_manifest
     from gossip.engine.evaluation.report import ReportOptions, count_report, make_report
 
     if options.kind == "counts":
@@ -190,7 +190,7 @@ def _scanned(options: EvalOptions, about: dict[str, Any]) -> list[Hit]:
 def _written(report: dict[str, Any], options: EvalOptions, before: dict[str, Any] | None) -> str:
     """The report in the format that was asked for."""
     from gossip.engine.evaluation.page import render_page
-    from gossip.engine.evaluation.table import render
+    from gossip.engine.evaluation.report import render
 
     if options.fmt == "html":
         return render_page(report, before)

@@ -9,7 +9,7 @@ import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from gossip.engine.live.exchange import Unasked
+from gossip.engine.live.model import Unasked
 
 if TYPE_CHECKING:
     from gossip.engine.live.routes import Reach

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from gossip.connectors.live.addresses import addresses_of, is_loopback, is_within, spelled_address
-from gossip.engine.live.exchange import Answer, Request, Unasked
+from gossip.engine.live.model import Answer, Request, Unasked
 from gossip.engine.live.routes import Server
 from gossip.engine.usertext import text_of
 from gossip.schemas.errors import MisuseError

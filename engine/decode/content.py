@@ -2,6 +2,8 @@
 
 Archives are opened, UTF-16 and UTF-32 are read as text, structured documents give what they hold beside their bytes,
 and what is binary is left out. What could not be read is said, and the rest goes on.
+
+Content policy: what is worth scanning.
 """
 
 from __future__ import annotations
@@ -13,12 +15,17 @@ from io import BytesIO
 from typing import BinaryIO, NamedTuple
 
 from gossip.engine.decode.archives import archive_kind
-from gossip.engine.decode.binary import is_binary
 from gossip.engine.decode.documents import Part, extract, extractor_for
 from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
 from gossip.engine.decode.segment import Segment, Spot
 from gossip.engine.decode.transforms.utf import WideText, utf_encoding
 from gossip.engine.limits import BINARY_SNIFF_BYTES
+
+
+def is_binary(data: bytes) -> bool:
+    """Whether content that begins with `data` is binary: a NUL within the first 8 KiB, as Git decides it."""
+    return data.find(b"\0", 0, BINARY_SNIFF_BYTES) >= 0
+
 
 Span = tuple[int, int]
 _SEARCHED_BYTES_MAX = 1 << 20

@@ -71,7 +71,7 @@ def check_examples(rule_set: RuleSet, program: Program, *, rivals: bool = False)
 
 def check_problems(rule_set: RuleSet, *, strict: bool = False) -> list[str]:
     """One line for each example of a check that it does not take as it says. `strict`: as for built-in ones."""
-    from gossip.engine.live.examples import example_problems
+    from gossip.engine.live.answers import example_problems
     from gossip.engine.live.form import check_of
     from gossip.engine.rules.companions import companion_problems
 

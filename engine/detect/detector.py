@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.confirm import Windows
-    from gossip.engine.detect.search import Copy
+    from gossip.engine.detect.prefilter import Copy
     from gossip.engine.rules.compiler import Program
     from gossip.engine.rules.model import RuleSet
 

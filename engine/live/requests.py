@@ -12,11 +12,9 @@ from functools import partial
 from importlib import import_module
 from urllib.parse import quote, urlencode
 
-from gossip.engine.live.exchange import Request, Unasked
-from gossip.engine.live.hosts import is_host
-from gossip.engine.live.model import SECRET, Check
+from gossip.engine.live.model import SECRET, Check, Request, Unasked
 from gossip.engine.live.signed import KINDS
-from gossip.engine.live.templates import filled
+from gossip.engine.live.templates import filled, is_host
 
 HTTPS = "https://"
 _PREFIX_CHARS_MAX = 10

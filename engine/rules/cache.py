@@ -5,29 +5,79 @@ A file holds a magic, the digest of the rest, the header's length, the header an
 is the digest of everything that it depends on. It is written to a temporary name and renamed, so readers never see half
 of one. A database is code for Vectorscan, which believes it: a file that another user wrote, or could have changed, is
 a miss.
+
+A rule set as JSON, with its fingerprints: quick to read, for nothing in it is checked again.
 """
 
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import platform
 import stat
 from collections.abc import Callable
+from dataclasses import fields
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import hyperscan
 from blake3 import blake3
 
 from gossip.engine.identity import HASH_BYTES, TAG_CACHE, derive, u64, var
 from gossip.engine.rules.compiler import PROGRAM_FORMAT, Program, compile_rules, preload_database
-from gossip.engine.rules.stored import restored_rules, stored_rules
+from gossip.engine.rules.model import Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet
 from gossip.engine.scorer.model import scorer_version
 
 if TYPE_CHECKING:
-    from gossip.engine.rules.model import RuleSet
     from gossip.schemas.detection import DecodeMode
+
+_KINDS: dict[str, type] = {
+    kind.__name__: kind for kind in (Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet)
+}
+_KIND = ""
+"""The key under which an object names its class."""
+_TREES = frozenset({"content", "place"})
+"""Fields that have tuples in tuples."""
+
+
+def stored_rules(rule_set: RuleSet) -> bytes:
+    """What `restored_rules` reads."""
+    fingerprints = [rule.fingerprint.hex() for rule in rule_set.rules]
+    return json.dumps([rule_set, fingerprints], default=_plain, separators=(",", ":")).encode()
+
+
+def restored_rules(stored: bytes) -> RuleSet:
+    """The inverse of `stored_rules`. Raises ValueError, LookupError or TypeError for what that has not written."""
+    rule_set, fingerprints = json.loads(stored, object_hook=_made)
+    if not isinstance(rule_set, RuleSet):
+        raise TypeError("no rule set")
+    for rule, fingerprint in zip(rule_set.rules, fingerprints, strict=True):
+        vars(rule)["fingerprint"] = bytes.fromhex(fingerprint)  # where the cached property looks
+    return rule_set
+
+
+def _plain(value: Any) -> dict[str, Any]:
+    said = {one.name: getattr(value, one.name) for one in fields(value) if getattr(value, one.name) != one.default}
+    return {_KIND: type(value).__name__, **said}
+
+
+def _made(said: dict[str, Any]) -> object:
+    kind = _KINDS[said.pop(_KIND)]
+    for name, value in said.items():
+        if type(value) is list:
+            said[name] = _tuples(value) if name in _TREES else tuple(value)
+    if kind is not Rule:
+        return kind(**said)
+    # Its constructor would set thirty fields one by one, most of them to what the class has anyway.
+    rule = object.__new__(Rule)
+    vars(rule).update(said)
+    return rule
+
+
+def _tuples(values: list[Any]) -> tuple[Any, ...]:
+    return tuple([_tuples(value) if type(value) is list else value for value in values])
+
 
 T = TypeVar("T")
 Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]

@@ -11,8 +11,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from gossip.engine.live.exchange import Unasked
-from gossip.engine.live.model import Check, Companion
+from gossip.engine.live.model import Check, Companion, Unasked
 from gossip.engine.live.near import Near
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.patterns import Pattern, byte_form

@@ -1,10 +1,13 @@
-"""Rule files: TOML, a superset of the gitleaks v8 format. Strict: what is not understood is an error, never ignored."""
+"""Rule files: TOML, a superset of the gitleaks v8 format. Strict: what is not understood is an error, never ignored.
+
+Which rules of a set take part: by id, by tag, or by the file that they stand in.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from pathlib import Path
+from pathlib import Path, PurePath
 from typing import TYPE_CHECKING, Any
 
 from gossip.engine.rules import gates
@@ -15,7 +18,6 @@ from gossip.engine.rules.hints import id_hint
 from gossip.engine.rules.live import live_table, with_check
 from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
-from gossip.engine.rules.selection import check_selectors, names, selected
 from gossip.engine.rules.table import RULE_KEYS, TOP_KEYS, Reader
 from gossip.engine.structure.readers import READERS
 from gossip.engine.tomltable import plain_keys
@@ -24,6 +26,53 @@ from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.engine.live.model import Revoking
+
+
+def names(rule: Rule, selector: str) -> bool:
+    """Whether `ID`, also a former one, `tag:NAME` or `file:NAME` (with or without its ending) names the rule."""
+    kind, colon, name = selector.partition(":")
+    if colon and kind == "tag":
+        return name in rule.tags
+    if colon and kind == "file":
+        file = PurePath(rule.source)
+        return name in (file.name, file.stem)
+    return selector in (rule.id, *rule.formerly)
+
+
+def check_selectors(rules: Iterable[Rule], selectors: Iterable[str], where: str, known: Iterable[str] = ()) -> None:
+    """Raise MisuseError that starts with `where` for a selector that names no rule."""
+    rules, ids = tuple(rules), set(known)
+    unknown = [s for s in selectors if s not in ids and not any(names(rule, s) for rule in rules)]
+    if unknown:
+        raise MisuseError(f"{where}: no such rule: {', '.join(sorted(unknown))}")
+
+
+def selected(rule_set: RuleSet, enabled: Iterable[str], disabled: Iterable[str]) -> RuleSet:
+    """The enabled rules (all, if none is named) less the disabled ones. Parts of those that stay are not reported."""
+    wanted, unwanted = tuple(enabled), tuple(disabled)
+    if not wanted and not unwanted:
+        return rule_set
+    kept = {
+        rule.id
+        for rule in rule_set.rules
+        if (not wanted or any(names(rule, s) for s in wanted)) and not any(names(rule, s) for s in unwanted)
+    }
+    if not kept:
+        raise MisuseError(f"{rule_set.source}: every rule is disabled, so nothing would be found")
+    parts: set[str] = set()
+    grown = {c.rule for rule in rule_set.rules if rule.id in kept for c in rule.components} - kept
+    while grown:
+        parts |= grown
+        grown = {c.rule for rule in rule_set.rules if rule.id in grown for c in rule.components} - kept - parts
+    return replace(
+        rule_set,
+        rules=tuple(
+            rule if rule.id in kept else replace(rule, skip_report=True)
+            for rule in rule_set.rules
+            if rule.id in kept or rule.id in parts
+        ),
+    )
+
 
 BUILTIN_DIR = Path(__file__).parent / "builtin"
 EXTEND_DEPTH_MAX = 4

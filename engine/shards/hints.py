@@ -11,8 +11,15 @@ from dataclasses import dataclass, field
 from gossip.engine.identity import opaque, var
 from gossip.engine.limits import KEY_BYTES_MAX, METADATA_BYTES_MAX
 from gossip.engine.shards.errors import HintInvalidError
-from gossip.engine.shards.keys import MANIFEST_KEY_BYTES, U64_MAX, manifest_key, parse_manifest_key, prefix_successor
-from gossip.engine.shards.ranges import EVERYTHING, KeyRange
+from gossip.engine.shards.ranges import (
+    EVERYTHING,
+    MANIFEST_KEY_BYTES,
+    U64_MAX,
+    KeyRange,
+    manifest_key,
+    parse_manifest_key,
+    prefix_successor,
+)
 
 _RANGE, _PREFIX, _MANIFEST = 0, 1, 2
 _LENGTH_BYTES = 4

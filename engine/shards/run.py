@@ -21,8 +21,7 @@ from gossip.engine.shards.errors import (
     TenantMismatchError,
 )
 from gossip.engine.shards.hints import ShardSpec
-from gossip.engine.shards.keys import key_successor
-from gossip.engine.shards.ranges import first_overlap
+from gossip.engine.shards.ranges import first_overlap, key_successor
 from gossip.engine.shards.records import (
     Event,
     EventKind,

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 from gossip.engine.limits import CHILDREN_PER_SPLIT_MAX
 from gossip.engine.shards.cursor import INITIAL, Cursor
 from gossip.engine.shards.errors import RangeInvalidError, SplitInvalidError
-from gossip.engine.shards.keys import key_successor, midpoint
-from gossip.engine.shards.ranges import tiles
+from gossip.engine.shards.ranges import key_successor, midpoint, tiles
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

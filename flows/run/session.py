@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from gossip.engine.identity import scan_policy
-from gossip.engine.incremental.rule_changes import sheet_of
+from gossip.engine.incremental.policies import sheet_of
 from gossip.flows.run.keys import given_key
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id

@@ -12,8 +12,8 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.listing import commit_time
-from gossip.engine.live.exchange import Request, Unasked
 from gossip.engine.live.form import check_of
+from gossip.engine.live.model import Request, Unasked
 from gossip.engine.live.requests import request_of
 from gossip.engine.live.routes import Refused, Route, Routes
 from gossip.schemas.finding import LEVELS, Level, level_of

@@ -15,8 +15,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from gossip.connectors.live.client import Silence
 from gossip.engine.live.answers import judge
-from gossip.engine.live.exchange import Answer, Request, Unasked
-from gossip.engine.live.model import SECRET, Check
+from gossip.engine.live.model import SECRET, Answer, Check, Request, Unasked
 from gossip.engine.live.pace import Pace, pause_of
 from gossip.engine.live.requests import made_up
 from gossip.flows.verify.candidates import Attempt, RequestPlan, request_for

@@ -12,7 +12,7 @@ import psutil
 import pyarrow.parquet as pq
 import pytest
 
-from gossip.engine.live.exchange import Answer
+from gossip.engine.live.model import Answer
 from gossip.flows.verify.sending import AT_ONCE
 from tests.support.provider import (
     LIVE,

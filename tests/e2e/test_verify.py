@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import psutil
 import pytest
 
-from gossip.engine.live.exchange import Answer
+from gossip.engine.live.model import Answer
 from gossip.engine.rules.examples import expand
 from tests.support.certificates import make_certificates
 from tests.support.clock import SteppedClock

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.engine.live.exchange import Answer
+from gossip.engine.live.model import Answer
 from gossip.engine.rules.examples import expand
 from tests.support.certificates import make_certificates
 from tests.support.provider import ONE, Desk, Provider, desk, lines_of, provider, tokens, verdicts

@@ -17,9 +17,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from gossip.connectors.lake.memory import LakeMemory
 from gossip.engine.incremental.order import plan_results
 from gossip.engine.incremental.plan import incremental_plan
-from gossip.engine.incremental.policies import Running
+from gossip.engine.incremental.policies import Running, sheet_of
 from gossip.engine.incremental.records import Records
-from gossip.engine.incremental.rule_changes import sheet_of
 from gossip.engine.rules.loader import load_file
 from gossip.operators import attribute, commit
 from gossip.schemas.ledger import ShardContext

@@ -9,8 +9,8 @@ from itertools import chain
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from gossip.engine.detect.lines import Reach, sifted
-from gossip.engine.detect.search import Bounds, Searcher, line_memory, searched
+from gossip.engine.detect.confirm import Reach, sifted
+from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.detect.windows import HIT_BITS
 from gossip.engine.native import ENGINE, IN_PYTHON
 

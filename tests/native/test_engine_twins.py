@@ -13,7 +13,7 @@ from random import Random
 import pytest
 
 from gossip.engine.decode.transforms import TRANSFORMS
-from gossip.engine.detect.search import Bounds, Searcher, line_memory, searched
+from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.limits import LINED_BREAKS_MAX
 from gossip.engine.native import ENGINE, IN_PYTHON, extension
 from gossip.engine.rules.syntax.forms import breaks

@@ -18,8 +18,8 @@ from gossip.engine.decode.transforms.utf import WideText
 from gossip.engine.detect.detector import Detector
 from gossip.engine.limits import DECODE_REACH_BYTES, MATCH_BYTES_MAX, overlap_bytes
 from gossip.engine.rules.compiler import compile_rules
-from gossip.engine.rules.encoded import base64_forms, expression, literal_sets
 from gossip.engine.rules.model import Rule, RuleSet
+from gossip.engine.rules.probes import base64_forms, expression, literal_sets
 from tests.support import encodings as e
 from tests.support import tokens
 

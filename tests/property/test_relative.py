@@ -15,7 +15,7 @@ from gossip.engine.detect import prefilter
 from gossip.engine.detect.detector import Base, Detector, Scanned
 from gossip.engine.detect.judge import Judged
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes
-from gossip.engine.detect.search import Bounds, line_memory
+from gossip.engine.detect.prefilter import Bounds, line_memory
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Allowlist, CharClass, Component, LocalContext, Rule, RuleSet
 from tests.support.scanning import builtin_detector

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from gossip.engine.rules.formats import repetitions
-from gossip.engine.rules.formats.repetitions import split_repetitions
+from gossip.engine.rules.formats.translate import split_repetitions
 from gossip.engine.rules.patterns import byte_form, compile_bytes
 
 

@@ -19,7 +19,7 @@ from urllib.parse import unquote_plus
 
 import pytest
 
-from gossip.engine.live.exchange import Answer
+from gossip.engine.live.model import Answer
 from tests.support import guarded
 from tests.support.cli import TIMEOUT_SECONDS, Ran, environment
 from tests.support.proxy import Serving

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gossip.engine.decode.archives.budget import Layer
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display
+from gossip.engine.decode.archives.model import Entry, Trouble, display
 from gossip.engine.decode.archives.source import Source
 
 _TABLES = frozenset({b"/", b"/SYM64/", b"__.SYMDEF", b"__.SYMDEF SORTED"})

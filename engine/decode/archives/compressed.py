@@ -8,10 +8,9 @@ from collections.abc import Callable, Iterator
 
 from gossip.engine.decode.archives import codecs
 from gossip.engine.decode.archives.budget import Fault, Layer
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display, inner_name
+from gossip.engine.decode.archives.codecs import unzstd
+from gossip.engine.decode.archives.model import Entry, Trouble, display, inner_name
 from gossip.engine.decode.archives.source import Source
-from gossip.engine.decode.archives.zstd import unzstd
 
 Reader = Iterator[Entry | Trouble]
 

@@ -6,8 +6,7 @@ from collections.abc import Iterator
 
 from gossip.engine.decode.archives import compressed
 from gossip.engine.decode.archives.budget import Fault, Layer
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display, inner_name
+from gossip.engine.decode.archives.model import Entry, Trouble, display, inner_name
 from gossip.engine.decode.archives.source import Source
 
 _TYPE, _REGULAR = 0o170000, 0o100000

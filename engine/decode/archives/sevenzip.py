@@ -9,8 +9,8 @@ from typing import Any
 
 from gossip.engine.decode.archives import codecs
 from gossip.engine.decode.archives.budget import Fault, Layer
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display
+from gossip.engine.decode.archives.codecs import unzstd
+from gossip.engine.decode.archives.model import Entry, Trouble, display
 from gossip.engine.decode.archives.sevenheader import (
     Coder,
     Fields,
@@ -22,7 +22,6 @@ from gossip.engine.decode.archives.sevenheader import (
 )
 from gossip.engine.decode.archives.source import Source, Window
 from gossip.engine.decode.archives.zipmember import Check
-from gossip.engine.decode.archives.zstd import unzstd
 
 _AES = b"\x06\xf1\x07\x01"
 _SIGNATURE_BYTES = 32

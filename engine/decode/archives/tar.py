@@ -11,8 +11,7 @@ from dataclasses import dataclass, field
 
 from gossip.engine.decode.archives import tarsparse
 from gossip.engine.decode.archives.budget import Fault, Layer
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display
+from gossip.engine.decode.archives.model import Entry, Trouble, display
 from gossip.engine.decode.archives.source import Source
 from gossip.engine.decode.archives.tarheader import BLOCK, ZEROS, Header, parse
 

@@ -12,8 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from gossip.engine.decode.archives.budget import Fault, Layer, NotAnArchiveError
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display
+from gossip.engine.decode.archives.model import Entry, Trouble, display
 from gossip.engine.decode.archives.source import Source, Window
 from gossip.engine.decode.archives.zipforward import forward
 from gossip.engine.decode.archives.zipmember import (

@@ -6,8 +6,7 @@ import zlib
 from collections.abc import Iterator
 
 from gossip.engine.decode.archives.budget import ENTRY, Fault, Layer
-from gossip.engine.decode.archives.model import Entry, Trouble
-from gossip.engine.decode.archives.names import display
+from gossip.engine.decode.archives.model import Entry, Trouble, display
 from gossip.engine.decode.archives.source import Source
 from gossip.engine.decode.archives.zipmember import (
     CENTRAL,

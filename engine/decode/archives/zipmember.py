@@ -10,8 +10,8 @@ from dataclasses import dataclass
 
 from gossip.engine.decode.archives import codecs
 from gossip.engine.decode.archives.budget import Budget, Fault
+from gossip.engine.decode.archives.codecs import unzstd
 from gossip.engine.decode.archives.source import Source
-from gossip.engine.decode.archives.zstd import unzstd
 
 LOCAL = b"PK\x03\x04"
 CENTRAL = b"PK\x01\x02"

@@ -7,7 +7,6 @@ others, a row in `registry.EXTRACTORS` and its names in `recognise`.
 from __future__ import annotations
 
 from gossip.engine.decode.documents.parts import Extracted, Part
-from gossip.engine.decode.documents.recognise import extractor_for
-from gossip.engine.decode.documents.registry import EXTRACTORS, extract
+from gossip.engine.decode.documents.registry import EXTRACTORS, extract, extractor_for
 
 __all__ = ["EXTRACTORS", "Extracted", "Part", "extract", "extractor_for"]

@@ -1,14 +1,25 @@
-"""Text of PDF documents, by pypdf."""
+"""Text of PDF documents, by pypdf.
+
+A bound on the work of reading one PDF.
+
+A file can make its reader work for hours: drawings that draw each other, long streams or fonts named by every page. A
+clock would end that at another place on every machine, so steps are counted, in two ways. What a page's content costs
+follows from its bytes, and is paid beforehand. What objects and fonts cost does not (twenty bytes may stand for 65,536
+characters), so there each call of a function is a step. Tracing calls makes the reader three times slower, but most of
+its time goes to content, and to fonts that it has made before.
+"""
 
 from __future__ import annotations
 
 import io
 import logging
-from typing import Any
+import sys
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Self
 
-from pypdf import PdfReader, apply_configuration
+from pypdf import PageObject, PdfReader, apply_configuration
 from pypdf.errors import PyPdfError
-from pypdf.generic import IndirectObject
+from pypdf.generic import ContentStream, DictionaryObject, IndirectObject, NameObject
 
 from gossip.engine.decode.documents.limits import (
     NAME_CHARS_MAX,
@@ -21,7 +32,158 @@ from gossip.engine.decode.documents.limits import (
     PDF_STREAM_BYTES_MAX,
 )
 from gossip.engine.decode.documents.parts import Output, assignment
-from gossip.engine.decode.documents.pdf_work import Budget, SpentError, page_text
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+_SEPARATORS = b"\0\t\n\f\r ()<>[]{}/%'\""
+"""One of them stands at every operand or operator, or at its neighbour."""
+_TEXT_MARKS = b"(<T'\""
+"""So begin strings and the operators of text, which cost more than numbers and lines."""
+_STEPS_PER_TEXT_MARK = 5
+_BYTES_PER_STEP = 4
+"""Strings and comments are read byte by byte."""
+_INFLATED_BYTES_PER_STEP = 64
+"""Content without text is inflated and looked through, but not parsed."""
+
+
+class SpentError(BaseException):
+    """The budget is spent. Not an Exception, because the library goes on after many of those."""
+
+
+class Budget:
+    """The steps that this thread may take while it is entered. Raises SpentError when there are too many."""
+
+    def __init__(self, steps: int) -> None:
+        self._left = steps
+        self._before = sys.gettrace()
+        self._fonts: dict[int, tuple[object, list[int]]] = {}
+        """By `id`: the font, so that no other gets its id, and the steps that it took each time it was traced."""
+
+    def spend(self, steps: int) -> None:
+        """Pay for what is not traced."""
+        self._left -= steps
+        if self._left < 0:
+            self.trace(calls=False)
+            raise SpentError
+
+    def trace(self, *, calls: bool) -> None:
+        """Say whether calls count from here on. Once all is spent none does: those that clean up must not fail."""
+        sys.settrace(self._count if calls and self._left >= 0 else self._before)
+
+    @contextmanager
+    def making(self, font: object) -> Iterator[None]:
+        """The library makes a font anew for every page. The first time its objects are parsed too; from the second
+        time on it costs the same, and need not be traced again.
+        """
+        _, took = self._fonts.setdefault(id(font), (font, []))
+        if len(took) < 2:
+            left = self._left
+            yield
+            took.append(left - self._left)
+        else:
+            self.spend(took[-1])
+            self.trace(calls=False)
+            yield
+            self.trace(calls=True)
+
+    def _count(self, _frame: object, _event: str, _argument: object) -> None:
+        self._left -= 1
+        if self._left < 0:
+            raise SpentError
+
+    def __enter__(self) -> Self:
+        self.trace(calls=True)
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self.trace(calls=False)
+
+
+def page_text(page: PageObject, budget: Budget) -> str:
+    """What `page.extract_text()` gives."""
+    try:
+        return _Page(page, budget).extract_text()
+    finally:
+        budget.trace(calls=True)
+
+
+class _Page(PageObject):
+    """A page whose content, and that of the drawings on it, is `_Content`. Were the library to get at content in
+    another way, that would be traced: slow, but bounded.
+    """
+
+    def __init__(self, page: PageObject, budget: Budget) -> None:
+        super().__init__(page.pdf)
+        self.update(page)
+        self._budget = budget
+        _count_fonts(self, budget)
+
+    def __getitem__(self, key: Any) -> Any:
+        value = super().__getitem__(key)
+        return _Content(value, self.pdf, self._budget) if key == "/Contents" else value
+
+    def extract_xform_text(self, xform: Any, *args: Any, **kwargs: Any) -> str:
+        """The text of a drawing."""
+        content: Any = _Content(xform, self.pdf, self._budget)
+        self._budget.spend(len(xform))
+        content.update(xform)  # its fonts and drawings
+        _count_fonts(content, self._budget)
+        return super().extract_xform_text(content, *args, **kwargs)
+
+
+def _count_fonts(owner: Any, budget: Budget) -> None:
+    """Let the resources of a page or a drawing, which others may share, have `_Fonts`."""
+    resources = owner["/Resources"] if "/Resources" in owner else None  # noqa: SIM401 - `get` follows no reference
+    if isinstance(resources, DictionaryObject) and "/Font" in resources:
+        fonts = resources["/Font"]
+        if type(fonts) is DictionaryObject:
+            budget.spend(len(fonts))
+            resources[NameObject("/Font")] = _Fonts(fonts, budget)
+
+
+class _Fonts(DictionaryObject):
+    """Fonts by name. The library makes each before it asks for the next name."""
+
+    def __init__(self, fonts: DictionaryObject, budget: Budget) -> None:
+        super().__init__(fonts)
+        self._budget = budget
+
+    def __iter__(self) -> Iterator[Any]:
+        for name in super().__iter__():
+            with self._budget.making(self[name]):
+                yield name
+
+
+class _Content(ContentStream):
+    """Operations that are paid for by their bytes, and then parsed and carried out at full speed."""
+
+    def __init__(self, stream: Any, pdf: Any, budget: Budget) -> None:
+        super().__init__(stream, pdf, "bytes")
+        budget.spend(len(self.get_data()) // _INFLATED_BYTES_PER_STEP)
+        self._budget = budget
+
+    @property  # type: ignore[misc]
+    def operations(self) -> Iterator[tuple[Any, bytes]]:  # type: ignore[override]
+        """Each one when the one before it is done."""
+        self._budget.spend(_steps(self.get_data()))
+        self._budget.trace(calls=False)
+        for operation in super().operations:
+            if operation[1] == b"Do":  # leads to other objects, and to their fonts
+                self._budget.trace(calls=True)
+                yield operation
+                self._budget.trace(calls=False)
+            else:
+                yield operation
+
+
+def _steps(content: bytes) -> int:
+    """What content costs. No more than PDF_OPERANDS_MAX of its words are parsed."""
+    separators, text_marks = (
+        min(len(content) - len(content.translate(None, counted)), PDF_OPERANDS_MAX)
+        for counted in (_SEPARATORS, _TEXT_MARKS)
+    )
+    return separators + text_marks * _STEPS_PER_TEXT_MARK + len(content) // _BYTES_PER_STEP
 
 
 def extract_pdf(data: bytes, out: Output, _name: str) -> None:

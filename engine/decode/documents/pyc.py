@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from gossip.engine.decode.documents.limits import MARSHAL_DEPTH_MAX, MARSHAL_OBJECTS_MAX
-from gossip.engine.decode.documents.parts import Output
-from gossip.engine.decode.documents.sweep import printable_runs
+from gossip.engine.decode.documents.parts import Output, printable_runs
 
 _FIXED = {ord(code): size for code, size in {"i": 4, "I": 8, "g": 8, "y": 16, "r": 4, "R": 4}.items()}
 _ALONE = frozenset(b"NTF.S")

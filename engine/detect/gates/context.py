@@ -1,9 +1,24 @@
-"""What a rule asks of the line on which a secret stands. Where the line cannot be seen whole, the answer is yes."""
+"""What a rule asks of the line on which a secret stands. Where the line cannot be seen whole, the answer is yes.
+
+What the lines around a value say of it: a telling heading, a list of checksums, an account of the same name.
+
+Allow comments on the line of a match: our own, and those that other scanners taught people to write.
+
+A rule with keywords needs one of them near the match, whatever its case.
+"""
 
 from __future__ import annotations
 
 import re
 from typing import TYPE_CHECKING
+
+from gossip.engine.detect.buffer import Buffer
+from gossip.engine.detect.gates.window import window
+from gossip.engine.limits import EVIDENCE_RADIUS_BYTES, KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES, WINDOW_RADIUS_BYTES
+from gossip.engine.rules.model import Rule
+from gossip.engine.rules.patterns import Pattern
+from gossip.engine.structure.names import read_name
+from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import LocalContext
@@ -28,3 +43,104 @@ def context_holds(data: bytes, start: int, end: int, context: LocalContext) -> b
         lowered = before_secret.lower()
         return any(name.lower().encode() in lowered for name in context.key_names)
     return True
+
+
+_OF_ALL = lazy.regex(rb"(?i)(?:checksums|hashes|digests|encrypted_?data|dependencies|(?:key|secret|remote)ref)\W*\Z")
+_OF_KEYS = lazy.regex(rb"(?i)cache\W*\Z|cache@|cache/")
+_CHECKSUM = lazy.regex(rb"[0-9a-f]{40}|[0-9a-f]{64}")
+_LISTED = lazy.regex(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
+_OTHERS_MIN = 2
+"""Checksums around it under names that say nothing of secrets."""
+_WORD = lazy.regex(rb"[a-z]{3,16}")
+_ACCOUNT = lazy.regex(rb"""(?i)(?:user(?:name)?|database|db(?:_?name)?)["']? ?[:=] ?["']?([a-z]+)\b""")
+
+
+def listed_as_other(data: bytes, start: int, end: int, name: bytes) -> bool:
+    """Whether the value data[start:end] of this name is something else by where it stands."""
+    meaning, heading = read_name(name), _heading(data[max(0, start - WINDOW_RADIUS_BYTES) : start])
+    if _OF_ALL.search(heading) or (meaning.kind == "any key" and _OF_KEYS.search(heading)):
+        return True
+    if _WORD.fullmatch(data, start, end):
+        return data[start:end] in _ACCOUNT.findall(window(data, start, end))
+    if (meaning.telling and meaning.kind != "auth") or not _CHECKSUM.fullmatch(data, start, end):
+        return False
+    return sum(not read_name(other).kind for other in _LISTED.findall(window(data, start, end))) >= _OTHERS_MIN
+
+
+def _heading(before: bytes) -> bytes:
+    """The nearest line that is indented less than the last one; empty if there is none."""
+    *earlier, own = before.split(b"\n")
+    indent = len(own) - len(own.lstrip())
+    return next((line for line in reversed(earlier) if line[:indent].strip()), b"")
+
+
+_ALLOW = Pattern(
+    rb"(?i)gossip:allow|gitleaks:allow|betterleaks:allow|kingfisher:ignore|trufflehog:ignore"
+    rb"|pragma: ?(?:allow|white)list[ -]secret|\bggignore\b"
+)
+"""Lines may be long: RE2 reads them five times as fast as Python's own expressions do without regard to case."""
+_ALLOW_NEXT_LINE = Pattern(rb"(?i)pragma: ?(?:allow|white)list[ -]nextline[ -]secret")
+
+
+def line_around(data: bytes, start: int, end: int) -> tuple[int, int]:
+    """The lines that hold data[start:end], without the last line break, at most LINE_CONTEXT_BYTES on each side."""
+    floor = max(0, start - LINE_CONTEXT_BYTES)
+    first = data.rfind(b"\n", floor, start) + 1 or floor
+    ceiling = min(len(data), end + LINE_CONTEXT_BYTES)
+    last = data.find(b"\n", end, ceiling)
+    return first, ceiling if last < 0 else last
+
+
+def allowed_inline(data: bytes, start: int, end: int) -> bool:
+    """Whether the lines of data[start:end], or the line before them, carry an allow comment for them."""
+    first, last = line_around(data, start, end)
+    if _ALLOW.search(data, first, last):
+        return True
+    if not first or data[first - 1] != 0x0A:
+        return False
+    before = data.rfind(b"\n", max(0, start - LINE_CONTEXT_BYTES), first - 1) + 1
+    return _ALLOW_NEXT_LINE.search(data, max(before, start - LINE_CONTEXT_BYTES, 0), first) is not None
+
+
+def allowed_anywhere(buffer: Buffer, span: tuple[int, int]) -> bool:
+    """An allow comment counts in the decoded text and next to the encoded one."""
+    while not allowed_inline(buffer.data, *span):
+        if buffer.parent is None or buffer.origin is None:
+            return False
+        span = buffer.origin(*span)
+        buffer = buffer.parent
+    return True
+
+
+def keyword_near(
+    data: bytes, start: int, end: int, keywords: tuple[bytes, ...], radius: int = KEYWORD_RADIUS_BYTES
+) -> bool:
+    """Whether one of the lower-case `keywords` stands within `radius` bytes of data[start:end]."""
+    match = data[start:end].lower()
+    if any(keyword in match for keyword in keywords):
+        return True
+    near = data[max(0, start - radius) : end + radius].lower()
+    return any(keyword in near for keyword in keywords)
+
+
+def keyword_evidence(data: bytes, start: int, end: int, keywords: tuple[bytes, ...]) -> bool:
+    """Whether one stands so near that it speaks for the match."""
+    return keyword_near(data, start, end, keywords, EVIDENCE_RADIUS_BYTES)
+
+
+def keyword_text(rule: Rule, data: bytes, full: tuple[int, int]) -> str:
+    """How far away the nearest keyword is."""
+    low = max(0, full[0] - KEYWORD_RADIUS_BYTES)
+    near = data[low : full[1] + KEYWORD_RADIUS_BYTES].lower()
+    best: tuple[int, str] | None = None
+    for keyword in rule.keywords:
+        wanted = keyword.lower().encode()
+        at = near.find(wanted)
+        while at >= 0:
+            start, end = low + at, low + at + len(wanted)
+            distance = max(0, full[0] - end, start - full[1])
+            best = min(best or (distance, keyword), (distance, keyword))
+            at = near.find(wanted, at + 1)
+    if best is None:
+        return f"none within {KEYWORD_RADIUS_BYTES} bytes"
+    return f"{best[1]!r} in the match" if best[0] == 0 else f"{best[1]!r} {best[0]} bytes away"

@@ -1,26 +1,66 @@
 """The gates, in their order. Scans judge by this table, `gossip explain` speaks from it, and the list in
 `docs/rules/reference.md` is written from it.
+
+The gate that asks a secret to be random enough.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from typing import NamedTuple
+from math import log2
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.detect.confidence import Evidence, confidence, least_confidence
 from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.gates.candidate import Candidate
-from gossip.engine.detect.gates.context import context_holds
-from gossip.engine.detect.gates.entropy import entropy_text, entropy_verdict
-from gossip.engine.detect.gates.heading import listed_as_other
-from gossip.engine.detect.gates.inline import allowed_anywhere, line_around
-from gossip.engine.detect.gates.keyword import keyword_evidence, keyword_near, keyword_text
+from gossip.engine.detect.gates.context import (
+    allowed_anywhere,
+    context_holds,
+    keyword_evidence,
+    keyword_near,
+    keyword_text,
+    line_around,
+    listed_as_other,
+)
 from gossip.engine.detect.gates.safelist import documented, is_uuid, placeholder
 from gossip.engine.detect.gates.window import assignment_shape, lower_percent, too_much_prose
+from gossip.engine.entropy import min_entropy_bits, shannon_bits
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, WINDOW_RADIUS_BYTES
 from gossip.engine.rules.model import GENERIC_TAG, Rule
 from gossip.engine.scorer.reasons import reasons
+
+if TYPE_CHECKING:
+    from gossip.engine.rules.model import EntropyGate
+
+_DIGIT_PENALTY = 1.2
+
+
+def entropy_verdict(secret: bytes, threshold: float | None, gate: EntropyGate) -> bool | None:
+    """True: measured and passed. False: too regular. None: not measured, for want of a threshold or of length."""
+    if (threshold is None and gate.min_entropy is None) or len(secret) < gate.min_length:
+        return None
+    judged = secret[: gate.max_length]
+    bits = shannon_bits(judged)
+    if gate.digit_penalty and len(judged) > 1 and judged.isdigit():
+        bits -= _DIGIT_PENALTY / log2(len(judged))
+    if threshold is not None and bits < threshold:
+        return False
+    return gate.min_entropy is None or min_entropy_bits(judged) >= gate.min_entropy
+
+
+def entropy_text(rule: Rule, secret: bytes) -> str:
+    """The entropy of a secret beside what its rule asks for."""
+    gate = rule.entropy_gate
+    if len(secret) < gate.min_length:
+        return f"not measured: {len(secret)} bytes, of at least {gate.min_length}"
+    judged = secret[: gate.max_length]
+    parts = []
+    if rule.entropy is not None:
+        parts.append(f"{shannon_bits(judged):.2f} bits a byte, at least {rule.entropy:g}")
+    if gate.min_entropy is not None:
+        parts.append(f"min-entropy {min_entropy_bits(judged):.2f}, at least {gate.min_entropy:g}")
+    return "; ".join(parts) + ("; digits count for less" if gate.digit_penalty and judged.isdigit() else "")
 
 
 class Gate(NamedTuple):

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from gossip.engine.live.exchange import Request
+from gossip.engine.live.model import Request
 from gossip.engine.live.signed.parts import canonical, shaped, with_headers
 
 NEEDS: Final = ("id",)

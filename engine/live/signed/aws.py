@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from gossip.engine.live.exchange import Request, Unasked
+from gossip.engine.live.model import Request, Unasked
 from gossip.engine.live.signed.parts import canonical, shaped, with_headers
 from gossip.engine.validators.aws import access_key
 

@@ -17,7 +17,7 @@ from datetime import UTC, datetime
 from email.utils import format_datetime
 from typing import Any, Final
 
-from gossip.engine.live.exchange import Request, Unasked
+from gossip.engine.live.model import Request, Unasked
 from gossip.engine.live.signed.parts import query_of, shaped, with_headers
 
 NEEDS: Final = ("account",)

@@ -16,7 +16,7 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from gossip.engine.live.exchange import Request, Unasked
+from gossip.engine.live.model import Request, Unasked
 from gossip.engine.live.signed.parts import shaped, with_headers
 
 _AUDIENCE: Final = "https://oauth2.googleapis.com/token"

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from urllib.parse import parse_qsl, quote
 
-from gossip.engine.live.exchange import Request, Unasked
+from gossip.engine.live.model import Request, Unasked
 
 
 def shaped(value: str, shape: re.Pattern[str]) -> str:

@@ -10,7 +10,7 @@ import pytest
 from pypdf import PdfReader
 
 from gossip.engine.decode.documents import extract, pdf
-from gossip.engine.decode.documents.pdf_work import Budget
+from gossip.engine.decode.documents.pdf import Budget
 from tests.support.documents import pdf_pages, pdf_stream
 
 LINE = b"BT /F1 12 Tf [(a) -20 (b)] TJ ET "

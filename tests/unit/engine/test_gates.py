@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from gossip.engine.detect.gates.inline import line_around
+from gossip.engine.detect.gates.context import line_around
 from gossip.engine.detect.gates.safelist import placeholder
 from gossip.engine.detect.match import Match
 from gossip.engine.entropy import shannon_bits

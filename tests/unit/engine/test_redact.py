@@ -6,7 +6,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip.engine.decode.binary import is_binary
+from gossip.engine.decode.content import is_binary
 from gossip.engine.findings import display_path, item_of
 from gossip.engine.identity import item_id
 from gossip.engine.limits import BINARY_SNIFF_BYTES, SEGMENT_BYTES, check_segment_bytes, overlap_bytes

@@ -7,9 +7,8 @@ from typing import Any
 
 import pytest
 
-from gossip.engine.evaluation.corpora import read_counts, read_creddata, read_manifest
 from gossip.engine.evaluation.model import Hit, Label
-from gossip.engine.evaluation.readers import read_hits
+from gossip.engine.evaluation.readers import read_counts, read_creddata, read_hits, read_manifest
 from gossip.schemas.errors import MisuseError
 
 OURS = "path,line_start,line_end,value_start,value_end,ground_truth,category\n"

@@ -10,8 +10,7 @@ from gossip.engine.evaluation.matching import Comparison, Spot, Truth, compare
 from gossip.engine.evaluation.metrics import Interval, Score, average_precision, bootstrap, curve, score
 from gossip.engine.evaluation.model import Hit, Label
 from gossip.engine.evaluation.model import Truth as Verdict
-from gossip.engine.evaluation.report import ReportOptions, count_report, decide, make_report
-from gossip.engine.evaluation.table import render
+from gossip.engine.evaluation.report import ReportOptions, count_report, decide, make_report, render
 from gossip.schemas.errors import MisuseError
 
 

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from gossip.engine.incremental.news import StoredPlace
+from gossip.engine.incremental.target import StoredPlace
 from tests.support.lake import digest, finding
 
 

@@ -12,7 +12,7 @@ import pygit2
 import pytest
 
 from gossip.connectors.live.client import ANSWER_BYTES_MAX, Client, Proxies, Silence
-from gossip.engine.live.exchange import Answer, Request, Unasked
+from gossip.engine.live.model import Answer, Request, Unasked
 from gossip.engine.live.routes import Route, Server
 from gossip.schemas.errors import MisuseError
 from tests.support.certificates import make_certificates

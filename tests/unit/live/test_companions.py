@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from gossip.engine.live.exchange import Unasked
 from gossip.engine.live.form import read_check
+from gossip.engine.live.model import Unasked
 from gossip.engine.live.near import Near
 from gossip.engine.rules.companions import value_near
 

@@ -11,14 +11,12 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.detect.check import check_problems
-from gossip.engine.live.answers import judge
-from gossip.engine.live.examples import spelled
-from gossip.engine.live.exchange import Answer, Unasked
+from gossip.engine.live.answers import judge, spelled
 from gossip.engine.live.form import check_of
-from gossip.engine.live.model import Check
+from gossip.engine.live.model import Answer, Check, Unasked
 from gossip.engine.live.requests import host_of, made_up, request_of
+from gossip.engine.rules.cache import restored_rules, stored_rules
 from gossip.engine.rules.loader import load_builtin, load_file
-from gossip.engine.rules.stored import restored_rules, stored_rules
 from gossip.schemas.errors import MisuseError
 from tests.support.cli import ROOT
 

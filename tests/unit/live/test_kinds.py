@@ -11,10 +11,9 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
 from gossip.engine.detect.check import check_problems
-from gossip.engine.live.examples import spelled
-from gossip.engine.live.exchange import Answer
+from gossip.engine.live.answers import spelled
 from gossip.engine.live.form import check_of
-from gossip.engine.live.model import Check, Example
+from gossip.engine.live.model import Answer, Check, Example
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.flows.run.config import scan_config

@@ -10,9 +10,8 @@ import pytest
 
 from gossip.connectors.live.addresses import is_within, spelled_address
 from gossip.engine.live.due import due_after
-from gossip.engine.live.exchange import Unasked
 from gossip.engine.live.form import read_check
-from gossip.engine.live.model import Check
+from gossip.engine.live.model import Check, Unasked
 from gossip.engine.live.pace import Pace, pause_of
 from gossip.engine.live.routes import Routes
 from gossip.flows.verify.sending import Endpoints

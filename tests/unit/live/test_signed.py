@@ -13,9 +13,8 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from gossip.engine.live.exchange import Request, Unasked
 from gossip.engine.live.form import check_of
-from gossip.engine.live.model import Check
+from gossip.engine.live.model import Check, Request, Unasked
 from gossip.engine.live.near import Near
 from gossip.engine.live.requests import host_of, request_of
 from gossip.engine.live.signed import alibaba, aws

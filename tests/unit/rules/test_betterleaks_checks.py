@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from gossip.engine.live.answers import judge
-from gossip.engine.live.exchange import Answer
 from gossip.engine.live.form import read_check
+from gossip.engine.live.model import Answer
 from gossip.engine.rules.loader import load_file
 from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import Rule, RuleSet

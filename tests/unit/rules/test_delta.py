@@ -6,7 +6,7 @@ from dataclasses import fields, replace
 
 import pytest
 
-from gossip.engine.incremental.rule_changes import read_sheet, sheet_of, to_run_again
+from gossip.engine.incremental.policies import read_sheet, sheet_of, to_run_again
 from gossip.engine.rules.model import Allowlist, Component, Rule, RuleSet
 from gossip.schemas.errors import PermanentError
 

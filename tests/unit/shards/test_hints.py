@@ -7,8 +7,7 @@ import pytest
 from gossip.engine.limits import KEY_BYTES_MAX, METADATA_BYTES_MAX
 from gossip.engine.shards.errors import HintInvalidError
 from gossip.engine.shards.hints import Hint, ManifestHint, PrefixHint, RangeHint, ShardSpec, decode_hint, decode_spec
-from gossip.engine.shards.keys import manifest_key
-from gossip.engine.shards.ranges import EVERYTHING, KeyRange
+from gossip.engine.shards.ranges import EVERYTHING, KeyRange, manifest_key
 
 HINTS: list[Hint] = [RangeHint(), PrefixHint(b"src/"), PrefixHint(b"\xff"), ManifestHint(3, 0, 2**64 - 1)]
 

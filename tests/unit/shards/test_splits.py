@@ -8,8 +8,7 @@ from gossip.engine.limits import CHILDREN_PER_SPLIT_MAX
 from gossip.engine.shards.cursor import INITIAL, Cursor
 from gossip.engine.shards.errors import HintInvalidError, SplitInvalidError
 from gossip.engine.shards.hints import ManifestHint, PrefixHint, ShardSpec
-from gossip.engine.shards.keys import manifest_key
-from gossip.engine.shards.ranges import EVERYTHING, KeyRange
+from gossip.engine.shards.ranges import EVERYTHING, KeyRange, manifest_key
 from gossip.engine.shards.splits import (
     check_replace,
     first_cursor,

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from gossip.engine.rules.formats.betterleaks import Validation
 from gossip.engine.rules.formats.checks import validate, validation
-from gossip.engine.rules.formats.checks.harm import refuse_listed
+from gossip.engine.rules.formats.checks.request import refuse_listed
 from gossip.engine.rules.formats.checks.values import Untranslated, Values
 from gossip.engine.rules.live import with_check
 from gossip.engine.rules.loading import Loading

@@ -1,16 +1,174 @@
-"""Betterleaks' `validate`: one request, and branches over its answer."""
+"""Betterleaks' `validate`: one request, and branches over its answer.
+
+What Betterleaks' `validate` makes of an answer: its branches as conditions, and its further results as facts.
+"""
 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
-from gossip.engine.rules.formats.checks.answer import answer_keys
-from gossip.engine.rules.formats.checks.kinds import WHOLE_FILE, kind_keys
-from gossip.engine.rules.formats.checks.request import request_keys
-from gossip.engine.rules.formats.checks.tree import Node, parsed
+from gossip.engine.live.form import FACTS_MAX, is_personal
+from gossip.engine.live.model import ANY, HEADER
+from gossip.engine.live.templates import NAME
+from gossip.engine.rules.formats.checks.request import WHOLE_FILE, kind_keys, request_keys
+from gossip.engine.rules.formats.checks.tree import ANSWER, OTHER, Node, parsed
 from gossip.engine.rules.formats.checks.values import SECRET_SLOT, Untranslated, Values, bounded, cut, encoded, escaped
+from gossip.engine.rules.formats.checks.verdicts import ALWAYS, Clause, Either, Test, both, conditions, either, neither
+
+_STATUS, _BODY, _JSON = (("path", ANSWER, key) for key in ("status", "body", "json"))
+_RESULTS = {
+    "valid": "success",
+    "needs_validation": "limited",
+    "invalid": "revoked",
+    "revoked": "revoked",
+    "unknown": "unclear",
+    "error": "unclear",
+}
+_ORDERS = {"<": int.__lt__, "<=": int.__le__, ">": int.__gt__, ">=": int.__ge__}
+_JUDGED = frozenset((*range(200, 300), *range(400, 500)))
+"""The statuses that conditions get to see."""
+_ABSENT = (None, "")
+_WRAPPERS = frozenset({"analysis", "identity", "metadata"})
+_CONVERSIONS = frozenset({"string", "int", "strings.splitTrim"})
+_PRIVATE = re.compile(r"(?i)^(?:company|location|ldap_dn|user_name)$|(?:token|secret|password|key)$")
+"""Names of facts and fields that tell of a person without `is_personal` seeing it, or are secrets themselves."""
+
+
+def answer_keys(node: Node) -> dict[str, Any]:
+    """Conditions and facts. Raises Untranslated."""
+    branches = list(_branches(node, [ALWAYS]))
+    keys = conditions([(key, clauses) for key, clauses, _ in branches])
+    facts: dict[str, str] = {}
+    for key, _, result in branches:
+        for name, path in _facts(result, "") if key in ("success", "limited") else ():
+            if len(facts) < FACTS_MAX and path not in facts.values():
+                facts.setdefault(name, path)
+    return keys | ({"facts": facts} if facts else {})
+
+
+def _branches(node: Node, given: Either) -> Iterator[tuple[str, Either, dict[str, Node]]]:
+    """Verdict, condition and result of each branch, in the order in which they are tried."""
+    while node[0] == "if":
+        yield from _branches(node[2], both(given, _holds(node[1])))
+        node = node[3]
+    result: Node = node[1].get("result", OTHER) if node[0] == "table" else OTHER
+    if node[:2] in (("call", "validate.unknown"), ("call", "unknown")):
+        yield "unclear", given, {}
+    elif result[0] == "const" and (key := _RESULTS.get(str(result[1]).lower())):
+        yield key, given, node[1]
+    else:
+        raise Untranslated("a branch has no plain result")
+
+
+def _holds(node: Node) -> Either:
+    kind = node[0]
+    if kind == "&&":
+        return both(_holds(node[1]), _holds(node[2]))
+    if kind == "||":
+        return either(_holds(node[1]), _holds(node[2]))
+    if kind == "not":
+        return neither(_holds(node[1]))
+    if kind == "const" and isinstance(node[1], bool):
+        return [ALWAYS] if node[1] else []
+    if kind in ("path", "??"):
+        return _among(node, (True,))
+    if kind == "in" and node[2][0] == "list":
+        return _among(node[1], tuple(map(_constant, node[2][1:])))
+    if kind in ("==", "!="):
+        left, right = node[:0:-1] if node[1][0] == "const" else node[1:]
+        equal = _among(left, (_constant(right),))
+        return equal if kind == "==" else neither(equal)
+    return _looked_into(node)
+
+
+def _looked_into(node: Node) -> Either:
+    """A search in the body or in a list, or a comparison of sizes."""
+    kind = node[0]
+    if kind == "contains" and node[1] == _BODY and isinstance(_constant(node[2]), str):
+        return [Clause(tests=(Test("text", "", (node[2][1],)),))]
+    if kind in _ORDERS and node[1] == _STATUS and type(_constant(node[2])) is int:
+        return [Clause(frozenset(status for status in _JUDGED if _ORDERS[kind](status, node[2][1])))]
+    if kind == ">" and node[1][:2] == ("call", "len") and node[2] == ("const", 0):
+        return neither(_among(node[1], (0,)))
+    raise _unknown()
+
+
+def _unknown() -> Untranslated:
+    return Untranslated("a condition looks at more than the status, the body's text, and values of fields")
+
+
+def _constant(node: Node) -> Any:
+    if node[0] != "const" or node[1] == ANY:
+        raise _unknown()
+    return node[1]
+
+
+def _among(node: Node, values: tuple[Any, ...]) -> Either:
+    """Where something has one of some values. An empty text counts as none, for a check cannot name it."""
+    if node == _STATUS:
+        statuses = frozenset(value for value in values if value in _JUDGED)
+        return [Clause(statuses)] if statuses else []
+    if node[0] == "call" and len(node) == len(("call", "name", "argument")):
+        return _measured(node[1], node[2], values)
+    field, default = (node[1], _constant(node[2])) if node[0] == "??" else (node, None)
+    named = tuple(value for value in values if value not in _ABSENT)
+    if "" in values and default is not None and default != "":
+        raise _unknown()
+    found = [_field(field, named)] if named else []
+    if any(type(value) is type(default) and value == default for value in values) or "" in values:
+        found += neither([_field(field, (ANY,))])
+    return found
+
+
+def _measured(function: str, node: Node, values: tuple[Any, ...]) -> Either:
+    """`type` and `len`. Of a type, a check can only ask that there is a value."""
+    if function == "type" and node == _JSON and values in (("map",), ("array",)):
+        return [ALWAYS if values == ("map",) else Clause(tests=(Test("list"),))]
+    if function == "type" and "nil" not in values:
+        return [_field(node, (ANY,))]
+    if function == "len" and values == (0,) and node[0] == "??" and node[2] == ("list",):
+        test = _field(node[1], (ANY,)).tests[0]
+        return neither([Clause(tests=(test._replace(path=f"{test.path}.{ANY}"),))])
+    raise _unknown()
+
+
+def _field(node: Node, values: tuple[Any, ...]) -> Clause:
+    path = _path(node)
+    if not path:
+        raise _unknown()
+    return Clause(tests=(Test("header" if node[2] == "headers" else "json", path.removeprefix(HEADER), values),))
+
+
+def _path(node: Node) -> str:
+    """A field or a header of the answer as `facts` names it; empty for all else."""
+    keys = node[3:]
+    if (
+        node[:2] != ("path", ANSWER)
+        or not keys
+        or any(not key or "." in key or ANY in key or ":" in key for key in keys)
+    ):
+        return ""
+    if node[2] == "headers" and len(keys) == 1:
+        return f"{HEADER}{keys[0]}"
+    return ".".join(keys) if node[2] == "json" else ""
+
+
+def _facts(result: dict[str, Node], prefix: str) -> Iterator[tuple[str, str]]:
+    for key, said in result.items():
+        node = said
+        while node[0] == "??" or (node[0] == "call" and node[1] in _CONVERSIONS and node[2:]):
+            node = node[1] if node[0] == "??" else node[2]
+        if node[0] == "table":
+            yield from _facts(node[1], prefix if key in _WRAPPERS else f"{prefix}{key}_")
+        elif (path := _path(node)) and key != "reason" and NAME.fullmatch(prefix + key):
+            # The field `name` is as often that of a token; the fact's own name tells.
+            names = (key, prefix + key, node[-1] if node[-1] != "name" else key)
+            if not any(is_personal(name) or _PRIVATE.search(name) for name in names):
+                yield prefix + key, path
+
 
 _SIGNED = {"aws.validate": ("aws", "id"), "azure.validateStorage": ("azure-storage", "account")}
 """Functions of a name and a key: the kind, and what it calls the name."""
