@@ -226,3 +226,7 @@ class KnownSecrets(Protocol):
 
     def covers(self, finding: Finding) -> bool:
         """Whether a finding is one of them. Asked once for each finding."""
+
+
+RememberedSource = IncrementalSource
+"""The released name of `IncrementalSource`."""

@@ -1,7 +1,7 @@
 """One partition of a topic: messages in; findings, redacted messages and the position out, all or nothing.
 
 With something to send, each run of messages is one transaction: what was found, what is forwarded and the position
-after it, stored as the offset of a consumer group, become visible together or never (`transactions.py`).
+after it, stored as the offset of a consumer group, become visible together or never (`delivery.py`).
 
 With nothing to send, the ledger of the state decides where to go on, or whoever prints the findings stores positions.
 """

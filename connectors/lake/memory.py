@@ -1,4 +1,4 @@
-"""The lake as the memory of scans: it reads the rows that `engine/incremental` decides by, and writes what that gives."""
+"""The lake as the memory of incremental scans: the state of each target in the ledger, and the shards that write."""
 
 from __future__ import annotations
 

@@ -5,7 +5,7 @@ the second will write. Where a process ended between the two, the promise is rea
 and the next execution keeps it. So of a commit all rows hold, or none. Shards that have opened the same tables
 commit together: a table takes a few commits a second, however many machines write.
 
-Fault model: the process may end at any instruction, units may be delivered again in any batching (`written.py`), and
+Fault model: the process may end at any instruction, units may be delivered again in any batching, and
 another execution may hold the same shard (`fence.py`).
 
 What a shard has written, so that nothing is written twice.

@@ -14,11 +14,10 @@ from gossip.engine.rules import gates
 from gossip.engine.rules.formats import betterleaks
 from gossip.engine.rules.formats.detect import tables
 from gossip.engine.rules.formats.gitleaks import known_ids
-from gossip.engine.rules.hints import id_hint
 from gossip.engine.rules.live import live_table, with_check
 from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
-from gossip.engine.rules.table import RULE_KEYS, TOP_KEYS, Reader
+from gossip.engine.rules.table import RULE_KEYS, TOP_KEYS, Reader, id_hint
 from gossip.engine.structure.readers import READERS
 from gossip.engine.tomltable import plain_keys
 from gossip.engine.usertext import read_text

@@ -64,7 +64,7 @@ _LENIENT: Final = (
 """Prefixes with forms beside the ones known here: what does not fit is undecided."""
 
 
-def token(secret: bytes) -> Verdict:
+def slack_token(secret: bytes) -> Verdict:
     """One of Slack's seven forms, told apart by prefix. An unknown prefix is undecided.
 
     Invalid is said only of the forms that were the same for years: user, app-level and legacy tokens.

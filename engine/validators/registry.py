@@ -18,7 +18,6 @@ from gossip.engine.validators import (
     payments,
     private_key,
     sealed,
-    slack,
     wallets,
 )
 from gossip.engine.validators.base import Factory, plain
@@ -55,7 +54,7 @@ VALIDATORS: Final[Mapping[str, Factory]] = MappingProxyType(
         "putty-private-key": plain(keyring.putty),
         "pypi": plain(sealed.pypi),
         "sentry": plain(sealed.sentry),
-        "slack": plain(slack.token),
+        "slack": plain(chat.slack_token),
         "solana": plain(wallets.solana),
         "stellar-seed": plain(wallets.stellar_seed),
         "stripe": plain(payments.stripe),

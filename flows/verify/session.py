@@ -15,8 +15,7 @@ if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
     from gossip.flows.verify.candidates import Candidate
-    from gossip.flows.verify.memory import Memory
-    from gossip.flows.verify.run import Verifier
+    from gossip.flows.verify.run import Memory, Verifier
 
 
 def ask_now(
@@ -47,7 +46,7 @@ def ask_now(
 @contextmanager
 def memory_of(state: State, tenant: str, to: EventTopic | None, waiting: Callable[[], None]) -> Iterator[Memory]:
     """The memory of a state, whose rows go to a topic too, if there is one."""
-    from gossip.flows.verify.memory import remembering
+    from gossip.flows.verify.run import remembering
 
     if to is None:
         with remembering(state, tenant, lambda _rows: None, waiting) as memory:

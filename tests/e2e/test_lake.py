@@ -25,8 +25,8 @@ RUNS_MAX = 60
 WRITER = """
 import os, random, sys
 from pathlib import Path
-from tests.support.lake import lane, unit
-folder, name, lanes, units, seed, point, after = sys.argv[1:]
+from tests.support.lake import shard, unit
+folder, name, shards, units, seed, point, after = sys.argv[1:]
 draw = random.Random(seed)
 left = [int(after)]
 def hook(at):
@@ -35,8 +35,8 @@ def hook(at):
         if left[0] == 0:
             os._exit(9)
 number = int(name)
-writer = lane(Path(folder), f"lane-{number}", hook=hook, buffer_rows=draw.choice([3, 10, 1000]))
-for n in range(number, int(units), int(lanes)):
+writer = shard(Path(folder), f"lane-{number}", hook=hook, buffer_rows=draw.choice([3, 10, 1000]))
+for n in range(number, int(units), int(shards)):
     writer.add(unit(n))
     if draw.random() < 0.4:
         writer.commit()
@@ -49,9 +49,9 @@ from pathlib import Path
 from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
-from tests.support.lake import lane, unit
+from tests.support.lake import shard, unit
 folder, n = sys.argv[1], int(sys.argv[2])
-writer = lane(Path(folder))
+writer = shard(Path(folder))
 writer.add(unit(n))
 writer.commit()
 place = location(folder)

@@ -61,7 +61,7 @@ def test_the_shortest_line(few: Fleet, tmp_path: Path, monkeypatch: pytest.Monke
     monkeypatch.setenv("TMPDIR", str(temporary))
     first = plain(few, lake)
     assert (first.code, len(first.findings), list(temporary.iterdir())) == (1, 4, [])
-    assert words(first)[0] == "joined the share test  its lake has 256 lanes"
+    assert words(first)[0] == "joined the share test  its lake has 256 shards"
     assert words(first)[1].startswith("no tenant key is given")
     assert words(first)[-3:-1] == [
         "The share test is done; this machine had 4 of 4 targets",
@@ -226,11 +226,11 @@ def test_from_one_machine_to_a_share(few: Fleet, tmp_path: Path) -> None:
         assert lab.start("a", *alone).end() == 1
         rows, shared = lab.rows(), lab.scan("b")
         assert (shared.end(), shared.findings, lab.rows()) == (0, [], rows)
-        assert "its lake has 16 lanes" in shared.said
+        assert "its lake has 16 shards" in shared.said
     assert plain(few, tmp_path / "shared").code == 1
     ran = gossip("scan", "--state", str(tmp_path / "other"), "--lake", str(tmp_path / "shared"), *few.urls)
     assert (ran.code, ran.findings) == (2, [])
-    assert "machines share this lake, in 256 lanes" in ran.error_lines[-1]
+    assert "machines share this lake, in 256 shards" in ran.error_lines[-1]
 
 
 def test_a_watch_is_balanced(fleet: Fleet, expected: Rows, tmp_path: Path) -> None:

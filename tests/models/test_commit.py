@@ -11,7 +11,7 @@ from unittest import mock
 import pytest
 from deltalake.exceptions import CommitFailedError
 
-from gossip.connectors.lake import shard, written
+from gossip.connectors.lake import shard
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.shard import CommitShard
@@ -83,7 +83,7 @@ FAULTS = (
     (Fault("the next execution keeps the promise", FencedTables, "keep_promises", lambda *_: None), ONCE),
     (Fault("a place has one unit", TargetMemory, "claim", lambda _claim, _target, record: record.findings), ONCE),
     (Fault("the end waits for all units", TargetProgress, "is_due", lambda *_: True), ONCE),
-    (Fault("an occurrence is written once", written, "_new", lambda new, *given: new(*given) is not None), PARTLY),
+    (Fault("an occurrence is written once", shard, "_new", lambda new, *given: new(*given) is not None), PARTLY),
     (Fault("what an attempt wrote is read", LakeTable, "rows", without_earlier_rows), PARTLY),
     (Fault("attempts are counted on", LakeTable, "rows", without_attempts), PARTLY),
     (
@@ -105,7 +105,7 @@ FAULTS = (
         BACK,
     ),
     (Fault("the head is compared with all that was found", CommitLogic, "compare_head", uncommitted), RULES),
-    (Fault("a unit is done once", written.Written, "is_done", lambda *_: False), DAMAGE),
+    (Fault("a unit is done once", shard.Written, "is_done", lambda *_: False), DAMAGE),
     (Fault("Delta refuses the second of two", Commits, "perform", never_refused), RACE),
 )
 

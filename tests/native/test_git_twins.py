@@ -10,7 +10,7 @@ import pytest
 
 from gossip.connectors.git.history.walk import History, Walker, introduce
 from gossip.connectors.git.native import GIT
-from gossip.connectors.git.objects import shortcut
+from gossip.connectors.git.objects import store as store_module
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.engine.native import IN_PYTHON
 from tests.native.git_cases import BUILT, CASES, SHORTCUTS, compare, compare_reads, indexed
@@ -69,7 +69,7 @@ def test_the_shortcut_leads_where_the_long_way_does(name: str, tmp_path: Path) -
 @pytest.mark.parametrize("held", [0, 2000])
 def test_the_size_of_the_cache_changes_nothing(held: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Bases that were dropped are rebuilt."""
-    monkeypatch.setattr(shortcut, "HELD_BYTES_MAX", held)
+    monkeypatch.setattr(store_module, "HELD_BYTES_MAX", held)
     assert all(compare_reads(tmp_path, indexed(Random(seed))) for seed in range(50))
 
 

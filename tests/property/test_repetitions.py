@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from gossip.engine.rules.formats import repetitions
+from gossip.engine.rules.formats import translate
 from gossip.engine.rules.formats.translate import split_repetitions
 from gossip.engine.rules.patterns import byte_form, compile_bytes
 
@@ -23,7 +23,7 @@ def drawn(rng: Random) -> str:
 
 def test_the_same_matches(monkeypatch: pytest.MonkeyPatch) -> None:
     """With a limit of three copies, so that short texts tell. Python's own expressions are the judge."""
-    monkeypatch.setattr(repetitions, "_COPIES_MAX", 3)
+    monkeypatch.setattr(translate, "_COPIES_MAX", 3)
     rng, changed = Random(1), 0
     for _ in range(30_000):
         pattern, text = drawn(rng), "".join(rng.choices("ab", k=rng.randint(0, 14)))

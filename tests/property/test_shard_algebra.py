@@ -8,7 +8,7 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from gossip.engine.limits import KEY_BYTES_MAX
-from gossip.engine.shards import keys as encodings
+from gossip.engine.shards import ranges as encodings
 from gossip.engine.shards.cursor import INITIAL, Cursor
 from gossip.engine.shards.errors import HintInvalidError, RangeInvalidError, SplitInvalidError
 from gossip.engine.shards.hints import Hint, ManifestHint, PrefixHint, RangeHint, ShardSpec, decode_hint, decode_spec

@@ -75,7 +75,7 @@ class Scenario:
     def text(self) -> str:
         """As JSON, a step a line, without what is as usual."""
         lines = ",\n  ".join(json.dumps(_plain(step)) for step in self.steps)
-        return f'{{"targets": "{self.targets}", "lanes": {self.shards}, "events": {int(self.events)}, "steps": [\n  {lines}\n]}}\n'
+        return f'{{"targets": "{self.targets}", "shards": {self.shards}, "events": {int(self.events)}, "steps": [\n  {lines}\n]}}\n'
 
 
 def _plain(step: Step) -> dict[str, Any]:
@@ -90,7 +90,7 @@ def read(text: str) -> Scenario:
     for step in found["steps"]:
         kind = {"put": Put, "scan": Scan}[step.pop("do")]
         steps.append(kind(**{k: tuple(v) if isinstance(v, list) else v for k, v in step.items()}))
-    return Scenario(found["targets"], found["lanes"], bool(found["events"]), tuple(steps))
+    return Scenario(found["targets"], found["shards"], bool(found["events"]), tuple(steps))
 
 
 @dataclass(frozen=True)

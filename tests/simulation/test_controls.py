@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from gossip.connectors.kafka.events import Outbox
-from gossip.connectors.lake import shard, written
+from gossip.connectors.lake import shard
 from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.memory import LakeMemory
 from gossip.connectors.lake.shard import Written
-from gossip.engine.incremental import plan, retractions
+from gossip.engine.incremental import plan, target
 from gossip.engine.incremental.decision import Decided, Decision
 from gossip.engine.incremental.head import HeadVersion
 from gossip.engine.incremental.target import TargetMemory
@@ -73,7 +73,7 @@ def zombie(patch: Patch) -> None:
 
 def replay(patch: Patch) -> None:
     """A shard that writes what is there already."""
-    patch.setattr(written, "_new", lambda keys, key: keys.add(key) is None)
+    patch.setattr(shard, "_new", lambda keys, key: keys.add(key) is None)
 
 
 def downgrade(patch: Patch) -> None:
@@ -148,7 +148,7 @@ def head(patch: Patch) -> None:
 
 def rules(patch: Patch) -> None:
     """A shard that says which rules there are, and not what that means for what others had found."""
-    patch.setattr(retractions, "rule_events", lambda *_: ([], []))
+    patch.setattr(target, "rule_events", lambda *_: ([], []))
 
 
 def truth(patch: Patch) -> None:

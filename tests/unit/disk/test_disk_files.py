@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 from blake3 import blake3
 
-from gossip.connectors.disk import ahead
+from gossip.connectors.disk import units
 from gossip.connectors.disk.reading import CHUNK_BYTES, WHOLE_BYTES_MAX, document_of
 from gossip.connectors.disk.units import batched
 from gossip.schemas.protocols import Document
@@ -52,7 +52,7 @@ def test_files_are_asked_for_once_reading_goes_to_the_disk(
         (tmp_path / str(size)).write_bytes(bytes(size))
     (tmp_path / "12").symlink_to("1")
     advised: list[int] = []
-    monkeypatch.setattr(ahead, "_blocks_read", iter(blocks).__next__)
+    monkeypatch.setattr(units, "_blocks_read", iter(blocks).__next__)
     monkeypatch.setattr(os, "posix_fadvise", lambda handle, *_: advised.append(os.fstat(handle).st_size))
-    assert list(ahead.read_ahead(root, paths)) == [(os.path.join(root, path), path) for path in paths]
+    assert list(units.read_ahead(root, paths)) == [(os.path.join(root, path), path) for path in paths]
     assert advised == asked

@@ -13,7 +13,7 @@ import pytest
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.remote import consolidate
+from gossip.connectors.git.remote import mirror as mirror_module
 from gossip.connectors.git.remote import mirror as module
 from gossip.connectors.git.remote.client import FetchLimits, remote_tips
 from gossip.connectors.git.remote.mirror import DETACHED, Mirror, mirror_name
@@ -290,7 +290,7 @@ def test_an_empty_repository(server: GitServer, tmp_path: Path) -> None:
 
 def test_packs_stay_few(server: GitServer, origin: RepoWriter, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """However often something is fetched; every object stays readable, also for who opened the mirror before."""
-    monkeypatch.setattr(consolidate, "PACKS_MAX", 4)
+    monkeypatch.setattr(mirror_module, "PACKS_MAX", 4)
     mirror = mirror_of(server, tmp_path)
     mirror.refresh()
     early = ObjectStore(Path(mirror.path) / "objects")
@@ -317,7 +317,7 @@ def test_packs_that_git_named_and_was_told_to_keep(
     first.with_suffix(".keep").touch()
     for number in range(3):
         tip = origin.commit({b"n": b"%d" % number}, (ids(origin.git_dir)[MAIN],), ref=MAIN)
-        monkeypatch.setattr(consolidate, "PACKS_MAX", 99 if number < 2 else 1)
+        monkeypatch.setattr(mirror_module, "PACKS_MAX", 99 if number < 2 else 1)
         for path in [*folder.glob("pack-*")] if number == 2 else ():
             if path.stem != first.stem:
                 path.rename(path.with_name(path.name.replace("pack-", "loose-")))

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip.connectors.lake import held, making, table
+from gossip.connectors.lake import log, making, table
 from gossip.connectors.lake.fence import FencedError, half_committed
 from gossip.connectors.lake.location import Location, OpenedTables, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
@@ -148,7 +148,7 @@ def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None
 def test_held_rows_are_those_of_the_table(limit: str | None, place: Location, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also after a compaction, and where they are too many to hold."""
     if limit:
-        monkeypatch.setattr(held, limit, 2000)
+        monkeypatch.setattr(log, limit, 2000)
     shards = machine(place, 0, 1)
     for number in range(8):
         commit(shards, 10 * number)

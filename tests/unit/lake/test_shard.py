@@ -155,7 +155,7 @@ def test_stale_shard_is_fenced(tmp_path: Path) -> None:
     first.add(unit(1))
     second.add(unit(2))
     assert first.commit() == 1
-    with pytest.raises(FencedError, match=r"lane lane-00: another execution writes to it .*start one"):
+    with pytest.raises(FencedError, match=r"shard lane-00: another execution writes to it .*start one"):
         second.commit()
     assert first.add(unit(2))
     assert first.commit() == 2
