@@ -75,7 +75,7 @@ class Shard(Protocol):
 
 
 class Outbox(Protocol):
-    """Sends on what a shard commits, exactly once. Errors of ours end the run; what was not sent is sent by the next."""
+    """Sends the findings that a shard commits, exactly once. After an error the next run sends what is left."""
 
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
         """Findings that the shard's commit of this number will add. Before the commit."""

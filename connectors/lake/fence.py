@@ -58,7 +58,7 @@ class FencedTables:
 
 
 def check(shards: Sequence[FencedTables], table: LakeTable) -> None:
-    """Raise FencedError if anybody else has committed on one of some shards. Whoever does after this meets our write."""
+    """Raise FencedError if another writer has committed to one of the shards. A later writer conflicts with ours."""
     table.refresh()
     for shard in shards:
         if why := shard.moved(table):

@@ -61,7 +61,7 @@ def listed(delta: DeltaTable) -> list[DataFile]:
 
 
 class ShardNumbers:
-    """The last commit of each shard in one table. Where the log is not as our writers leave it, the library is asked."""
+    """The last commit of each shard in one table. Logs that other writers have changed are read by the library."""
 
     def __init__(self, location: Storage, table: str) -> None:
         self._location = location

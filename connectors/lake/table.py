@@ -213,7 +213,7 @@ class LakeTable:
         )
 
     def write_ahead_records(self, shard: str, after: int) -> list[tuple[int, Columns]]:
-        """What commits of a shard with numbers above `after` promised the ledger, oldest first, each with its number."""
+        """The write-ahead records of a shard's commits numbered above `after`, oldest first, each with its number."""
         wanted = range(after + 1, self.shard_version(shard) + 1)
         found: dict[int, Mapping[str, Any]] = {}
         with guarded("read its log", self.shown):

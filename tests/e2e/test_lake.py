@@ -55,7 +55,7 @@ writer = shard(Path(folder))
 writer.add(unit(n))
 writer.commit()
 place = location(folder)
-assert lane(Path(folder)).written.is_done(f"unit-{n}")
+assert shard(Path(folder)).written.is_done(f"unit-{n}")
 print(next(query(place, "SELECT count(*) FROM ledger").rows())[0], len(verify(place).violations))
 """
 

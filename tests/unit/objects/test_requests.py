@@ -161,7 +161,7 @@ CASES: list[tuple[BaseException, bool, type[GossipError], str, str]] = [
 ]
 
 
-@pytest.mark.parametrize(("err", "passing", "kind", "loss", "line"), CASES)
+@pytest.mark.parametrize(("err", "transient", "kind", "loss", "line"), CASES)
 def test_what_errors_mean(err: BaseException, transient: bool, kind: type[GossipError], loss: str, line: str) -> None:
     """Class, loss and line; and nothing of the library's own text."""
     problem = judged(err)

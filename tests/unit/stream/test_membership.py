@@ -132,7 +132,7 @@ def test_a_closed_group_is_done_without(puppet: Puppet) -> None:
 
 
 @pytest.mark.parametrize(
-    ("call", "text", "lasting"),
+    ("call", "text", "permanent"),
     [((RetryableError("away"),), "away", False), ((PermanentError("no"),), "no", True), (("die", 1), "ended", False)],
 )
 def test_a_member_fails_as_a_worker_does(puppet: Puppet, call: tuple[object, ...], text: str, permanent: bool) -> None:
