@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.report.display import counted, size_of
 from gossip.connectors.share.manifest import SHARDS
 from gossip.connectors.state.folder import is_state
+from gossip.engine.durations import option_seconds
 from gossip.engine.incremental.records import TRANSIENT_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
@@ -26,7 +27,6 @@ from gossip.flows.scan.outputs import check_outputs, open_outputs
 from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
-from gossip.flows.service.durations import option_seconds
 from gossip.flows.service.journal import say_losses
 from gossip.flows.service.loop import Service
 from gossip.flows.share.machine import Machine

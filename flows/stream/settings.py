@@ -9,9 +9,9 @@ from gossip.connectors.kafka.address import Address, parse_address
 from gossip.connectors.kafka.channel import Route
 from gossip.connectors.kafka.client import Client, Topic
 from gossip.connectors.kafka.delivery import Outputs
+from gossip.engine.durations import option_seconds
 from gossip.engine.findings import item_of
 from gossip.flows.process.tuning import usable_cpus
-from gossip.flows.service.durations import option_seconds
 from gossip.flows.stream.options import StreamOptions
 from gossip.operators.messages import Judging
 from gossip.schemas.config import ScanConfig

@@ -16,11 +16,11 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationEr
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
+from gossip.engine.durations import seconds_of
 from gossip.engine.usertext import read_text
 from gossip.engine.yamltext import read_yaml
 from gossip.flows.run.baseline import known_secrets
 from gossip.flows.run.config import scan_config
-from gossip.flows.service.durations import seconds_of
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN, distinct, names_in

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from gossip.engine.durations import option_seconds
 from gossip.flows.service.background import Background
-from gossip.flows.service.durations import option_seconds
 from gossip.flows.service.log import log
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.flows.verify.reading import Targets
