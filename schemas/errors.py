@@ -1,6 +1,6 @@
-"""The three error classes. A runner decides what to do next from the class alone, never from the message.
+"""The error classes. A caller decides what to do next from the class alone, never from the message.
 
-A message says what, where, which value and what to try. It never holds a secret or a byte of a scanned document.
+A message says what failed, where, with which value, and what to try. It never holds a secret or scanned content.
 """
 
 from __future__ import annotations
@@ -10,11 +10,12 @@ class GossipError(Exception):
     """Base of every error that Gossip raises on purpose. `str(error)` is one line, fit for a terminal."""
 
     loss_kind = "unreadable"
-    """Kind of the loss where it kept something from being scanned."""
+    """Kind of the loss that is reported if the error kept something from being scanned."""
+    permanent = False
 
 
 class Interruption(Exception):
-    """No error, but a request to stop. A signal raises it wherever the code is: who catches all lets it pass."""
+    """A request to stop. A signal can raise it anywhere, so code that catches every exception must re-raise it."""
 
 
 class RetryableError(GossipError):
@@ -22,12 +23,21 @@ class RetryableError(GossipError):
 
 
 class PermanentError(GossipError):
-    """The same call will fail again on the same input: a damaged object, a denied permission, a format we cannot
-    read.
-    """
+    """The same call will fail again on the same input: a damaged object, a denied permission, an unknown format."""
+
+    permanent = True
+
+
+class FencedError(PermanentError):
+    """Another execution took over a shard or partition. This one must stop; the other redoes its uncommitted work."""
 
 
 class MisuseError(GossipError):
-    """The caller asked for something that cannot be done: a wrong option, a bad rule file, no such path. Exit code
-    2.
-    """
+    """The request cannot be carried out: a wrong option, a bad rule file, no such path. Exit code 2."""
+
+    permanent = True
+
+
+def is_permanent(err: BaseException) -> bool:
+    """Whether a retry is pointless. Unforeseen errors (a full disk, no memory, a bug) count as transient."""
+    return isinstance(err, GossipError) and err.permanent

@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
+from gossip.schemas.errors import FencedError, GossipError, MisuseError, PermanentError, RetryableError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -35,10 +35,6 @@ _INSTALL = "run: pip install 'gossip-scan[kafka]'"
 _NO_TLS = "it does not speak TLS there"
 _ANSWERED: set[tuple[str, ...]] = set()
 """Clusters that have let this process in."""
-
-
-class FencedError(PermanentError):
-    """Another execution took a partition over. Stop this one; what it had not committed is done by the other."""
 
 
 class NoTopicError(MisuseError):

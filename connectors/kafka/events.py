@@ -18,9 +18,9 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.kafka.client import BLOCK_MS, FencedError, kafka_errors, let_go, within
+from gossip.connectors.kafka.client import BLOCK_MS, kafka_errors, let_go, within
 from gossip.connectors.kafka.sending import event_of, foreseen, permanent, send
-from gossip.schemas.errors import PermanentError
+from gossip.schemas.errors import FencedError, PermanentError
 from gossip.schemas.stream import ANSWER_HEADERS, EVENT_HEADERS, Outgoing
 
 if TYPE_CHECKING:

@@ -12,16 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.table import LakeTable
-from gossip.schemas.errors import PermanentError, RetryableError
+from gossip.schemas.errors import FencedError, RetryableError
 from gossip.schemas.rows import Columns
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Tables
-
-
-class FencedError(PermanentError):
-    """Another execution commits on this shard. Stop this one; what it had not committed is done again by the other."""
 
 
 class FencedTables:

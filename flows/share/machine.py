@@ -18,7 +18,6 @@ from dataclasses import dataclass, replace
 from multiprocessing.connection import Connection
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.making import make_table
 from gossip.connectors.report.display import counted
 from gossip.connectors.share.leases import Leases, LostShardError, read_unparked
@@ -37,7 +36,7 @@ from gossip.flows.share.session import SCAN, SharedSession
 from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
 from gossip.operators.rounds import Assignments
 from gossip.operators.shared import shared_counters
-from gossip.schemas.errors import GossipError, MisuseError, RetryableError
+from gossip.schemas.errors import FencedError, GossipError, MisuseError, RetryableError
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.tables import OCCURRENCES
 

@@ -29,11 +29,10 @@ from bytewax import operators as op
 from bytewax.dataflow import Dataflow
 
 from gossip.connectors.kafka.channel import KafkaChannel
-from gossip.connectors.kafka.client import FencedError, NoTopicError
+from gossip.connectors.kafka.client import NoTopicError
 from gossip.connectors.kafka.group import Member
 from gossip.connectors.kafka.lookout import Lookout
 from gossip.connectors.kafka.positions import PositionStore, read_version
-from gossip.connectors.lake.fence import FencedError as ShardFencedError
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError
@@ -50,7 +49,7 @@ from gossip.operators.messages import PartitionJudge
 from gossip.operators.rounds import Rounds
 from gossip.operators.shared import shared_counters
 from gossip.operators.stream import Streaming, StreamSource, stream
-from gossip.schemas.errors import GossipError, RetryableError
+from gossip.schemas.errors import FencedError, GossipError, RetryableError
 from gossip.schemas.stream import Stored, StreamResult
 
 if TYPE_CHECKING:
@@ -329,7 +328,7 @@ class StreamService(Service):
 
     def _failed(self, writer: ResultWriter, err: BaseException) -> None:
         """In a worker."""
-        if isinstance(err, FencedError | ShardFencedError):
+        if isinstance(err, FencedError):
             self._fenced[0] = 1
         writer.failed(err)
 

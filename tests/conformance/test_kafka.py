@@ -10,7 +10,7 @@ import pytest
 from gossip.connectors.conformance import SourceContract, World
 from gossip.connectors.kafka.address import parse_address
 from gossip.connectors.kafka.channel import KafkaChannel, Route
-from gossip.connectors.kafka.client import Client, FencedError
+from gossip.connectors.kafka.client import Client
 from gossip.connectors.kafka.delivery import Outputs
 from gossip.connectors.kafka.events import EventReporter, EventTopic, Outbox
 from gossip.connectors.kafka.security import Security
@@ -19,6 +19,7 @@ from gossip.connectors.lake.location import location
 from gossip.connectors.lake.memory import LakeMemory, shard_name
 from gossip.connectors.lake.shard import HOOK_POINTS
 from gossip.connectors.state.pending import Pending
+from gossip.schemas.errors import FencedError
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Position
 from gossip.schemas.summary import Summary

@@ -8,15 +8,14 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.kafka import client
 from gossip.connectors.kafka.channel import KafkaChannel, Route
 from gossip.connectors.kafka.delivery import Delivery, Outputs
 from gossip.connectors.kafka.lookout import Lookout
 from gossip.connectors.kafka.positions import read_version
-from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.stream import StreamShard
 from gossip.engine.findings import item_of
+from gossip.schemas.errors import FencedError
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Outgoing, Position, TopicChangedError
 from tests.conformance.test_kafka import topic_of
@@ -93,7 +92,7 @@ def test_who_was_overtaken_during_a_refusal_stays_so(apache: Kafka) -> None:
 
     with closing(KafkaChannel(route, 0)) as first, pytest.MonkeyPatch.context() as patch:
         patch.setattr(Delivery, "learn", overtaken)
-        with pytest.raises(client.FencedError, match="another execution took this partition over"):
+        with pytest.raises(FencedError, match="another execution took this partition over"):
             first.commit(JudgedMessages(Position(0, 2, 2), 0, UnitResult(0), [good, ahead]))
     assert [record.value for record in apache.read(clean.topic.address.topic)] == [b"a"]
 

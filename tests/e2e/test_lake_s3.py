@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.maintain import compact, vacuum, verify
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import query
-from gossip.schemas.errors import RetryableError
+from gossip.schemas.errors import FencedError, RetryableError
 from tests.support import s3
 from tests.support.cli import TOKEN_RULES, gossip, scan
 from tests.support.lake import shard, unit

@@ -9,11 +9,11 @@ from pathlib import Path
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
 from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard
 from gossip.connectors.lake.views import query
+from gossip.schemas.errors import FencedError
 from gossip.schemas.ledger import STATUS_OF_LABEL, Status, status_of
 from tests.support.lake import digest, shard, unit
 

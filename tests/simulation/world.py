@@ -11,11 +11,9 @@ from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gossip.connectors.kafka import client
-from gossip.connectors.lake.fence import FencedError
 from gossip.connectors.state.folder import State
 from gossip.operators.worker import Tools
-from gossip.schemas.errors import GossipError, RetryableError
+from gossip.schemas.errors import FencedError, GossipError, RetryableError
 from gossip.schemas.ledger import Status
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, KIND_RESTORED, KIND_RETRACTED, OCCURRENCES
 from gossip.schemas.units import Target
@@ -176,7 +174,7 @@ class World:
         """See that an error has a cause in this world, and is one that tells its reader what to do."""
         if isinstance(err, Violation) or not isinstance(err, GossipError):
             raise err
-        fenced = isinstance(err, FencedError | client.FencedError)
+        fenced = isinstance(err, FencedError)
         cause = rivals if fenced else scan.refused or scan.unheard
         if not cause:
             raise Violation("error", f"without a cause: {err}") from err

@@ -6,7 +6,8 @@ import pytest
 from kafka import errors
 
 from gossip.connectors.kafka.address import Address
-from gossip.connectors.kafka.client import FencedError, kafka_errors
+from gossip.connectors.kafka.client import kafka_errors
+from gossip.schemas.errors import FencedError
 
 
 @pytest.mark.parametrize(

@@ -10,12 +10,13 @@ from types import SimpleNamespace
 import pytest
 
 from gossip.connectors.lake import log, making, table
-from gossip.connectors.lake.fence import FencedError, half_committed
+from gossip.connectors.lake.fence import half_committed
 from gossip.connectors.lake.location import Location, OpenedTables, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
 from gossip.connectors.lake.maintain import compact, vacuum, verify
 from gossip.connectors.lake.memory import LakeMemory, shard_name
 from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, commit_together
+from gossip.schemas.errors import FencedError
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.support.lake import context, finding, unit
 from tests.support.lake_store import BUCKET, LakeStore, options_of
