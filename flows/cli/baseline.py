@@ -16,15 +16,17 @@ from gossip.flows.scan.options import BASELINE_NAME
 KINDS = ("auto", "betterleaks", "detect-secrets", "gitleaks", "gossip", "kingfisher", "sarif", "trufflehog")
 
 
-def _scanning(command: Callable[..., Any]) -> Callable[..., Any]:
-    """The options of a scan that decide what it finds. Give those of the scan that will use the baseline."""
+def _scan_options(command: Callable[..., Any]) -> Callable[..., Any]:
+    """Add the options that decide what a scan finds. They should match those of the scan that uses the baseline."""
     for option in (
-        click.option("-q", "--quiet", is_flag=True, help="Say nothing but errors on stderr."),
-        click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes."),
-        click.option("--tenant-key-file", metavar="FILE", help="Key of the hashes; of a state: DIR/tenant.key."),
+        click.option("-q", "--quiet", is_flag=True, help="Print only errors on stderr."),
+        click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Number of worker processes."),
+        click.option(
+            "--tenant-key-file", metavar="FILE", help="Key of the secret hashes; a state's is DIR/tenant.key."
+        ),
         detection_options("baseline"),
-        click.option("--history/--no-history", default=True, help="Git: every commit, or only the files on disk."),
-        click.option("-b", "--baseline", "file", default=BASELINE_NAME, show_default=True, help="The baseline."),
+        click.option("--history/--no-history", default=True, help="Git: scan every commit, or only files on disk."),
+        click.option("-b", "--baseline", "file", default=BASELINE_NAME, show_default=True, help="The baseline file."),
         click.argument("targets", nargs=-1, metavar="[TARGET...]"),
     ):
         command = option(command)
@@ -33,52 +35,51 @@ def _scanning(command: Callable[..., Any]) -> Callable[..., Any]:
 
 @click.group()
 def baseline() -> None:
-    """Keep known secrets in a file, so that scans leave them out: `gossip scan --baseline FILE`.
+    """Record known secrets in a file, so that `gossip scan --baseline FILE` does not report them.
 
-    The file holds a keyed hash, rule, place and reason for each secret. It has no line numbers: a secret stays known
-    when it moves, in a file or to another one, and when history is rewritten. TARGET is what `gossip scan` takes;
-    default: this folder.
+    The file holds a keyed hash, rule, location and reason for each secret. It has no line numbers, so a secret stays
+    known when it moves within or between files, and when history is rewritten. TARGET is as for `gossip scan`; default:
+    the current folder.
 
-    Exit codes: 0 done; 1 check: entries match nothing, import: something matched nothing; 2 bad usage; 3 something
-    could not be scanned.
+    Exit codes: 0 done; 1 some entries matched nothing (check, import); 2 bad usage; 3 something could not be scanned.
     """
 
 
 @baseline.command()
-@_scanning
-@click.option("--reason", default="", help="Why these secrets are left as they are.")
+@_scan_options
+@click.option("--reason", default="", help="Why these secrets are accepted.")
 def create(**values: Any) -> None:
-    """Write a new baseline of all that a scan finds."""
+    """Write a new baseline of every secret that a scan finds."""
     sys.exit(commands.create(BaselineOptions(**values)))
 
 
 @baseline.command()
-@_scanning
-@click.option("--reason", default="", help="Why the new ones are left as they are.")
-@click.option("--prune", is_flag=True, help="Remove entries that match nothing any more.")
+@_scan_options
+@click.option("--reason", default="", help="Why the new secrets are accepted.")
+@click.option("--prune", is_flag=True, help="Remove entries that no longer match anything.")
 def update(*, prune: bool, **values: Any) -> None:
-    """Add what a scan finds; what is there stays, with its reasons."""
+    """Add newly found secrets. Existing entries and their reasons are kept."""
     sys.exit(commands.update(BaselineOptions(**values), prune=prune))
 
 
 @baseline.command()
-@_scanning
+@_scan_options
 def check(**values: Any) -> None:
-    """Name entries that match nothing any more; exit code 1 if there are."""
+    """List the entries that no longer match anything; exit with 1 if there are any."""
     sys.exit(commands.check(BaselineOptions(**values)))
 
 
 @baseline.command("import")
 @click.argument("source", metavar="SOURCE")
-@_scanning
-@click.option("--kind", type=click.Choice(KINDS), default="auto", show_default=True, help="Whose file SOURCE is.")
-@click.option("--reason", default="", help="Reason of the entries; default: where they come from.")
+@_scan_options
+@click.option("--kind", type=click.Choice(KINDS), default="auto", show_default=True, help="The format of SOURCE.")
+@click.option("--reason", default="", help="Reason to record in the entries; default: their source.")
 @click.option("--hmac-key-file", metavar="FILE", help="betterleaks: the key of its HMAC digests.")
 def import_(source: str, kind: str, hmac_key_file: str | None, **values: Any) -> None:
-    """Take over what another scanner was told to leave out.
+    """Import another scanner's ignore list, baseline or report.
 
-    SOURCE: .gitleaksignore, .betterleaksignore, .secrets.baseline, a baseline of Kingfisher, or a report of gitleaks,
-    betterleaks, Kingfisher or trufflehog. TARGET is scanned; what SOURCE means among the findings is added to the
-    baseline, which is made if it is not there. What matches nothing is listed.
+    SOURCE is a .gitleaksignore, .betterleaksignore, .secrets.baseline, a Kingfisher baseline, or a report of gitleaks,
+    betterleaks, Kingfisher or trufflehog. TARGET is scanned, and the findings that SOURCE refers to are added to the
+    baseline, which is created if needed. Entries that match nothing are listed.
     """
     sys.exit(commands.import_(BaselineOptions(**values), source, kind, hmac_key_file))

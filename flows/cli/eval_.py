@@ -18,30 +18,33 @@ KINDS = ("creddata", "manifest", "counts")
     type=click.Choice(KINDS),
     default="creddata",
     show_default=True,
-    help="Labels: CSV rows with lines (a file, or a folder of them), a JSON array of places, or counts a file.",
+    help="Format of LABELS: CSV with line numbers (file or folder), a JSON array of locations, or counts per file.",
 )
-@click.option("--root", metavar="DIR", help="Folder that labels' paths begin in: taken off findings' paths.")
-@click.option("--scan", metavar="DIR", help="Scan this folder of --root now, with --rules.")
-@click.option("--findings", multiple=True, metavar="FILE", help="What a scanner found, instead; may be given again.")
+@click.option("--root", metavar="DIR", help="Folder that label paths are relative to; stripped from finding paths.")
+@click.option("--scan", metavar="DIR", help="Scan this folder under --root, using --rules.")
+@click.option("--findings", multiple=True, metavar="FILE", help="Evaluate a scanner's report instead. Repeatable.")
 @click.option("--rules", metavar="FILE", help="Rules for --scan; default: built in.")
+@click.option("--min-level", type=click.Choice(["low", "medium", "high"]), default="low", help="Ignore lower levels.")
 @click.option(
-    "--min-level", type=click.Choice(["low", "medium", "high"]), default="low", help="Leave out what is below."
+    "--view", type=click.Choice(["core", "all"]), default="core", show_default=True, help="Categories to count."
+)
+@click.option("--baseline", metavar="FILE", help="An earlier JSON report; exit with 1 if accuracy fell by 2 points.")
+@click.option(
+    "--interval-waives/--no-interval-waives",
+    default=True,
+    help="Pass if the earlier figure is within the confidence interval.",
 )
 @click.option(
-    "--view", type=click.Choice(["core", "all"]), default="core", show_default=True, help="Categories counted."
+    "--bootstrap", "rounds", type=click.IntRange(0, 100_000), default=1000, show_default=True, help="Bootstrap rounds."
 )
-@click.option("--baseline", metavar="FILE", help="An earlier JSON report: exit with 1 where accuracy fell by 2 points.")
-@click.option("--interval-waives/--no-interval-waives", default=True, help="Pass while the earlier figure is likely.")
-@click.option("--bootstrap", "rounds", type=click.IntRange(0, 100_000), default=1000, show_default=True, help="Rounds.")
 @click.option(
-    "-f", "--format", "fmt", type=click.Choice(["json", "table", "html"]), help="Default: table, but JSON with -o."
+    "-f", "--format", "fmt", type=click.Choice(["json", "table", "html"]), help="Default: table; json with -o."
 )
 @click.option("-o", "--output", metavar="FILE", help="Write to FILE.")
 def evaluate(**values: object) -> None:
-    """Measure how well findings agree with LABELS.
+    """Measure how well findings agree with LABELS. Reports give locations, never the text found there.
 
-    Exit code 0: measured, and not worse than --baseline; 1: worse; 2: bad usage. Reports name places, never what stands
-    there.
+    Exit codes: 0 measured, and no worse than --baseline; 1 worse; 2 bad usage.
     """
     from gossip.flows.evaluation import run_eval
 

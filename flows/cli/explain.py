@@ -13,12 +13,12 @@ from gossip.schemas.detection import Detection
 @click.command()
 @click.argument("places", nargs=-1, required=True, metavar="FILE[:LINE]...")
 @detection_options("explain")
-@click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), default="text", help="Of stdout.")
+@click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), default="text", help="Output format.")
 def explain(places: tuple[str, ...], fmt: str, **values: Any) -> None:
-    """Say why a LINE of FILE is a finding, or none: every match of a rule's pattern, and what each gate measured.
+    """Explain why a LINE of FILE is or is not a finding: each match of a rule's pattern, and what each gate measured.
 
-    Without a LINE, of all lines. A candidate ends at the gate that rejected it. Secrets are never shown, only their
-    first characters and their length. Exit code 0, or 2 for what cannot be read.
+    Without LINE, all lines are explained. A match is followed up to the gate that rejects it. Only the first characters
+    and the length of a secret are shown. Exit code 0, or 2 if a file cannot be read.
     """
     from gossip.flows.explain import run_explain
 

@@ -1,6 +1,6 @@
-"""Command lines of other scanners, put into ours. What has no counterpart is refused with what to do instead.
+"""Translates other scanners' command lines to `gossip scan`. Options with no equivalent are refused with advice.
 
-Their words are those of gitleaks 8 (`cmd/*.go`), trufflehog 3 (`main.go`) and detect-secrets 1 (`core/usage/*.py`).
+The names come from gitleaks 8 (`cmd/*.go`), trufflehog 3 (`main.go`) and detect-secrets 1 (`core/usage/*.py`).
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ from gossip.flows.process.stdio import say
 from gossip.schemas.errors import MisuseError
 
 Pair = tuple[str, str | None]
-"""An option and its value, None for a switch; a target is the value of no option, an empty text."""
+"""An option and its value (None for a flag). A target is the value of the option with the empty name."""
 
 
-def _each(table: Mapping[str, str]) -> Mapping[str, str]:
-    """A table by single words, of one whose keys are several."""
+def _per_word(table: Mapping[str, str]) -> Mapping[str, str]:
+    """Expand a table whose keys are space-separated words into one with a key per word."""
     return MappingProxyType({word: value for words, value in table.items() for word in words.split()})
 
 
-_SCANS = _each({"detect git": "", "dir directory file filesystem": "--no-git", "protect": "--staged", "stdin": "-"})
-"""Commands that are `gossip scan`, with the word that they add."""
-_ANSWERS = _each(
+_SCANS = _per_word({"detect git": "", "dir directory file filesystem": "--no-git", "protect": "--staged", "stdin": "-"})
+"""Commands that translate to `gossip scan`, each with the argument that it adds."""
+_COMMAND_ADVICE = _per_word(
     {
         "audit": "`gossip scan . --state ~/.gossip` keeps findings, and `gossip findings --state ~/.gossip` lists them",
         "docker": "scan the saved image: `docker save IMAGE | gossip scan -`",
@@ -34,7 +34,7 @@ _ANSWERS = _each(
         "s3": "name the bucket: `gossip scan s3://BUCKET`",
     }
 )
-_SWITCHES = _each(
+_SWITCHES = _per_word(
     {
         "--redact --no-banner --no-update --no-verification --no-verify --fail --fail-on-scan-errors --bare": "",
         "--no-color --no-colour --pre-commit": "",
@@ -43,8 +43,8 @@ _SWITCHES = _each(
         "--pipe": "-",
     }
 )
-"""Options without a value, and ours; none where Gossip does that anyway."""
-_RENAMED = _each(
+"""Flags and their Gossip equivalents; empty if that is already Gossip's behaviour."""
+_RENAMED = _per_word(
     {
         "-c": "--rules",
         "--concurrency --cores": "--jobs",
@@ -56,9 +56,9 @@ _RENAMED = _each(
 _VALUED = frozenset(
     (*_RENAMED, "--source", "-s", "--directory", "--exit-code", "--log-opts", "--log-level", "-l", "--max-decode-depth")
 )
-_REFUSED = _each(
+_REFUSED = _per_word(
     {
-        "--only-verified --results": "--verify asks the providers and lists what works first; with --state DIR, "
+        "--only-verified --results": "--verify checks secrets and lists working ones first; with --state DIR, "
         "`gossip findings --live` lists that alone",
         "--baseline-path -b --gitleaks-ignore-path": "take the file over with `gossip baseline import FILE`, then scan "
         "with --baseline .gossip-baseline",
@@ -77,17 +77,17 @@ _RANGE = re.compile(r"([^\s-]\S*?)\.\.(?:HEAD)?")
 
 
 def translated(args: list[str]) -> list[str]:
-    """The arguments of `gossip`; where they are another scanner's, ours, which are said. Raises MisuseError."""
-    # trufflehog takes switches in front of its command, too.
+    """Return the arguments for `gossip`; another scanner's are translated and echoed. Raises MisuseError."""
+    # trufflehog also accepts flags before its command.
     at = next((n for n, word in enumerate(args) if word not in {*_SWITCHES, "--json", "-v"}), 0)
     name, rest = "".join(args[at : at + 1]), args[:at] + args[at + 1 :]
     if name in {"version", "help"}:
         return [*rest, f"--{name}"]
-    if name in _ANSWERS:
-        raise MisuseError(f"{name} is no command here; {_ANSWERS[name]}")
+    if name in _COMMAND_ADVICE:
+        raise MisuseError(f"{name} is no command here; {_COMMAND_ADVICE[name]}")
     if name not in _SCANS and (name != "scan" or _FOREIGN.isdisjoint(word.partition("=")[0] for word in rest)):
         return args
-    given = list(_read(rest))
+    given = list(_parse(rest))
     names = {option for option, _ in given}
     if name == "scan" and _FOREIGN.isdisjoint(names):
         return args  # the word was the value of an option, or a target
@@ -100,7 +100,7 @@ def translated(args: list[str]) -> list[str]:
         raise MisuseError("--redact and --show-secrets exclude each other")
     if names & {"--no-color", "--no-colour"}:
         os.environ["NO_COLOR"] = "1"
-    ours = [_switch(_SCANS.get(name, "")), *(_ours(*pair) for pair in given)]
+    ours = [_switch(_SCANS.get(name, "")), *(_equivalent(*pair) for pair in given)]
     pairs = list(dict.fromkeys(pair for pair in ours if pair is not None))
     if name != "scan" or names & {"--report-path", "-r"}:
         pairs = _one_report(pairs)
@@ -109,8 +109,8 @@ def translated(args: list[str]) -> list[str]:
     return _words(pairs)
 
 
-def _read(args: list[str]) -> Iterator[Pair]:
-    """Options, ours and theirs, and targets. Raises MisuseError for an option that has no counterpart."""
+def _parse(args: list[str]) -> Iterator[Pair]:
+    """Parse Gossip's and foreign options, and targets. Raises MisuseError for an option with no equivalent."""
     from gossip.flows.cli.scan import scan
 
     flags = {word: getattr(param, "is_flag", True) for param in scan.params for word in param.opts}
@@ -143,8 +143,8 @@ def _switch(word: str) -> Pair | None:
     return ("", word) if word == "-" else (word, None) if word else None
 
 
-def _ours(option: str, value: str | None) -> Pair | None:
-    """Our form of an option; None where none is needed. Raises MisuseError for a value that has no counterpart."""
+def _equivalent(option: str, value: str | None) -> Pair | None:
+    """Return Gossip's form of an option, or None if none is needed. Raises MisuseError for an unsupported value."""
     if value is None:
         return _switch(_SWITCHES.get(option, option))
     if option in {"", "--source", "-s", "--directory"}:
@@ -166,8 +166,9 @@ def _ours(option: str, value: str | None) -> Pair | None:
 
 
 def _one_report(pairs: list[Pair]) -> list[Pair]:
-    """To gitleaks a format is that of the report; here it is that of stdout. Raises MisuseError where the name of the
-    report tells another one.
+    """Reconcile --format with --output: gitleaks applies the format to the report file, Gossip to stdout.
+
+    Raises MisuseError if the file's extension implies another format.
     """
     from gossip.connectors.report.display import shell_line
     from gossip.connectors.report.formats import FORMATS
@@ -190,7 +191,7 @@ def _words(pairs: list[Pair]) -> list[str]:
 
 
 def _shown(pairs: list[Pair]) -> str:
-    """The command without what may be a login."""
+    """Return the command line for display, without values that may hold credentials."""
     from gossip.flows.process.command_line import command
 
     words = _words([(option, "..." if option in _HIDDEN else value) for option, value in pairs])

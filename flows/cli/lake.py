@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from gossip.flows.cli.options import lake_argument
-from gossip.flows.run.lake_names import STORAGE_HELP, find_lake
+from gossip.flows.cli.options import lake_argument, storage_option
+from gossip.flows.run.lake_names import find_lake
 from gossip.schemas.detection import Detection
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
 
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
 @click.group()
 def lake() -> None:
-    """Upkeep of the lake in a state folder or at a URI; default: $GOSSIP_STATE."""
+    """Maintain the lake in a state folder or at a URI; default: $GOSSIP_STATE."""
 
 
 @lake.command()
 @lake_argument
-@click.option("--if-needed", is_flag=True, help="Leave tables with few files alone.")
-@click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+@click.option("--if-needed", is_flag=True, help="Skip tables that have few files.")
+@storage_option
 def compact(place: str, *, if_needed: bool, options: tuple[str, ...]) -> None:
-    """Merge small files into larger ones. Scans and queries may go on."""
+    """Merge small files into larger ones. Scans and queries may run meanwhile."""
     from gossip.connectors.lake.maintain import compact as run
 
     for done in run(find_lake(place, options), only_if_needed=if_needed):
@@ -36,11 +36,11 @@ def compact(place: str, *, if_needed: bool, options: tuple[str, ...]) -> None:
 @lake.command()
 @lake_argument
 @click.option("--retention-hours", type=click.IntRange(0), default=168, show_default=True, help="Keep younger files.")
-@click.option("--dry-run", is_flag=True, help="Only count.")
-@click.option("--force", is_flag=True, help="Allow less than 168 hours. No scan and no query may run.")
-@click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+@click.option("--dry-run", is_flag=True, help="Count the files; remove nothing.")
+@click.option("--force", is_flag=True, help="Allow less than 168 hours. No scan or query may be running.")
+@storage_option
 def vacuum(place: str, *, retention_hours: int, dry_run: bool, force: bool, options: tuple[str, ...]) -> None:
-    """Remove files that no table names any more."""
+    """Remove files that no table references any more."""
     from gossip.connectors.lake.maintain import vacuum as run
 
     removed = run(find_lake(place, options), retention_hours=retention_hours, dry_run=dry_run, force=force)
@@ -50,12 +50,12 @@ def vacuum(place: str, *, retention_hours: int, dry_run: bool, force: bool, opti
 
 @lake.command()
 @lake_argument
-@click.option("--rules", metavar="FILE", help="Rules that say what is like a secret; default: built in.")
-@click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+@click.option("--rules", metavar="FILE", help="Rules used to look for secrets in the tables; default: built in.")
+@storage_option
 def verify(place: str, rules: str | None, options: tuple[str, ...]) -> None:
-    """Prove that the tables agree and hold no secret.
+    """Check that the tables are consistent and contain no secret.
 
-    Exit code 0: they do; 1: they do not, and what is wrong is printed, with the ids of rows.
+    Exit codes: 0 all checks pass; 1 some fail, and are printed with the ids of the affected rows.
     """
     from gossip.connectors.lake.maintain import verify as run
 

@@ -23,46 +23,43 @@ from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
 
 COMMANDS = MappingProxyType(
     {
-        "baseline": (
-            "gossip.flows.cli.baseline:baseline",
-            "Keep known secrets in a file, so that scans leave them out.",
-        ),
-        "completion": ("gossip.flows.cli.shell:completion", "Print what makes a shell complete gossip."),
+        "baseline": ("gossip.flows.cli.baseline:baseline", "Record known secrets, so that scans ignore them."),
+        "completion": ("gossip.flows.cli.shell:completion", "Print a shell completion script."),
         "eval": ("gossip.flows.cli.eval_:evaluate", "Measure findings against labels."),
-        "explain": ("gossip.flows.cli.explain:explain", "Say why a line is a finding, or none."),
-        "findings": ("gossip.flows.cli.findings:findings", "List findings to act on, one a secret, and judge them."),
+        "explain": ("gossip.flows.cli.explain:explain", "Explain why a line is or is not a finding."),
+        "findings": ("gossip.flows.cli.findings:findings", "List, show and triage findings."),
         "hook": ("gossip.flows.cli.hook:hook", "Scan a commit or a push; Git runs it."),
-        "install-hook": ("gossip.flows.cli.hook:install_hook", "Make Git run Gossip before commits and pushes."),
+        "install-hook": ("gossip.flows.cli.hook:install_hook", "Install a hook that scans commits or pushes."),
         "lake": ("gossip.flows.cli.lake:lake", "Compact, vacuum and verify the lake."),
         "man": ("gossip.flows.cli.shell:man", "Print the manual page."),
-        "query": ("gossip.flows.cli.query:query", "Ask the lake in SQL."),
-        "report": ("gossip.flows.cli.report:report", "Make a page of the findings of a lake: one HTML file."),
+        "query": ("gossip.flows.cli.query:query", "Query the lake with SQL."),
+        "report": ("gossip.flows.cli.report:report", "Write the findings of a lake to one HTML file."),
         "rules": ("gossip.flows.cli.rules:rules", "List, show and check rules."),
         "scan": ("gossip.flows.cli.scan:scan", "Scan files, Git repositories or standard input, once."),
         "serve": ("gossip.flows.cli.serve:serve", "Show the findings of a lake in a browser, live."),
-        "status": ("gossip.flows.cli.state:status", "Show what a state folder remembers."),
+        "status": ("gossip.flows.cli.state:status", "Show the targets and progress recorded in a state folder."),
         "stream": ("gossip.flows.cli.stream:stream", "Scan the messages of a Kafka topic, until stopped."),
-        "unpark": ("gossip.flows.cli.state:unpark", "Let units be tried again that were given up on."),
-        "verify": ("gossip.flows.cli.verify:verify", "Ask the providers which secrets still work."),
+        "unpark": ("gossip.flows.cli.state:unpark", "Retry units that were parked after repeated failures."),
+        "verify": ("gossip.flows.cli.verify:verify", "Check with the providers which secrets still work."),
         "watch": ("gossip.flows.cli.watch:watch", "Follow targets for new commits and files, until stopped."),
     }
 )
-"""Command name -> (import path, one line for the list of commands), sorted by name."""
+"""Command name -> (import path, summary for the command list), sorted by name."""
 
 
 VARIABLE = "_GOSSIP_COMPLETE"
-"""Set by a shell that asks for completions; click's name for it."""
+"""Click's variable that a shell sets when it requests completions."""
 
 
 class LazyGroup(click.Group):
-    """Loads a command's module when that command is asked for."""
+    """Imports a command's module only when the command is used."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """All names, sorted."""
+        """Return the command names, sorted."""
         return list(COMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """The command of a name; its module is imported here."""
+        """Import and return the command called `cmd_name`."""
         if cmd_name not in COMMANDS:
             if ctx.resilient_parsing:
                 return None
@@ -76,11 +73,11 @@ class LazyGroup(click.Group):
         return command
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """As click does it, once a command line of another scanner was put into our words."""
+        """Parse the arguments, after translating another scanner's command line."""
         return super().parse_args(ctx, args if ctx.resilient_parsing else translated(args))
 
     def make_context(self, *args: Any, **extra: Any) -> click.Context:
-        """As click does it; here --help and --version are printed."""
+        """Build the context. --help and --version are printed here, so a closed pipe is handled."""
         with reader_may_leave():
             return super().make_context(*args, **extra)
 
@@ -90,7 +87,7 @@ class LazyGroup(click.Group):
             return super().invoke(ctx)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """The list of commands, from the table alone."""
+        """Write the command list from `COMMANDS`, without importing any command."""
         with formatter.section("Commands"):
             formatter.write_dl([(name, help_line) for name, (_, help_line) in COMMANDS.items()])
 
@@ -104,7 +101,7 @@ class LazyGroup(click.Group):
 def cli() -> None:
     """Find leaked secrets in things that keep changing.
 
-    Begin with `gossip scan .` in a repository. The commands of gitleaks and trufflehog are understood too.
+    Start with `gossip scan .` in a repository. The command lines of gitleaks and trufflehog are accepted too.
     """
 
 
@@ -114,7 +111,7 @@ def main() -> None:
     hold_streams()
     leave_no_core()
     end_by_signals()
-    atexit.register(gc.freeze)  # else Python looks for garbage in all that the system is about to take back
+    atexit.register(gc.freeze)  # skips a useless garbage collection at exit
     try:
         cli.main(prog_name="gossip", standalone_mode=True)
     except MisuseError as err:
@@ -129,22 +126,22 @@ def main() -> None:
         where = "" if debug else "; run again with --debug for where"
         fail(f"internal failure: {type(err).__name__}{where}", EXIT_INTERNAL, debug=debug)
     finally:
-        # Python prints what is raised while it ends, and goes on; all that was to be written is written.
+        # All output is written. During shutdown Python would only print an exception from a handler and continue.
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, signal.SIG_DFL)
 
 
 def end_by_signals() -> None:
-    """Let Ctrl-C and SIGTERM end this command, until a scan takes over.
+    """Exit with 128 + the signal on Ctrl-C and SIGTERM, until a scan installs its own handlers.
 
-    Click would answer Ctrl-C with exit code 1, which means findings.
+    Click would exit with 1 on Ctrl-C, which means findings.
     """
 
     def end(signum: int, _frame: object) -> None:
         raise SystemExit(128 + signum)
 
     def end_later(lost: sys.UnraisableHookArgs) -> None:
-        # In a callback, as those of imports, Python drops what is raised and goes on: the signal has to come again.
+        # Python discards exceptions raised in callbacks, such as those of imports, so send the signal again.
         for number in numbers:
             if isinstance(lost.exc_value, SystemExit) and lost.exc_value.code == 128 + number:
                 Timer(0.01, os.kill, (os.getpid(), number)).start()
@@ -158,7 +155,7 @@ def end_by_signals() -> None:
 
 
 def leave_no_core() -> None:
-    """Let no crash write this process's memory to disk: it holds what is scanned, and Python cannot erase it."""
+    """Disable core dumps: the process's memory holds scanned content, and Python cannot erase it."""
     with suppress(ImportError, OSError, ValueError):
         import resource
 
@@ -166,7 +163,7 @@ def leave_no_core() -> None:
 
 
 def fail(err: object, code: int, *, debug: bool = False) -> None:
-    """Say one line on stderr and exit."""
+    """Print one line on stderr and exit with `code`."""
     from gossip.connectors.report.display import visible
 
     if debug:

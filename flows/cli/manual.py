@@ -1,4 +1,4 @@
-"""The manual page: what the commands say of themselves, as roff."""
+"""The manual page: the commands' help texts, formatted as roff."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import gossip
 from gossip.flows.cli.main import cli
 
 EXIT_CODES = (
-    ("0", "Complete and clean; or the reader of standard output left."),
+    ("0", "Complete and clean, or standard output was closed by its reader."),
     ("1", "Complete, with findings."),
     ("2", "Bad usage or configuration."),
     ("3", "Incomplete: something could not be scanned, and the summary names it."),
@@ -20,16 +20,16 @@ EXIT_CODES = (
 )
 ENVIRONMENT = (
     ("GOSSIP_CACHE_DIR", "Where compiled rules are kept; default: gossip in the user's cache folder."),
-    ("GOSSIP_GIT_TOKEN, GOSSIP_GIT_USER, GOSSIP_GIT_SSH_KEY", "Logins for repositories on a server."),
-    ("GOSSIP_NATIVE", "0: run in Python what is also written in C; slower, with equal results."),
-    ("GOSSIP_STATE", "The state folder of commands that are given none."),
-    ("GOSSIP_STORE_PATIENCE", "Seconds for which a store that gives no answer is waited for; default: 180."),
+    ("GOSSIP_GIT_TOKEN, GOSSIP_GIT_USER, GOSSIP_GIT_SSH_KEY", "Credentials for remote repositories."),
+    ("GOSSIP_NATIVE", "0: use the Python versions of the C extensions; slower, with equal results."),
+    ("GOSSIP_STATE", "The default state folder."),
+    ("GOSSIP_STORE_PATIENCE", "Seconds to keep retrying a store that does not respond; default: 180."),
     ("NO_COLOR", "If set, nothing is coloured."),
 )
 
 
 def page() -> str:
-    """The whole page, with a line end after each line."""
+    """Return the whole manual page."""
     lines = [
         f'.TH GOSSIP 1 "" "gossip {escaped(gossip.__version__)}" "User Commands"',
         ".SH NAME",
@@ -58,13 +58,13 @@ def _command(name: str, context: click.Context) -> list[str]:
     lines += _prose(command.help or "")
     for param in command.params:
         record = None if getattr(param, "hidden", False) else param.get_help_record(context)
-        if record is not None and record[1]:  # what an argument is, the text above says
+        if record is not None and record[1]:  # arguments are described in the text above
             lines += _table([record])
     return lines
 
 
 def _prose(text: str) -> list[str]:
-    r"""Paragraphs; those that click would leave as they are (`\b`) keep their lines."""
+    r"""Format help text as roff paragraphs. Those marked with click's `\b` keep their line breaks."""
     lines: list[str] = []
     for paragraph in re.split(r"\n\s*\n", cleandoc(text)):
         lines.append(".PP")
@@ -82,7 +82,7 @@ def _table(rows: list[tuple[str, str]] | tuple[tuple[str, str], ...]) -> list[st
 
 
 def escaped(text: str) -> str:
-    r"""Text that roff shows as it is.
+    r"""Escape `text` so that roff shows it literally.
 
     >>> escaped("-o a\\b"), escaped(".gitignore")
     ('\\-o a\\eb', '\\&.gitignore')

@@ -1,7 +1,4 @@
-"""Options that several commands have, and those that are made from the fields of settings.
-
-What commands that run until they are stopped have in common: metrics to ask for, and lines for machines.
-"""
+"""Options that several commands share, and click options built from the fields of settings classes."""
 
 from __future__ import annotations
 
@@ -11,7 +8,7 @@ from typing import Any
 
 import click
 
-from gossip.flows.run.lake_names import VARIABLE, usual_state
+from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE, usual_state
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Function, Option, options_of
@@ -27,12 +24,19 @@ def _expanded(_context: click.Context, _parameter: click.Parameter, given: str |
 state_option = click.option(
     "--state", metavar="DIR", required=True, envvar=VARIABLE, callback=_expanded, help=STATE_HELP
 )
-"""For commands that cannot do without a state."""
+"""`--state` for commands that require it."""
 lake_argument = click.argument("place", metavar="DIR|URI", envvar=VARIABLE, callback=_expanded)
+storage_option = click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+
+
+def lake_options(command: Function) -> Function:
+    """Add `--state` and `--lake`, either of which names the lake to read."""
+    command = click.option("--lake", "uri", metavar="URI", help="Lake: a folder or s3://, gs://, abfs://.")(command)
+    return click.option("--state", metavar="DIR", help=STATE_HELP)(command)
 
 
 def declared(options: Mapping[str, Option]) -> Callable[[Function], Function]:
-    """Give a command these options; their values come as keywords of the same names."""
+    """Return a decorator that adds `options` to a command, as keyword arguments with the same names."""
 
     def decorate(command: Function) -> Function:
         for name, one in reversed(tuple(options.items())):
@@ -44,24 +48,24 @@ def declared(options: Mapping[str, Option]) -> Callable[[Function], Function]:
 
 
 def detection_options(taker: str) -> Callable[[Function], Function]:
-    """Give a command the options of `Detection` that it takes."""
+    """Return a decorator that adds the `Detection` options that the command named `taker` accepts."""
     return declared(options_of(Detection, taker))
 
 
 def permit_options(command: Function) -> Function:
-    """Give a command that has `--verify` the options of `Permits`."""
+    """Add the options of `Permits` to a command that has `--verify`."""
     return declared(options_of(Permits))(command)
 
 
 def refuse_idle_permits(permits: Permits, *, verify: bool) -> None:
-    """Raise MisuseError for an option that says how to ask, where nobody is asked."""
+    """Raise MisuseError if a verification option is given without `--verify`."""
     for name, one in options_of(Permits).items():
         if not verify and getattr(permits, name) != one.default:
-            raise MisuseError(f"{one.flags} is for asking providers: give --verify too")
+            raise MisuseError(f"{one.flags} is for verification: give --verify too")
 
 
 def _kind(one: Option) -> dict[str, Any]:
-    """What click has to know of an option's values."""
+    """Return the click arguments for an option's type and default."""
     if isinstance(one.default, bool):
         return {"is_flag": True, "default": one.default}
     if isinstance(one.default, tuple):
@@ -75,10 +79,10 @@ def service_options(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add `--metrics` and `--log-format`."""
     for option in (
         click.option(
-            "--log-format", type=click.Choice(["text", "json"]), default="text", help="Of the lines on stderr."
+            "--log-format", type=click.Choice(["text", "json"]), default="text", help="Format of the log on stderr."
         ),
         click.option(
-            "--metrics", metavar="HOST:PORT", help="Serve /metrics, /healthz, /readyz; no HOST: this machine alone."
+            "--metrics", metavar="HOST:PORT", help="Serve /metrics, /healthz, /readyz; default HOST: loopback."
         ),
     ):
         command = option(command)
@@ -86,7 +90,7 @@ def service_options(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def logged(run: Callable[[], int], log_format: str, *, debug: bool) -> int:
-    """The exit code of a run. With JSON logs an error becomes a JSON line and a code; otherwise it is raised."""
+    """Call `run` and return its exit code. With JSON logs, a GossipError is logged instead of raised."""
     from gossip.flows.service.log import log, log_as_json
     from gossip.schemas.errors import GossipError, MisuseError
     from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE

@@ -4,24 +4,22 @@ from __future__ import annotations
 
 import click
 
-from gossip.flows.cli.options import STATE_HELP
-from gossip.flows.run.lake_names import STORAGE_HELP
+from gossip.flows.cli.options import lake_options, storage_option
 
 
 @click.command()
-@click.option("--state", metavar="DIR", help=STATE_HELP)
-@click.option("--lake", "uri", metavar="URI", help="Lake: a folder or s3://, gs://, abfs://.")
-@click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only about these targets.")
-@click.option("--rules", "rules_file", metavar="FILE", help="Rules that say how to rotate; default: built in.")
+@lake_options
+@click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only findings in these targets.")
+@click.option("--rules", "rules_file", metavar="FILE", help="Rules with rotation advice; default: built in.")
 @click.option(
-    "-o", "--output", metavar="FILE", default="gossip-report.html", show_default=True, help="Where to; `-` is stdout."
+    "-o", "--output", metavar="FILE", default="gossip-report.html", show_default=True, help="File, or - for stdout."
 )
-@click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+@storage_option
 def report(**values: object) -> None:
-    """Make a page of the findings of a lake: one HTML file that needs no network.
+    """Write the findings of a lake to one self-contained HTML file.
 
-    It has totals, charts, what was not scanned, and a table of all findings to search, filter and sort. Secrets are
-    shown by at most their first four characters. Charts need the extra `report`.
+    It has totals, charts, what was not scanned, and a table of all findings to search, filter and sort. At most the
+    first four characters of a secret are shown. Charts need the `report` extra.
     """
     from gossip.flows.findings.page import write_report
 

@@ -21,11 +21,11 @@ def rules() -> None:
 
 @rules.command("list")
 @_FILE
-@click.option("--tag", "tags", multiple=True, metavar="NAME", help="Only rules with this tag; all of several.")
+@click.option("--tag", "tags", multiple=True, metavar="NAME", help="Only rules with this tag; if repeated, with all.")
 @click.option("--level", type=click.Choice(["low", "medium", "high"]), help="Only rules of this level.")
-@click.option("--json", "as_json", is_flag=True, help="One JSON object a line.")
+@click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
 def list_rules(path: str | None, tags: tuple[str, ...], level: str | None, as_json: bool) -> None:  # noqa: FBT001
-    """One line a rule: id, confidence, description."""
+    """List the rules, one per line: id, confidence, description."""
     from gossip.connectors.report.display import json_utf8, visible
     from gossip.connectors.report.terminal import columns_of, wrapped
 
@@ -38,8 +38,8 @@ def list_rules(path: str | None, tags: tuple[str, ...], level: str | None, as_js
             record |= {"level": _level(rule), "severity": rule.severity, "tags": rule.tags}
             click.echo(json_utf8(record))
         else:
-            worth = "-" if rule.confidence is None else rule.confidence
-            line = f"{visible(rule.id)}\t{worth}\t{visible(rule.description)}"
+            confidence = "-" if rule.confidence is None else rule.confidence
+            line = f"{visible(rule.id)}\t{confidence}\t{visible(rule.description)}"
             click.echo(line if columns is None else wrapped(line.replace("\t", "  "), columns, 4))
 
 
@@ -47,7 +47,7 @@ def list_rules(path: str | None, tags: tuple[str, ...], level: str | None, as_js
 @click.argument("rule_id")
 @_FILE
 def show(rule_id: str, path: str | None) -> None:
-    """Everything about one rule, as JSON."""
+    """Print the full definition of one rule as JSON."""
     import json
     from dataclasses import asdict
 
@@ -69,7 +69,7 @@ def show(rule_id: str, path: str | None) -> None:
 @click.argument("file", metavar="[FILE|-]", default="-")
 @_FILE
 def test(file: str, path: str | None) -> None:
-    """What each rule says about a text: line, rule, and `found` or the gate that rejects it. Shows no text."""
+    """Try the rules on a text. Prints line, rule, confidence, and `found` or the rejecting gate; never the text."""
     from pathlib import Path
 
     from gossip.connectors.report.display import visible
@@ -85,8 +85,8 @@ def test(file: str, path: str | None) -> None:
     detector = build_detector(scan_config([os.curdir], rules=path))
     trials = try_rules(detector, data, b"" if file == "-" else file.encode("utf-8", "surrogateescape"))
     for trial in trials:
-        worth = "-" if trial.confidence is None else trial.confidence
-        click.echo(f"{trial.line}\t{visible(trial.rule)}\t{worth}\t{trial.verdict}")
+        confidence = "-" if trial.confidence is None else trial.confidence
+        click.echo(f"{trial.line}\t{visible(trial.rule)}\t{confidence}\t{trial.verdict}")
     if not trials:
         click.echo("no rule matches", err=True)
 
@@ -94,7 +94,7 @@ def test(file: str, path: str | None) -> None:
 @rules.command()
 @click.argument("path", metavar="[FILE]", required=False)
 def check(path: str | None) -> None:
-    """Read and compile every rule, try its examples, also those of its check, and name all that is wrong."""
+    """Load and compile every rule, run its examples and those of its check, and list all problems."""
     from pathlib import Path
 
     from gossip.connectors.report.display import visible

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 import click
 
-from gossip.flows.cli.options import STATE_HELP
-from gossip.flows.run.lake_names import STORAGE_HELP
+from gossip.flows.cli.options import lake_options, storage_option
 
 
 @click.command()
-@click.option("--state", metavar="DIR", help=STATE_HELP)
-@click.option("--lake", "uri", metavar="URI", help="Lake: a folder or s3://, gs://, abfs://.")
-@click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only about these targets.")
-@click.option("--rules", "rules_file", metavar="FILE", help="Rules that say how to rotate; default: built in.")
-@click.option("--listen", metavar="HOST:PORT", default="127.0.0.1:8480", show_default=True, help="Port 0: any.")
-@click.option("--token-file", metavar="FILE", help="Holds the password of the page; needed on other addresses.")
-@click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+@lake_options
+@click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only findings in these targets.")
+@click.option("--rules", "rules_file", metavar="FILE", help="Rules with rotation advice; default: built in.")
+@click.option(
+    "--listen", metavar="HOST:PORT", default="127.0.0.1:8480", show_default=True, help="Port 0: any free one."
+)
+@click.option("--token-file", metavar="FILE", help="File with the page's password; required except on loopback.")
+@storage_option
 def serve(**values: object) -> None:
-    """Show the page of `gossip report` in a browser, live, until stopped.
+    """Serve the page of `gossip report`, kept up to date, until stopped by SIGTERM or Ctrl-C.
 
-    It is made anew when the lake has changed, as by a `gossip watch` that runs. Nothing can be changed through it.
-    SIGTERM and Ctrl-C end it. Charts need the extra `report`.
+    The page is read-only. It is rebuilt when the lake changes, for example by a running `gossip watch`. Charts need the
+    `report` extra.
     """
     from gossip.flows.findings.page import serve_page
 

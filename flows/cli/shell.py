@@ -1,4 +1,4 @@
-"""`gossip completion` and `gossip man`: made from the table of commands and their options, written by nobody."""
+"""`gossip completion` and `gossip man`, both generated from the commands and their options."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ SHELLS = ("bash", "fish", "zsh")
 @click.command()
 @click.argument("shell", type=click.Choice(SHELLS), metavar="SHELL")
 def completion(shell: str) -> None:
-    """Print what makes SHELL (bash, zsh or fish) complete commands, options and files of gossip.
+    """Print the script that completes gossip's commands, options and files in SHELL (bash, zsh or fish).
 
     \b
     bash:  eval "$(gossip completion bash)"                   in ~/.bashrc
@@ -21,7 +21,7 @@ def completion(shell: str) -> None:
 
 
 def script(shell: str) -> str:
-    """The script for a shell: it runs `gossip` when somebody presses Tab."""
+    """Return the completion script for `shell`. It runs `gossip` when the user presses Tab."""
     from click.shell_completion import get_completion_class
 
     from gossip.flows.cli.main import VARIABLE, cli
@@ -32,9 +32,9 @@ def script(shell: str) -> str:
 
 
 @click.command()
-@click.option("-o", "--output", metavar="FILE", help="Write to FILE, as share/man/man1/gossip.1.")
+@click.option("-o", "--output", metavar="FILE", help="Write to FILE, such as share/man/man1/gossip.1.")
 def man(output: str | None) -> None:
-    """Print the manual page, in roff, as `man -l -` reads it."""
+    """Print the manual page in roff format; view it with `man -l -`."""
     from gossip.flows.cli.manual import page
 
     if output is None:

@@ -1,4 +1,4 @@
-"""`gossip status` and `gossip unpark`: what a state remembers of its targets, and what it has given up on."""
+"""`gossip status` and `gossip unpark`: show the progress recorded in a state, and retry parked units."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ import sys
 
 import click
 
-from gossip.flows.cli.options import STATE_HELP
-from gossip.flows.run.lake_names import STORAGE_HELP, lake_named, lake_words, storage_options, usual_state
+from gossip.flows.cli.options import STATE_HELP, storage_option
+from gossip.flows.run.lake_names import lake_named, lake_words, storage_options, usual_state
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Function
 
 
-def _place_options(command: Function) -> Function:
+def _state_options(command: Function) -> Function:
     for option in (
-        click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP),
-        click.option("--share", metavar="NAME", help="Of a scan or a watch on several machines."),
+        storage_option,
+        click.option("--share", metavar="NAME", help="Name of a shared scan or watch."),
         click.option("--lake", "uri", metavar="URI", help="With --share: its lake."),
         click.option("--state", metavar="DIR", help=STATE_HELP),
     ):
@@ -24,7 +24,7 @@ def _place_options(command: Function) -> Function:
 
 
 def _state(state: str | None, uri: str | None) -> str:
-    """The state folder of a command without a share. Raises MisuseError."""
+    """Return the state folder for a command without `--share`. Raises MisuseError."""
     if uri is not None:
         raise MisuseError("--lake is for a share: give --share NAME too, or --state DIR in its place")
     found = state or usual_state()
@@ -34,14 +34,20 @@ def _state(state: str | None, uri: str | None) -> str:
 
 
 @click.command()
-@_place_options
+@_state_options
 @click.option(
-    "-f", "--format", "fmt", type=click.Choice(["text", "json"]), default="text", show_default=True, help="Of stdout."
+    "-f",
+    "--format",
+    "fmt",
+    type=click.Choice(["text", "json"]),
+    default="text",
+    show_default=True,
+    help="Output format.",
 )
 def status(state: str | None, uri: str | None, share: str | None, fmt: str, options: tuple[str, ...]) -> None:
-    """Show what a state remembers: targets, shards, units done, failed and parked, and the last run.
+    """Show what a state records: targets, shards, units (done, failed and parked), and the last run.
 
-    With --share: the machines and their rates, the shards that are free, held and done, and what is parked.
+    With --share: the machines and their rates, the shards (free, held and done), and what is parked.
     """
     from gossip.connectors.report.display import json_utf8
     from gossip.connectors.report.terminal import columns_of, wrapped
@@ -65,14 +71,14 @@ def status(state: str | None, uri: str | None, share: str | None, fmt: str, opti
 
 @click.command()
 @click.argument("units", nargs=-1, metavar="[UNIT...]")
-@_place_options
+@_state_options
 def unpark(
     units: tuple[str, ...], state: str | None, uri: str | None, share: str | None, options: tuple[str, ...]
 ) -> None:
-    """Let the next scan, or the watch that runs, try parked units again: those named, or all.
+    """Make the next scan, or a running watch, retry parked units: the named ones, or all.
 
-    A unit is parked when it could not be scanned in full three times. `gossip status` lists parked units. In a share,
-    whole targets are parked too, and are named here in the same way.
+    A unit is parked after three failures to scan it in full. `gossip status` lists parked units. With --share, whole
+    targets can be parked too, and are named in the same way.
     """
     from gossip.connectors.lake.status import parked_units
     from gossip.connectors.state import folder

@@ -15,12 +15,12 @@ from gossip.schemas.options import options_of
 @state_option
 @declared(options_of(VerifyOptions))
 def verify(**values: object) -> None:
-    """Ask the providers which secrets of a state still work. This sends the secrets to them.
+    """Check with the providers which secrets of a state still work. This sends the secrets to them.
 
-    Each is read again from its place, and asked about once for all its places; again only when the answer is old.
-    Providers and owners may see the request. Begin with --dry-run, which sends nothing.
+    Each secret is read again from where it was found and verified once for all its occurrences, then not again until
+    the result expires. Providers and owners may see the request. Start with --dry-run, which sends nothing.
 
-    Exit code 0: none works; 1: some are live or limited; 2: bad usage; 3: some could not be asked about.
+    Exit codes: 0 none works; 1 some are live or limited; 2 bad usage; 3 some could not be verified.
     """
     from gossip.flows.verify.command import run_verify
 

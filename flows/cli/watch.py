@@ -16,22 +16,22 @@ from gossip.flows.watch.options import WatchOptions
 @state_option
 @click.option("--lake", metavar="URI", help="Where findings are kept; default: DIR/lake.")
 @click.option("--storage-option", "storage_options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
-@click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes; default: one a CPU.")
+@click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes; default: one per CPU.")
 @click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), help="Format of stdout.")
 @click.option("-o", "--output", "outputs", multiple=True, metavar="FILE", help="Write to FILE (.jsonl, .txt) too.")
-@click.option("--tenant-key-file", metavar="FILE", help="32 bytes, or 64 hex digits, that key the secret hashes.")
-@click.option("--verify", is_flag=True, help="Send new secrets to their providers, to ask which work: gossip verify.")
-@click.option("--verify-every", metavar="TIME", help="How often to look for answers that are old; default: 10m.")
+@click.option("--tenant-key-file", metavar="FILE", help="Key of the secret hashes: 32 bytes, or 64 hex digits.")
+@click.option("--verify", is_flag=True, help="Send new secrets to their providers to check if they work.")
+@click.option("--verify-every", metavar="TIME", help="How often to look for expired results; default: 10m.")
 @permit_options
 @service_options
-@click.option("-q", "--quiet", is_flag=True, help="Only problems on stderr.")
-@click.option("--debug", is_flag=True, help="Where errors come from.")
+@click.option("-q", "--quiet", is_flag=True, help="Print only problems on stderr.")
+@click.option("--debug", is_flag=True, help="Show tracebacks of errors.")
 def watch(**values: object) -> None:
-    """Follow the targets that the file CONFIG names, until stopped.
+    """Follow the targets listed in the file CONFIG, until stopped.
 
-    New commits and changed files are scanned as they come; findings go to stdout once they are in the lake. The file
-    and its rules are loaded again when they change. SIGTERM and Ctrl-C end it after what is under way was committed; it
-    may also be killed, and goes on where it was.
+    New commits and changed files are scanned as they appear; findings go to stdout once they are in the lake. CONFIG
+    and its rules are reloaded when they change. SIGTERM and Ctrl-C stop the watch after the work in progress is
+    committed. If it is killed, it resumes where it left off.
     """
     from gossip.flows.watch.command import run_watch
 

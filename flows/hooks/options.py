@@ -1,4 +1,4 @@
-"""The options of `gossip hook` and `gossip install-hook`, as typed."""
+"""The options of `gossip hook` and `gossip install-hook`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from gossip.schemas.detection import Detection
 
 @dataclass(frozen=True)
 class HookOptions(Detection):
-    """One field an option; see `gossip hook --help`."""
+    """One field per option; see `gossip hook --help`."""
 
     tenant_key_file: str | None = None
     baseline: str | None = None

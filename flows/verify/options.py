@@ -1,4 +1,4 @@
-"""The options of `gossip verify`: each is declared here, or in `Permits`."""
+"""The options of `gossip verify`, with their flags and help texts. `Permits` declares the rest."""
 
 from __future__ import annotations
 
@@ -11,30 +11,30 @@ from gossip.schemas.permits import Permits
 
 @dataclass(frozen=True)
 class VerifyOptions(Permits):
-    """The command line, as typed."""
+    """The parsed command line of `gossip verify`."""
 
     state: str
-    dry_run: bool = option(False, "--dry-run", "Only list whom it would ask, and about how many secrets.")
+    dry_run: bool = option(False, "--dry-run", "List the hosts that would be contacted; send nothing.")
     rule_globs: tuple[str, ...] = option((), "--rule", "Only findings of these rules.", metavar="GLOB")
     targets: tuple[str, ...] = option((), "--target", "Only findings in these targets.", metavar="GLOB")
     secrets: tuple[str, ...] = option(
         (),
         "--secret --finding",
-        "Only this one, whatever its status and level: its hash, or a finding's id.",
+        "Only the secret with this hash or finding id, whatever its status and level.",
         metavar="HASH",
     )
-    again: bool = option(False, "--again", "Ask although the last answer still holds.")
-    rules: str | None = option(None, "--rules", "Rules with their checks; default: built in.", metavar="FILE")
-    fmt: str | None = option(None, "-f --format", "Of stdout: table, jsonl. Default: a table on a terminal.")
-    everything: bool = option(False, "--all", "List all secrets, not the first 20.")
-    to: str | None = option(None, "--to", "Send each answer to this topic too, kafka://host/topic.", metavar="URL")
+    again: bool = option(False, "--again", "Verify even if the last result has not expired.")
+    rules: str | None = option(None, "--rules", "Rule file with the checks; default: built in.", metavar="FILE")
+    fmt: str | None = option(None, "-f --format", "Format of stdout: table (default on a terminal) or jsonl.")
+    everything: bool = option(False, "--all", "List all secrets, not just the first 20.")
+    to: str | None = option(None, "--to", "Also send each result to this topic, kafka://host/topic.", metavar="URL")
     kafka_options: tuple[str, ...] = option(
-        (), "--kafka-option", "TLS, users: docs/use/stream.md.", metavar="KEY=VALUE"
+        (), "--kafka-option", "TLS, login: docs/use/stream.md.", metavar="KEY=VALUE"
     )
     storage_options: tuple[str, ...] = option((), "--storage-option", STORAGE_HELP, metavar="KEY=VALUE")
     tenant_key_file: str | None = option(
-        None, "--tenant-key-file", "The key that the scan had, if it was given one.", metavar="FILE"
+        None, "--tenant-key-file", "The key file that the scan was given, if any.", metavar="FILE"
     )
     exit_zero: bool = option(False, "--exit-zero", "Exit with 0, not 1, when secrets work.")
     quiet: bool = option(False, "-q --quiet", "No progress and no summary.")
-    debug: bool = option(False, "--debug", "Where errors come from.")
+    debug: bool = option(False, "--debug", "Show tracebacks of errors.")

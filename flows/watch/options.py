@@ -1,4 +1,4 @@
-"""The options of `gossip watch`, as typed."""
+"""The options of `gossip watch`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gossip.schemas.permits import Permits
 
 @dataclass(frozen=True)
 class WatchOptions(Permits, ServiceOptions):
-    """One field an option; see `gossip watch --help`."""
+    """One field per option; see `gossip watch --help`."""
 
     config: str
     state: str

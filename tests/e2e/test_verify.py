@@ -312,7 +312,7 @@ def test_a_lake_that_cannot_be_written_is_found_out_first(desk: Desk, provider: 
         (("verify", "--state", "state", "-f", "sarif"), "--format sarif: must be table or jsonl"),
         (
             ("scan", "tree", "--endpoint", "*=http://127.0.0.1:1"),
-            "--endpoint is for asking providers: give --verify too",
+            "--endpoint is for verification: give --verify too",
         ),
         (("scan", "tree", "--verify", "--rate", "fast"), "--rate fast: give requests a second"),
         (("scan", "tree", "--verify", "--share", "a", "--lake", "lake"), "--share and --verify exclude each other"),
