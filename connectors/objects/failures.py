@@ -13,17 +13,14 @@ import errno
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC
-from email.utils import parsedate_to_datetime
 from typing import Any, NamedTuple, TypeVar
 
+from gossip.engine.retry import retry_after
 from gossip.schemas.errors import GossipError, PermanentError, RetryableError
 
 _CODE = re.compile(r"[A-Za-z0-9_.-]{1,64}")
 _CHAIN_MAX = 8
-_WAIT_SECONDS_MAX = 1e6
 
 T = TypeVar("T")
 
@@ -58,36 +55,13 @@ def traces_of(err: BaseException) -> Traces:
 
 
 def seconds_asked(headers: Mapping[str, str]) -> float | None:
-    """How long a server wants to be left alone. A time is held against the server's own clock.
-
-    >>> seconds_asked({"retry-after": "7"}), seconds_asked({"retry-after": "soon"})
-    (7.0, None)
-    >>> seconds_asked({"retry-after": "Wed, 21 Oct 2026 07:28:30 GMT", "date": "Wed, 21 Oct 2026 07:28:00 GMT"})
-    30.0
-    """
-    now = _moment(headers.get("date", "")) or time.time()
-    after, reset = headers.get("retry-after", "").strip(), headers.get("x-ratelimit-reset", "")
-    if after.isdecimal():
-        seconds = float(after)
-    elif (moment := _moment(after)) is not None:
-        seconds = moment - now
-    elif headers.get("x-ratelimit-remaining") == "0" and reset.isdecimal():
-        seconds = float(reset) - now
-    else:
-        return None
-    return max(0.0, min(seconds, _WAIT_SECONDS_MAX))
+    """Seconds that a response, just received, tells us to wait; None if it does not say."""
+    return retry_after(headers, time.time())
 
 
 def lowered(headers: Any) -> dict[str, str]:
     """Headers of any library, by names in small letters."""
     return {str(name).lower(): str(value) for name, value in headers.items()}
-
-
-def _moment(text: str) -> float | None:
-    with suppress(ValueError, OverflowError):
-        found = parsedate_to_datetime(text)
-        return (found if found.tzinfo else found.replace(tzinfo=UTC)).timestamp()
-    return None
 
 
 def _is_tls(err: BaseException) -> bool:

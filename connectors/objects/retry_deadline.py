@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from gossip.connectors.objects.failures import Problem
+from gossip.engine.retry import Backoff
 from gossip.schemas.errors import MisuseError
 
 VARIABLE = "GOSSIP_STORE_PATIENCE"
@@ -46,8 +47,7 @@ class RetryPolicy:
 
     def wait(self, failures: int, asked: float | None, draw: float) -> float:
         """Seconds to wait after so many failures; `draw` is from 0 to 1, `asked` what the server wants at least."""
-        usual = min(self.base * 2 ** min(failures - 1, 64), self.cap)
-        return max(usual * (1 - self.jitter + 2 * self.jitter * draw), asked or 0.0)
+        return max(Backoff(self.base, self.cap, self.jitter).wait(failures, draw), asked or 0.0)
 
 
 def usual_policy() -> RetryPolicy:

@@ -7,12 +7,13 @@ under way, though it commits only every few seconds. Scans and watches hold anot
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
 from collections.abc import Callable, Iterator
+from io import FileIO
 
-from gossip.connectors.state.folder import explained, lock_file
+from gossip.connectors.locks import locked
+from gossip.connectors.state.folder import explained
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.live import CheckRow
 
@@ -22,9 +23,10 @@ _FILE = "asked.jsonl"
 class Asked:
     """The file, held by one run."""
 
-    def __init__(self, path: str, handle: int) -> None:
+    def __init__(self, path: str, file: FileIO) -> None:
         self._path = path
-        self._handle = handle
+        self._handle = file.fileno()
+        self._file = file
 
     def left(self) -> list[CheckRow]:
         """What earlier runs have left; not a line that a full disk has cut short."""
@@ -46,8 +48,8 @@ class Asked:
 
     def close(self) -> None:
         """Let go of the lock. A thread that nobody has waited for must not write to the next file of this number."""
-        handle, self._handle = self._handle, -1
-        os.close(handle)
+        self._handle = -1
+        self._file.close()
 
     def clear(self) -> None:
         """All is in the lake."""
@@ -57,12 +59,12 @@ class Asked:
 @contextlib.contextmanager
 def held_asked(folder: str, waiting: Callable[[], None]) -> Iterator[Asked]:
     """The file of a state folder, once no other run asks; `waiting` is called if one does. Raises MisuseError."""
+    path = os.path.join(folder, _FILE)
     with explained(folder):
-        handle = lock_file(folder, _FILE, os.O_APPEND)
-    with contextlib.closing(Asked(os.path.join(folder, _FILE), handle)) as asked:
         try:
-            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            file = locked(path, 0, permissions=0o644)
         except BlockingIOError:
             waiting()
-            fcntl.flock(handle, fcntl.LOCK_EX)
+            file = locked(path, permissions=0o644)
+    with contextlib.closing(Asked(path, file)) as asked:
         yield asked

@@ -20,12 +20,12 @@ import json
 import os
 import secrets
 import socket
-import time
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.location import LAKE_FOLDER, location
+from gossip.connectors.locks import locked
 from gossip.engine.identity import HASH_BYTES, tenant_key_id
 from gossip.schemas.config import parsed_key
 from gossip.schemas.credentials import without_credentials
@@ -104,10 +104,7 @@ def lake_of(folder: str, options: Mapping[str, str] | None = None) -> Location:
 
 def unpark(folder: str, attempts: Mapping[str, int]) -> None:
     """Forgive units their attempts so far. A run that goes on meanwhile need not know; a watch looks."""
-    import fcntl
-
-    with explained(folder), os.fdopen(lock_file(folder, _UNPARKED_LOCK), "wb") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with explained(folder), locked(os.path.join(folder, _UNPARKED_LOCK), permissions=0o644):
         _write(folder, _UNPARKED, json.dumps({**(_read_json(folder, _UNPARKED) or {}), **attempts}).encode(), 0o644)
 
 
@@ -139,43 +136,27 @@ def held(folder: str) -> Iterator[None]:
     The system lets go of it when the last of them is gone, however they ended, so a lock is never stale. MisuseError
     where others hold it.
     """
-    try:
-        import fcntl
-    except ImportError as err:
-        raise MisuseError("--state needs file locks as Linux and macOS have them") from err
+    path = os.path.join(folder, _LOCK)
     with explained(folder):
         Path(folder).mkdir(mode=0o700, parents=True, exist_ok=True)
-        handle = lock_file(folder, _LOCK)
-    try:
-        deadline = time.monotonic() + LOCK_WAIT_SECONDS
-        while True:
-            try:
-                fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError as err:
-                owner = _owner(handle)
-                if _lives(owner) or time.monotonic() > deadline:
-                    raise MisuseError(f"{folder}: in use by {_named(owner)}; wait for it to end, or stop it") from err
-                time.sleep(0.02)
-            except OSError as err:
-                why = err.strerror or str(err)
-                raise MisuseError(f"{folder}: cannot be locked: {why}; choose a folder on a local disk") from err
-            else:
-                break
-        os.ftruncate(handle, 0)
-        os.pwrite(handle, json.dumps({"pid": os.getpid(), "host": socket.gethostname()}).encode(), 0)
+        try:
+            lock = locked(path, LOCK_WAIT_SECONDS, give_up=lambda: _lives(_owner(path)), permissions=0o644)
+        except BlockingIOError as err:
+            raise MisuseError(f"{folder}: in use by {_named(_owner(path))}; wait for it to end, or stop it") from err
+        except OSError as err:
+            if err.filename:  # the file could not be opened
+                raise
+            raise MisuseError(f"{folder}: cannot be locked: {err.strerror}; choose a folder on a local disk") from err
+    with lock:
+        lock.truncate(0)
+        lock.write(json.dumps({"pid": os.getpid(), "host": socket.gethostname()}).encode())
         yield
-    finally:
-        os.close(handle)
 
 
-def lock_file(folder: str, name: str, flags: int = 0) -> int:
-    """A handle of a lock's file. A link there is refused: what it leads to would be written to."""
-    return os.open(os.path.join(folder, name), os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW | flags, 0o644)
-
-
-def _owner(handle: int) -> dict[str, Any]:
+def _owner(path: str) -> dict[str, Any]:
     try:
-        found = json.loads(os.pread(handle, _LOCK_BYTES_MAX, 0))
+        with open(path, "rb") as file:
+            found = json.loads(file.read(_LOCK_BYTES_MAX))
     except (OSError, ValueError):
         return {}
     return found if isinstance(found, dict) else {}

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping
-from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
+from datetime import datetime
 
+from gossip.engine.retry import Backoff, retry_after
 from gossip.schemas.live import WORKING, Said, unclear
 
 REFUSALS_MAX = 5
@@ -36,6 +36,7 @@ class Pace:
         self.rest = 0.0
         """Seconds for which later runs are to leave it alone, too."""
         self._interval = 1 / rate
+        self._backoff = Backoff(2 * self._interval, WAIT_SECONDS_MAX)
         self._last = self._not_before = -math.inf
         self._refusals = self._failures = 0
 
@@ -61,7 +62,7 @@ class Pace:
             self.closed, self.rest = "not reached", REST_SECONDS
             return unclear("barred", said.code)
         elif self._failures:
-            wait = self._interval * 2**self._failures if pause is None else pause
+            wait = self._backoff.wait(self._failures) if pause is None else pause
             self._not_before = now + min(wait, WAIT_SECONDS_MAX)
             if pause is not None and pause > WAIT_SECONDS_MAX:
                 self.closed, self.rest = "not reached", min(pause, REST_SECONDS_MAX)
@@ -71,18 +72,5 @@ class Pace:
 
 
 def pause_of(headers: Mapping[str, str], now: datetime) -> float | None:
-    """The seconds that an answer asks for: `Retry-After` in both forms (RFC 9110, 10.2.3), or the end of a used-up
-    quota in Unix time, as GitHub and Discord give it.
-    """
-    used_up = headers.get("x-ratelimit-remaining") == "0"
-    try:
-        if "retry-after" not in headers:
-            seconds = float(headers["x-ratelimit-reset"]) - now.timestamp() if used_up else math.nan
-        elif (said := headers["retry-after"].strip())[:1].isdecimal():
-            seconds = float(said)
-        else:
-            moment = parsedate_to_datetime(said)
-            seconds = (moment.replace(tzinfo=moment.tzinfo or UTC) - now).total_seconds()
-    except (KeyError, ValueError, OverflowError):
-        return None
-    return seconds if seconds > 0 else None
+    """Seconds that a provider tells us to wait; None if it names no time in the future, so that back-off applies."""
+    return retry_after(headers, now.timestamp()) or None

@@ -25,9 +25,9 @@ from bytewax.dataflow import Dataflow
 
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.connections import guarded
-from gossip.flows.process.errors import ClusterError, Interrupted, describe, interruptible, kind_of, root_cause
+from gossip.flows.process.errors import ClusterError, Interrupted, error_of, interruptible, root_cause
 from gossip.flows.process.tuning import leave_worker_alone, settle_heap
-from gossip.schemas.errors import GossipError, MisuseError, PermanentError
+from gossip.schemas.errors import GossipError
 from gossip.schemas.protocols import ResultWriter
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ class PipeWriter:
     def failed(self, err: BaseException) -> None:
         """Say at once what went wrong: the runtime hides it behind the panic of its own threads."""
         with contextlib.suppress(OSError):
-            self._pipe.send(("error", _error_message(err)))
+            self._pipe.send(("error", error_of(err)))
 
     def close(self) -> None:
         """The end is reported by the process, not by its writer."""
@@ -229,11 +229,6 @@ def _child_main(number: int, addresses: list[str], make_flow: FlowFactory, write
     cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
 
 
-def _error_message(err: BaseException) -> tuple[str, bool, str]:
-    """What a child says of its error: one line, whether it would happen again, and its kind."""
-    return describe(err), isinstance(root_cause(err), PermanentError | MisuseError), kind_of(err)
-
-
 def _follow(
     children: list[_Child],
     on_result: Callable[[Result], None],
@@ -262,18 +257,31 @@ def _follow(
                 if exit_report is not None:
                     exit_report.hear(value)
             else:
-                text, permanent, of_kind = value
-                raise ClusterError(_first_error(text, child, children), permanent=permanent, kind=of_kind)
+                raise _first_error(value, child, children)
 
 
-def _first_error(text: str, child: _Child, children: list[_Child]) -> str:
-    """The cause among several reports: a child that died takes the others down with errors of their own."""
-    for other in children if text.startswith((_PANIC, "RuntimeError")) else ():  # the latter while they connect
-        if other is not child and not other.ended:
+def _first_error(error: ClusterError, child: _Child, children: list[_Child]) -> ClusterError:
+    """The error that ended the cluster: a child that fails makes the runtime fail in the others, too."""
+    if str(error).startswith((_PANIC, "RuntimeError")):  # the latter while they connect
+        others = [other for other in children if other is not child and not other.ended]
+        for other in others:
             other.process.join(0.2)
             if (other.process.exitcode or 0) < 0:
-                return _death(other)
-    return f"worker process {children.index(child)} failed: {text}"
+                return ClusterError(_death(other))
+        causes = ((found, other) for other in others if (found := _unread_error(other)) and found.kind)
+        error, child = next(causes, (error, child))
+    text = f"worker process {children.index(child)} failed: {error}"
+    return ClusterError(text, permanent=error.permanent, kind=error.kind)
+
+
+def _unread_error(child: _Child) -> ClusterError | None:
+    """The error that waits in a child's pipe, if any. Results before it are dropped, as after every failure."""
+    deadline = time.monotonic() + _END_SECONDS
+    with contextlib.suppress(EOFError, OSError):
+        while child.pipe.poll() and time.monotonic() < deadline:
+            if isinstance(value := child.pipe.recv()[1], ClusterError):
+                return value
+    return None
 
 
 def _death(child: _Child) -> str:

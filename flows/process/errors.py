@@ -7,7 +7,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from gossip.schemas.errors import GossipError, Interruption, RetryableError
+from gossip.schemas.errors import GossipError, Interruption, is_permanent
 
 
 class ClusterError(GossipError):
@@ -39,17 +39,12 @@ def describe(err: BaseException) -> str:
 
 
 def error_of(err: BaseException) -> ClusterError:
-    """What a child tells its parent of an exception. All but a RetryableError would happen again."""
+    """An exception as a ClusterError, which a child process can send to its parent."""
     cause = root_cause(err)
     if isinstance(cause, ClusterError):
         return cause
-    return ClusterError(describe(err), permanent=not isinstance(cause, RetryableError), kind=kind_of(err))
-
-
-def kind_of(err: BaseException) -> str:
-    """The `kind` of a ClusterError for an exception."""
-    cause = root_cause(err)
-    return type(cause).__name__ if isinstance(cause, GossipError) else ""
+    kind = type(cause).__name__ if isinstance(cause, GossipError) else ""
+    return ClusterError(describe(cause), permanent=is_permanent(cause), kind=kind)
 
 
 def root_cause(err: BaseException) -> BaseException:

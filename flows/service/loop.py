@@ -7,12 +7,12 @@ not committed is done again, as after a crash.
 
 from __future__ import annotations
 
-import random
 import signal
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 
+from gossip.engine.retry import Backoff
 from gossip.flows.process.cluster import FlowFactory, run_cluster
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.service.endpoint import MetricsPage
@@ -20,12 +20,13 @@ from gossip.flows.service.journal import SharedReporter
 from gossip.flows.service.log import log
 from gossip.flows.service.metrics import Metrics
 from gossip.operators.rounds import Rounds
+from gossip.schemas.errors import is_permanent
 from gossip.schemas.protocols import Reporter
 from gossip.schemas.results import Result
 
 RESTARTS_MAX = 10
 """Failures in a row after which a watch or a stream gives up."""
-RESTART_SECONDS, RESTART_SECONDS_MAX = 1.0, 60.0
+RESTART_BACKOFF = Backoff(1.0, 60.0, 0.2)
 HEALTHY_SECONDS = 300.0
 """A cluster that lived so long did not fail in a row with the one before."""
 DRAIN_SECONDS = 8.0
@@ -75,7 +76,7 @@ class Service(ABC):
                 self.say("not everything that was under way was committed in time; the next start goes on with it")
             except ClusterError as err:
                 self.failures = 1 if time.monotonic() - began > HEALTHY_SECONDS else self.failures + 1
-                if err.permanent or self.failures > RESTARTS_MAX:
+                if is_permanent(err) or self.failures > RESTARTS_MAX:
                     raise
                 self._pause(err)
                 continue
@@ -132,8 +133,7 @@ class Service(ABC):
 
     def _pause(self, err: ClusterError) -> None:
         self.metrics.restarts += 1
-        wait = min(RESTART_SECONDS * 2 ** (self.failures - 1), RESTART_SECONDS_MAX)
-        wait *= random.uniform(0.8, 1.2)  # noqa: S311 - spreads load
+        wait = RESTART_BACKOFF.wait(self.failures)
         log(f"{err}; starting again in {wait:.0f} s; nothing is lost", "error", failures=self.failures)
         deadline = time.monotonic() + wait
         while self.stopped is None and time.monotonic() < deadline:

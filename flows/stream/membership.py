@@ -18,9 +18,8 @@ from gossip.connectors.kafka.group import REBALANCE_MS, ClosedGroupError
 from gossip.connectors.lake.location import LAKE_FOLDER, location
 from gossip.engine.identity import TAG_DISPLAY, derive, tenant_key_id
 from gossip.flows.process.child import end_child, run_in_child, start_child
-from gossip.flows.process.errors import ClusterError, describe
+from gossip.flows.process.errors import ClusterError, error_of
 from gossip.operators.shared import shared_counters
-from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -64,7 +63,7 @@ class _Messenger:
         if isinstance(err, ClosedGroupError):
             self._pipe.send(("closed", str(err)))
         else:
-            self._pipe.send(("failed", (describe(err), isinstance(err, PermanentError | MisuseError))))
+            self._pipe.send(("failed", error_of(err)))
 
 
 class Membership:
@@ -172,8 +171,7 @@ class Membership:
             self._end()
             self._member, self._moved = None, True
         else:
-            text, permanent = value
-            raise ClusterError(text, permanent=permanent)
+            raise value
 
 
 _DIGITS = 12

@@ -35,7 +35,7 @@ from gossip.connectors.kafka.lookout import Lookout
 from gossip.connectors.kafka.positions import PositionStore, read_version
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
-from gossip.flows.process.errors import ClusterError
+from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.process.tuning import set_slack
 from gossip.flows.run.report import RunReport
 from gossip.flows.service.journal import Journal
@@ -49,7 +49,7 @@ from gossip.operators.messages import PartitionJudge
 from gossip.operators.rounds import Rounds
 from gossip.operators.shared import shared_counters
 from gossip.operators.stream import Streaming, StreamSource, stream
-from gossip.schemas.errors import FencedError, GossipError, RetryableError
+from gossip.schemas.errors import FencedError, GossipError
 from gossip.schemas.stream import Stored, StreamResult
 
 if TYPE_CHECKING:
@@ -174,8 +174,6 @@ class StreamService(Service):
         self._deleted = False
         """The source was not there when it was last looked at."""
         self._membership = Membership(None if plan.once or plan.alone else self._member, self._say_of_topic)
-        self._fenced = shared_counters(1)
-        """A worker of the last cluster was overtaken."""
         self._share = _ALL
         """What was last said of this machine's partitions."""
         self.report = RunReport(plan.config, self.reporters, detector.rule_set)
@@ -234,7 +232,6 @@ class StreamService(Service):
     def cluster(self) -> bool:
         """Run a cluster on this machine's partitions. One that ends because they or a topic changed is not the last."""
         membership, stays = self._membership, False
-        self._fenced[0] = 0
         try:
             mine = self._await_partitions()
             if not mine:
@@ -243,7 +240,7 @@ class StreamService(Service):
                 again = self._run(mine)
             stays = membership.moved()
         except ClusterError as err:
-            if not (self._fenced[0] and membership.joins):
+            if not (err.kind == FencedError.__name__ and membership.joins):
                 raise
             again = stays = self.stopped is not None or membership.guessed or membership.moved(FENCED_SECONDS)
             if not stays:  # by one that is not in the group
@@ -297,12 +294,11 @@ class StreamService(Service):
 
         def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
             settle_stream()
-            failed = partial(self._failed, writer())
             lookout = Lookout(plan.route.client, [plan.route.source, *plan.route.outputs])
             if number == 0:
                 self._changes.follow(lookout, rounds)
             channel = partial(KafkaChannel, replace(plan.route, confirm=lookout.confirm))
-            streaming = Streaming(mine, rounds, channel, judge, failed, once=plan.once)
+            streaming = Streaming(mine, rounds, channel, judge, writer().failed, once=plan.once)
             streaming.took = partial(commits.add, number)
             return build_flow(streaming, writer)
 
@@ -325,12 +321,6 @@ class StreamService(Service):
             if self._keeper is not None:
                 self._keeper.close()
         return rounds.stopping
-
-    def _failed(self, writer: ResultWriter, err: BaseException) -> None:
-        """In a worker."""
-        if isinstance(err, FencedError):
-            self._fenced[0] = 1
-        writer.failed(err)
 
     def _renew(self) -> None:
         """Look at the topics again, and say what has changed. Raises ClusterError."""
@@ -376,4 +366,4 @@ def _as_failure() -> Iterator[None]:
     except NoTopicError as err:
         raise ClusterError(f"{err.address}: the topic was deleted; waiting for a new one of this name") from err
     except GossipError as err:
-        raise ClusterError(str(err), permanent=not isinstance(err, RetryableError)) from err
+        raise error_of(err) from err

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.lost import REASON
 from gossip.connectors.git.remote.urls import Remote, is_remote, parse_remote
+from gossip.connectors.locks import locked
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.units import Target
 
@@ -154,22 +155,10 @@ def temporary_folder() -> Iterator[str]:
     remove_abandoned()
     folder = tempfile.mkdtemp(prefix=_TEMPORARY)
     try:
-        with _held(folder):
+        with locked(os.path.join(folder, _LOCK)):
             yield folder
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-
-
-@contextmanager
-def _held(folder: str) -> Iterator[None]:
-    import fcntl
-
-    handle = os.open(os.path.join(folder, _LOCK), os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-    try:
-        fcntl.flock(handle, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(handle)
 
 
 def remove_abandoned() -> None:
@@ -177,15 +166,6 @@ def remove_abandoned() -> None:
     import shutil
     import tempfile
 
-    try:
-        import fcntl
-    except ImportError:
-        return
     for folder in Path(tempfile.gettempdir()).glob(f"{_TEMPORARY}*"):
-        with suppress(OSError):
-            handle = os.open(folder / _LOCK, os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW)
-            try:
-                fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                shutil.rmtree(folder, ignore_errors=True)
-            finally:
-                os.close(handle)
+        with suppress(OSError), locked(folder / _LOCK, 0, create=False):
+            shutil.rmtree(folder, ignore_errors=True)

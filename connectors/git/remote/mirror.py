@@ -20,7 +20,7 @@ import os
 import re
 import shutil
 import time
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -32,10 +32,13 @@ from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import DETACHED, RefSelection
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, heads, talking
+from gossip.connectors.locks import locked
+from gossip.engine.retry import Backoff
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
+    from io import FileIO
 
     from gossip.connectors.git.remote.client import Progress
     from gossip.connectors.git.remote.urls import Remote
@@ -106,8 +109,7 @@ LOCK_WAIT_SECONDS = 30.0
 """How long another process may hold the mirror before a refresh gives up."""
 ATTEMPTS_MAX = 3
 """Of a refresh, where the network fails."""
-PAUSE_SECONDS = 0.5
-"""Before the second attempt; twice as long before the third."""
+BACKOFF = Backoff(0.5, 1.0)
 REFSPECS_MAX = 512
 """Refs that are named one by one in a fetch: each is compared with each that the server has."""
 _NAME_CHARS_MAX = 60
@@ -164,7 +166,7 @@ class Mirror:
                 except RetryableError:
                     if attempt == ATTEMPTS_MAX or self._cancelled():
                         raise
-                    time.sleep(PAUSE_SECONDS * attempt)
+                    time.sleep(BACKOFF.wait(attempt))
         raise AssertionError("unreachable")
 
     def _refresh(self, repository: Any) -> bool:
@@ -255,33 +257,16 @@ class Mirror:
         for path in (Path(self.path) / "refs").rglob("*.lock"):
             path.unlink(missing_ok=True)
 
-    @contextmanager
-    def _held(self) -> Iterator[None]:
-        """Hold the mirror. The system lets go of it with the process, so a lock is never stale."""
-        try:
-            import fcntl
-        except ImportError as err:
-            raise MisuseError("remote repositories need file locks as Linux and macOS have them; clone it") from err
+    def _held(self) -> FileIO:
+        """Lock the mirror until the returned file is closed."""
         folder = os.path.dirname(self.path)
         try:
             os.makedirs(folder, mode=0o700, exist_ok=True)
-            handle = os.open(f"{self.path}.lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+            return locked(f"{self.path}.lock", LOCK_WAIT_SECONDS, give_up=self._cancelled)
+        except BlockingIOError as err:
+            raise RetryableError(f"{self.remote.name}: its mirror is in use by another process") from err
         except OSError as err:
             raise MisuseError(f"mirror folder {folder}: {err.strerror or err}") from err
-        try:
-            deadline = time.monotonic() + LOCK_WAIT_SECONDS
-            while True:
-                try:
-                    fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                except OSError as err:
-                    if time.monotonic() > deadline or self._cancelled():
-                        raise RetryableError(f"{self.remote.name}: its mirror is in use by another process") from err
-                    time.sleep(0.05)
-                else:
-                    break
-            yield
-        finally:
-            os.close(handle)
 
 
 def _name_origin(repository: Any, url: str) -> None:

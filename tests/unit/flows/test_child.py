@@ -65,7 +65,7 @@ for work in (int, lambda: fail(RetryableError("later")), lambda: fail(PermanentE
     try:
         print(run_in_child(work))
     except ClusterError as err:
-        print(err, err.lasting)
+        print(err, err.permanent)
 """
     assert run(code) == (0, "0\nlater False\nnever True\na process beside ended with status 7 False\n")
 

@@ -18,6 +18,7 @@ from gossip.connectors.git.remote import mirror as module
 from gossip.connectors.git.remote.client import FetchLimits, remote_tips
 from gossip.connectors.git.remote.mirror import DETACHED, Mirror, mirror_name
 from gossip.connectors.git.remote.urls import parse_remote
+from gossip.engine.retry import Backoff
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from tests.support.gitserver import GitServer, Trouble
 from tests.support.repo_base import RepoWriter
@@ -37,7 +38,7 @@ def origin(tmp_path: Path) -> RepoWriter:
 @pytest.fixture
 def server(tmp_path: Path, origin: RepoWriter, monkeypatch: pytest.MonkeyPatch) -> Iterator[GitServer]:
     """Serves it; no login comes from the environment, and nobody waits."""
-    monkeypatch.setattr(module, "PAUSE_SECONDS", 0.0)
+    monkeypatch.setattr(module, "BACKOFF", Backoff(0, 0))
     for name in [*os.environ]:
         if name.endswith("_TOKEN") or name == "PATH":
             monkeypatch.delenv(name)

@@ -179,6 +179,7 @@ def test_a_pause_is_kept_and_a_long_one_left_to_the_next_run() -> None:
         ({"retry-after": "Thursday, 01-Jan-26 00:01:00 GMT"}, 60),
         ({"retry-after": "Thu Jan  1 00:01:00 2026"}, 60),
         ({"retry-after": "Wed, 31 Dec 2025 00:00:00 GMT"}, None),
+        ({"retry-after": "Wed, 31 Dec 2025 23:58:30 GMT", "date": "Wed, 31 Dec 2025 23:58:00 GMT"}, 30),
         ({"retry-after": "soon"}, None),
         ({"retry-after": "-1"}, None),
         ({"x-ratelimit-remaining": "0", "x-ratelimit-reset": f"{NOW.timestamp() + 90:.0f}"}, 90),

@@ -249,6 +249,7 @@ def test_a_server_says_when() -> None:
     assert Script()(_Web(503, {"Retry-After": "70"}), "x") == ("x", [70.0])
     assert Script()(_Boto(503, "SlowDown", {"retry-after": "2"}), "x") == ("x", [2.0])
     assert Script()(_Web(429, date), "x") == ("x", [30.0])
+    assert Script()(_Web(429, {"Retry-After": "1.5"}), "x") == ("x", [1.5])
     assert Script()(_Web(429, {"Retry-After": "nan"}), "x") == ("x", [0.05])
     assert Script(RetryPolicy(deadline=31))(_Web(503, {"Retry-After": "15"})) == (RetryableError, [15.0, 15.0])
 
