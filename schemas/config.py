@@ -1,4 +1,4 @@
-"""One run's settings, checked once at the edge and then handed to every worker as they are."""
+"""Settings of one run. They are validated once, at the entry point, and passed unchanged to every worker."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ class ScanConfig(Detection):
 
     targets: tuple[Target, ...]
     tenant_key: bytes = field(repr=False)
-    """32 bytes that key the secret hashes. Never shown."""
+    """Key of the secret hashes, 32 bytes. Never shown."""
     tenant: str = "default"
     cache_folder: str | None = None
-    """Where compiled rules are kept; None: nowhere."""
+    """Folder that caches compiled rules; None disables the cache."""
 
 
 def parsed_key(raw: bytes, where: str) -> bytes:
-    """A tenant key as files and the environment hold it: 64 hex digits, or 32 bytes. Raises MisuseError."""
+    """Parse a tenant key from a file or the environment: 64 hex digits or 32 raw bytes. Raises MisuseError."""
     text = raw.strip()
     if len(text) == 2 * _KEY_BYTES and not text.strip(b"0123456789abcdefABCDEF"):
         return bytes.fromhex(text.decode())

@@ -1,4 +1,4 @@
-"""Logins in the names of targets, which nobody else is to see."""
+"""Removes credentials from target names before they are shown or stored."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ _CREDENTIALS = re.compile(r"(?<=://)[^/@\s]*@")
 
 
 def without_credentials(text: str) -> str:
-    """A URL, or a text with URLs, without user names and passwords."""
+    """Return the text with the user name and password removed from every URL in it."""
     return _CREDENTIALS.sub("", text)

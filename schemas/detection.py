@@ -1,7 +1,7 @@
-"""How to detect: the one definition of the settings that all commands and the library share.
+"""Detection settings, defined once for all commands and the library.
 
-From a field here follow its option and help, its key in the file of a watch, its keyword of `Scanner` and `flow`, and
-its part in the policy. A field is part of the policy unless it says that it is not.
+Each field defines a command-line option with its help text, a key in a watch's configuration file, and a keyword of
+`Scanner` and `flow`. A field is part of the policy unless it has `in_policy=False`.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ from typing import Any, Literal, get_args
 from gossip.schemas.options import Option, option
 
 DecodeMode = Literal["off", "anchors", "thorough"]
-"""Encoded text is left alone, decoded where a rule's literal shows in it, or decoded wherever it could be some."""
+"""`off`: decode nothing; `anchors`: decode text that holds a rule's literal; `thorough`: decode all likely text."""
 
 _FIRST_POLICY = ("decode", "decode_depth", "archives", "scan_binary", "reachable_only")
-"""The fields that the policies of the first release hold. States have their hash: never change this."""
+"""Fields in the policies of the first release. Existing states store their hash, so never change this."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Detection:
     """The settings of detection. Options of commands, and `ScanConfig`, inherit them."""
 
-    # The three that choose rules count for the policy by the hash of the chosen rules.
+    # The three options that select rules affect the policy through the hash of the selected rules.
     rules: str | None = option(
         None, "--rules --config", "Rules, also other tools'; default: built in.", metavar="FILE", in_policy=False
     )
@@ -56,7 +56,7 @@ class Detection:
     decode_depth: int | None = option(
         None,
         "--decode-depth",
-        "Encodings inside one another that are followed: 5.",
+        "Most nested encodings to decode; default: 5.",
         bounds=(1, 16),
         also="library stream watch",
     )
@@ -105,13 +105,13 @@ class Detection:
     )
 
     def detection(self, **changed: Any) -> dict[str, Any]:
-        """The values of these fields alone, as keywords for another heir."""
+        """Return the `Detection` fields, with `changed` applied, as keyword arguments for another subclass."""
         return {each.name: getattr(self, each.name) for each in fields(Detection)} | changed
 
     def policy_text(self) -> bytes:
-        """What decides, beside the rules, whether an earlier scan still counts.
+        """Return the settings that, together with the rules, decide whether an earlier scan is still valid.
 
-        Fields that came later stand here only where they are set, so that earlier states keep their policy.
+        Fields added after the first release are included only if set, so that older states keep their policy.
         """
         later = sorted(
             "=".join(words).lstrip("-")
@@ -123,4 +123,4 @@ class Detection:
 
 
 DETECTION_OPTIONS: Mapping[str, Option] = {each.name: each.metadata[Option] for each in fields(Detection)}
-"""A field that is no `option` fails here, as soon as anything is run."""
+"""Options by field name. A field that was not declared with `option` fails here, at import time."""

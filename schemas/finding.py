@@ -13,7 +13,7 @@ Level = Literal["low", "medium", "high"]
 Validation = Literal["valid", "invalid", "indeterminate", "none"]
 
 LEVELS: tuple[Level, ...] = ("high", "medium", "low")
-"""In the order in which people are shown them."""
+"""Levels in display order."""
 BLOB_SHORT_CHARS = 8
 LEVEL_HIGH_MIN = 7
 LEVEL_MEDIUM_MIN = 4
@@ -39,8 +39,7 @@ class Part(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """One occurrence of one secret. No field but `secret` ever holds secret bytes, and `secret` is None unless asked
-    for.
+    """One occurrence of one secret. Only `secret` holds secret bytes, and it is None unless the user requests it.
 
     Offsets are bytes in the scanned object, half-open. Lines and columns are 1-based; columns count bytes; `end_column`
     is the column after the last byte of the secret, in `end_line`.
@@ -49,7 +48,7 @@ class Finding(NamedTuple):
     finding_id: str
     """Stable id of the secret under this rule in this target: 64 hex digits. Survives edits, moves and rebases."""
     occurrence_id: str
-    """Id of this place of the secret: 64 hex digits."""
+    """Id of this occurrence: 64 hex digits."""
     rule_id: str
     description: str
     confidence: int
@@ -60,7 +59,7 @@ class Finding(NamedTuple):
     preview: str
     """Redacted secret: at most its first four characters, then its length."""
     target: str
-    """What the user named: a path, a URL, `-`."""
+    """The target as the user named it: a path, a URL or `-`."""
     path: str
     """Relative to the target; bytes that are not UTF-8 are shown as `\\xNN`."""
     start: int
@@ -78,17 +77,17 @@ class Finding(NamedTuple):
     date: str = ""
     """Author date of `commit`, ISO 8601 with offset."""
     unreachable: bool = False
-    """In an object of the repository that no ref leads to: of a deleted branch, an amended commit, a dropped stash.
-    `commit` and `path` then name a commit that no ref leads to either, or are empty where there is none.
+    """True if no ref leads to the Git object, as after a deleted branch, an amended commit or a dropped stash. `commit`
+    and `path` then refer to an unreachable commit, or are empty if no commit holds the object.
     """
     decode_path: tuple[str, ...] = ()
     """Transforms from the outermost to the innermost, for example ('base64', 'percent')."""
     container_path: tuple[str, ...] = ()
     """Members of archives from the outermost to the innermost."""
     validation: Validation = "none"
-    """What the rule's offline validator says of the secret."""
+    """Result of the rule's offline validator."""
     facts: tuple[tuple[str, str], ...] = ()
-    """What the validator read off it, by name: an account number, an algorithm, a time of expiry."""
+    """Named values that the validator extracted from the secret: an account number, an algorithm, an expiry time."""
     parts: tuple[Part, ...] = ()
     """The components of a multi-part rule, in the rule's order."""
     rule_fingerprint: str = ""
@@ -97,25 +96,26 @@ class Finding(NamedTuple):
     secret: str | None = None
     """The secret itself, only with `--show-secrets`."""
     characters: tuple[int, int] = (1, 1)
-    """`column` and `end_column`, counted in characters; (1, 1) where nobody counted. This and what follows are for
-    reports that are read beside the text: no record has them, nor has the lake.
+    """`column` and `end_column` in characters; (1, 1) if they were not counted. This field and the following ones are
+    for reports that are read next to the source text. They are not columns of records or of the lake.
     """
     unix_hash: str = ""
-    """`secret_hash` of a secret of several lines as Git keeps it, where its file has the line ends of Windows; of a
-    private key, as its program saves it, where it is written otherwise."""
+    """`secret_hash` of the normalised secret, if that differs: a multi-line secret with Unix line ends, as Git stores
+    it, or a private key in the form in which its program saves it.
+    """
     version_id: str = ""
-    """Identity of the content's version, in hex: with secret and place the same, whichever rule sees it."""
+    """Id of the content's version, in hex. For the same secret and location it is equal under every rule."""
     severity: str = "high"
-    """How bad a leak of this kind is, as the rule says: `low`, `medium`, `high` or `critical`."""
+    """Severity that the rule gives to a leak: `low`, `medium`, `high` or `critical`."""
     former_id: str = ""
-    """The finding that stood here before, where a rule took other bytes for the secret. Only shards know it."""
+    """Id of an earlier finding at this location whose rule captured other bytes. Set only by commit shards."""
     first_rule_id: str = ""
-    """What the rule was called first, if it was renamed."""
+    """Original id of the rule, if it was renamed."""
     liveness: Liveness | None = None
-    """What its provider says of the secret, only with `--verify`."""
+    """The provider's verdict on the secret, only with `--verify`."""
 
     def to_record(self) -> dict[str, Any]:
-        """A flat mapping in the documented field order, led by `type`; `secret` and liveness only where set."""
+        """Return a flat mapping: `type`, the documented fields in order, then liveness and `secret` if they are set."""
         record: dict[str, Any] = {"type": "finding"}
         record.update(zip(FINDING_FIELDS, _columns_of(self), strict=True))
         for name in _LISTS:
@@ -134,7 +134,7 @@ class Finding(NamedTuple):
 
     @property
     def shown_path(self) -> str:
-        """What stands for the path in outputs for people: of a blob without one, its id; else of no path, the target.
+        """The path to display. Without a path, an unreachable blob is shown by its id and anything else by its target.
 
         >>> fields = dict.fromkeys(Finding._fields, "") | {"object_id": "12345678" * 5, "unreachable": True}
         >>> Finding(**fields).shown_path
@@ -144,16 +144,16 @@ class Finding(NamedTuple):
 
     @property
     def alert_rule_id(self) -> str:
-        """The rule for services that know an alert by it: a rule that is renamed must not close and open all of its."""
+        """Rule id for services that identify alerts by it. It is the original id, so that a rename reopens no alert."""
         return self.first_rule_id or self.rule_id
 
     def sort_key(self) -> tuple[Any, ...]:
-        """A total order that does not depend on how the scan was run."""
+        """Return a key that sorts findings in the same total order however the scan was run."""
         return (self.target, self.path, self.start, self.end, self.rule_id, self.object_id, self.occurrence_id)
 
 
 _NO_COLUMNS = ("secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness")
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
-"""The columns of every record. A new field of `Finding` is one, unless it is named above."""
+"""Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""
 _columns_of = itemgetter(*map(Finding._fields.index, FINDING_FIELDS))
 _LISTS = ("decode_path", "container_path", "tags")

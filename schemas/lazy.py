@@ -1,4 +1,4 @@
-"""Regexes that are compiled when they are first used. Of some 250 a short scan needs a few, and to compile all takes
+"""Regexes that are compiled on first use. A short scan needs a few of about 250, and compiling all of them would take
 as long as the scan.
 """
 
@@ -10,12 +10,12 @@ from typing import Any, AnyStr, cast
 
 
 def regex(pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:
-    """As `re.compile`, for a constant of a module. The result has a pattern's methods; `re` itself does not take it."""
+    """Lazy `re.compile` for module constants. The result has a pattern's methods, but functions of `re` reject it."""
     return cast("re.Pattern[AnyStr]", _Pattern(pattern, flags))
 
 
 def _of_compiled(name: str) -> cached_property[Any]:
-    # It stays in the instance: from the second time on the pattern's own method is called, with nothing between.
+    # Cached on the instance, so later calls go directly to the compiled pattern's method.
     return cached_property(lambda self: getattr(self.compiled, name))
 
 

@@ -1,6 +1,6 @@
-"""What a commit shard is told about a unit, and the lattice of outcomes that the done-ledger keeps.
+"""The records that commit shards write for units and runs, and the statuses that the ledger stores.
 
-A unit's rows join by the highest status, so that a late or repeated failure never hides content that was scanned.
+A unit has the highest status among its rows, so a late or repeated failure never hides content that was scanned.
 """
 
 from __future__ import annotations
@@ -23,28 +23,28 @@ from gossip.schemas.tables import KIND_ABSENT, KIND_PRESENT, KIND_RESTORED, KIND
 CODE_CHARS_MAX = 128
 DETAIL_CHARS_MAX = 1000
 LOSS_NAMES_MAX = 10
-"""Losses named in a ledger row; the counters stay exact. The row of a run names as many as its summary."""
+"""Most losses that a ledger row names; the counters stay exact. A row of `runs` names as many as its summary."""
 
 ATTEMPTS_MAX = 3
-"""A unit that could not be scanned in full so often is parked: not tried again until somebody says so."""
+"""Failed attempts after which a unit is parked: it is not tried again until `gossip unpark`."""
 
 KIND_COVERED = "covered"
-"""Kind of the unit that says which tips were scanned completely; its version lists them."""
+"""Unit kind that records the tips that were scanned completely; its version lists them."""
 KIND_WALK = "walk"
-"""Kind of the unit of a history: what it reports because of paths alone, and what is missing in it."""
+"""Unit kind for a history walk: it holds the findings of path-only rules and the missing objects."""
 KIND_RULES = "rules"
-"""Kind of the unit that opens a policy of a target; its version says which rules it has and what it builds on."""
+"""Unit kind that opens a policy for a target; its version names the rules and the policy that it builds on."""
 KIND_CHANGE = "change"
-"""Kind of a unit without content: what rules had found under its policy is retracted, or restored."""
+"""Unit kind without content that retracts or restores the findings of some rules under its policy."""
 KIND_HEAD = "head"
-"""Kind of the unit that ends a complete scan; its version says which state of the target was scanned."""
+"""Unit kind that ends a complete scan; its version identifies the state of the target that was scanned."""
 UNITS_WITHOUT_CONTENT = (KIND_COVERED, KIND_WALK, KIND_RULES, KIND_CHANGE, KIND_HEAD)
 
 CODE = re.compile(rf"(?=.*[^ ])[A-Za-z0-9 _\-.:/]{{1,{CODE_CHARS_MAX}}}")
 
 
 class Status(IntEnum):
-    """What became of a unit. Join is the maximum; numbers are stored, so they never change their meaning."""
+    """Status of a unit; of several, the highest applies. The numbers are stored, so their meanings never change."""
 
     FAILED_RETRYABLE = 1
     FAILED_PERMANENT = 2
@@ -64,23 +64,23 @@ class Status(IntEnum):
 
     @property
     def done(self) -> bool:
-        """Whether a unit of this status is not to be scanned again under the same policy."""
+        """Whether a unit with this status needs no further scan under the same policy."""
         return self is not Status.FAILED_RETRYABLE
 
 
 STATUS_OF_LABEL = {status.label: status for status in Status}
 
 Outcome = Literal["scanned", "skipped", "failed_permanent", "failed_retryable"]
-"""What the scan says. Whether `scanned` means clean is for the shard to say: it knows what earlier attempts found."""
+"""Outcome of scanning a unit. Only the shard can tell if `scanned` means clean: it knows of earlier attempts."""
 
 
 def new_run_id() -> str:
-    """An id that no other run has."""
+    """Return a random, unique run id."""
     return os.urandom(16).hex()
 
 
 def coverage_text(tips: Iterable[str], missing: Iterable[tuple[str, str]]) -> str:
-    """The version of a `covered` unit: ids of tips in hex, and of each missing object its id and where it belongs.
+    """Encode the version of a `covered` unit: the tips' ids in hex, then the id and location of each missing object.
 
     >>> coverage_text(["aa", "bb"], [("cc", "a b.txt")])
     'aa bb !cc:a%20b.txt'
@@ -96,7 +96,7 @@ def read_coverage(version: str) -> tuple[list[str], tuple[tuple[str, str], ...]]
 
 
 def status_of(outcome: Outcome, findings: int) -> Status:
-    """The status of an outcome, given all occurrences of the unit, of earlier attempts too."""
+    """Return the status for an outcome. `findings` counts all occurrences of the unit, earlier attempts included."""
     if outcome == "scanned":
         return Status.SCANNED_WITH_FINDINGS if findings else Status.SCANNED_CLEAN
     return Status[outcome.upper()]
@@ -104,11 +104,12 @@ def status_of(outcome: Outcome, findings: int) -> Status:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """A change in the life of what was found before; no content was read for it.
+    """A change in the state of earlier findings, recorded without reading content.
 
-    `retracted`, `restored`: what the rule with `rule_fingerprint` had found in the target, under the policy of the
-    event's unit, no longer holds, or holds again.
-    `present`, `absent`: the occurrence is, or no longer is, in the head of the target, as `commit` shows.
+    `retracted` and `restored` withdraw or reinstate what the rule with `rule_fingerprint` found in the target, under
+    the policy of the event's unit.
+
+    `present` and `absent` state whether the occurrence is in the head of the target, as of `commit`.
     """
 
     kind: Literal["retracted", "restored", "present", "absent"]
@@ -130,7 +131,7 @@ class Event:
 
     @property
     def subject(self) -> str:
-        """What it is about: with the kind, the event's key inside its unit."""
+        """The occurrence id or rule fingerprint. Together with `kind` it identifies the event within its unit."""
         return self.occurrence_id or self.rule_fingerprint
 
 
@@ -138,8 +139,8 @@ class Event:
 class UnitRecord:
     """Everything that a shard commits for one unit: its rows in `occurrences` and its row in `ledger`.
 
-    `unit_id` names the same content in every run: it is made of the target, the object version or range, and what else
-    tells units apart, but never of a position in a run. A unit's findings are complete in its record.
+    `unit_id` identifies the same content in every run. It is derived from the target, the object version or range and
+    whatever else distinguishes units, never from a position in a run. The record holds all of the unit's findings.
     """
 
     unit_id: str
@@ -149,7 +150,7 @@ class UnitRecord:
     version: str = ""
     outcome: Outcome = "scanned"
     code: str = ""
-    """Why not `scanned`, or not in full: 1 to CODE_CHARS_MAX of `[A-Za-z0-9 _-.:/]`, not all spaces."""
+    """Reason why the unit was not fully scanned: 1 to CODE_CHARS_MAX of `[A-Za-z0-9 _-.:/]`, not all spaces."""
     detail: str = ""
     findings: list[Finding] = field(default_factory=list)
     events: list[Event] = field(default_factory=list)
@@ -160,7 +161,7 @@ class UnitRecord:
     losses: list[Loss] = field(default_factory=list)
     started_at: datetime | None = None
     policy: str = ""
-    """Policy hash that its rows carry; empty: that of its shard's context."""
+    """Policy hash for its rows; if empty, the one in the `ShardContext` is used."""
 
     def __post_init__(self) -> None:
         if not self.unit_id:
@@ -177,25 +178,25 @@ class UnitRecord:
 
     @property
     def rows(self) -> int:
-        """How many rows it may add, the ledger's included."""
+        """Most rows that the record can add, its ledger row included."""
         return len(self.findings) + len(self.events) + 1
 
 
 @dataclass(frozen=True, slots=True)
 class ShardContext:
-    """What all rows of a shard's execution share."""
+    """Values that are the same in all rows that a shard writes during one execution."""
 
     tenant: str
     policy_hash: str
-    """What decides whether an earlier scan still counts."""
+    """Hash of the rules and settings that decide whether an earlier scan is still valid."""
     rules_digest: str
-    """The rules that run: all of the policy's, or only those that changed."""
+    """Digest of the rules that run: all rules of the policy, or only those that changed."""
     run_id: str
 
 
 @dataclass(frozen=True, slots=True)
 class RunRecord:
-    """One row of `runs`, but for what its `Summary` holds."""
+    """The columns of a `runs` row that do not come from the run's `Summary`."""
 
     run_id: str
     tenant: str

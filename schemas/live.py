@@ -1,4 +1,4 @@
-"""What a provider says of a secret: the verdicts, why there may be none, and the row that the lake keeps."""
+"""Results of live verification: the verdicts, the reasons for an unclear one, and the row that the lake stores."""
 
 from __future__ import annotations
 
@@ -9,13 +9,14 @@ from types import MappingProxyType
 from typing import Any, Literal, NamedTuple
 
 LiveStatus = Literal["live", "limited", "revoked", "unclear", "asking"]
-"""`live`: it works; `limited`: it works, but may not do what was asked; `revoked`: the provider refuses it, whatever
-the cause. `asking` stands in the lake alone, for a request that counts at the provider and has no answer yet."""
+"""`live`: the secret works; `limited`: it works, but lacks permission for the request; `revoked`: the provider rejects
+it, for any cause. `asking` appears only in the lake, for a counted request that has no response yet.
+"""
 
 LIVE_STATUSES: tuple[LiveStatus, ...] = ("live", "limited", "unclear", "revoked")
-"""In the order in which people are shown them."""
+"""Verdicts in display order."""
 RANKS = MappingProxyType({"live": 0, "limited": 1, "unclear": 2, "": 2, "revoked": 3})
-"""What comes first, by verdict. `unclear` says no more of a secret than that nobody has asked."""
+"""Sort rank of each verdict. `unclear` ranks with unverified secrets, because it tells no more about them."""
 WORKING = frozenset({"live", "limited"})
 
 UNSENT = MappingProxyType(
@@ -27,16 +28,16 @@ UNSENT = MappingProxyType(
         "other kind": "the rule finds several kinds of secret, and its check is for another one",
         "unfit value": "the secret or a value near it cannot be put into the request",
         "host not allowed": "the host comes from scanned content or a rule file",
-        "effect not allowed": "asking would prolong the secret's life, or be counted",
+        "effect not allowed": "the request would prolong the secret's life, or be counted",
         "private address": "the host has an address that is not public",
-        "canary": "the key is bait: asking would raise an alarm",
-        "not reached": "the run ended, or its endpoint rested, before its turn came",
+        "canary": "the key is a canary token: using it would raise an alarm",
+        "not reached": "the run ended, or the endpoint was paused, before the request was sent",
         "offline": "the host cannot be looked up or connected to",
         "certificate": "the server's certificate is not trusted",
         "proxy": "the proxy refuses the connection",
     }
 )
-"""Reasons for `unclear` where the secret has not left this machine, with what they mean."""
+"""Reasons for `unclear`, with their meanings, when the secret was not sent."""
 
 UNANSWERED = MappingProxyType(
     {
@@ -55,7 +56,7 @@ UNANSWERED = MappingProxyType(
         "error": "the check has failed",
     }
 )
-"""The same where it was sent, and the provider has said nothing about it."""
+"""Reasons for `unclear` when the secret was sent and no usable response came."""
 
 UNDECIDED = MappingProxyType(
     {
@@ -65,7 +66,7 @@ UNDECIDED = MappingProxyType(
         "wrong pair": "the provider says that it does not belong to the value near it",
     }
 )
-"""The same where the provider has answered, and that proves nothing."""
+"""Reasons for `unclear` when the provider's response proves nothing."""
 
 REASONS = MappingProxyType({**UNSENT, **UNANSWERED, **UNDECIDED})
 
@@ -75,46 +76,46 @@ Facts = tuple[tuple[str, str], ...]
 
 
 class Said(NamedTuple):
-    """What one asking has come to."""
+    """Result of one verification."""
 
     status: LiveStatus
     reason: str = ""
-    """One of REASONS, where it is `unclear`."""
+    """A key of REASONS if the status is `unclear`."""
     facts: Facts = ()
     code: int | None = None
     """HTTP status of the answer."""
 
     @property
     def failed(self) -> bool:
-        """Whether the provider could not be asked, so that a run is incomplete."""
+        """Whether the verification could not be carried out, which makes a run incomplete."""
         return self.status == "unclear" and self.reason not in UNDECIDED and self.reason not in _ON_PURPOSE
 
 
 def unclear(reason: str, code: int | None = None) -> Said:
-    """No verdict, for one of REASONS."""
+    """Return an `unclear` result. `reason` must be a key of REASONS."""
     assert reason in REASONS, "never free text"
     return Said("unclear", reason, code=code)
 
 
 class Liveness(NamedTuple):
-    """What is known of a secret, as outputs show it. The fields are columns of the view `findings`."""
+    """A secret's verification status as outputs show it. The fields are columns of the view `findings`."""
 
     live: LiveStatus
-    """The last verdict; `unclear` only where there never was another."""
+    """The latest verdict; `unclear` only if there has never been another one."""
     live_at: str
-    """When that was said: ISO 8601, UTC."""
+    """Time of that verdict: ISO 8601, UTC."""
     live_reason: str = ""
-    """Why the last asking was unclear, also where an older verdict holds."""
+    """Reason why the latest verification was unclear; also set when an older verdict still applies."""
     live_facts: Facts = ()
 
     def to_record(self) -> dict[str, object]:
-        """The keys that a record of JSON gets."""
+        """Return the keys that are added to a finding's JSON record."""
         return self._asdict() | {"live_reason": self.live_reason or None, "live_facts": dict(self.live_facts)}
 
 
 @dataclass(frozen=True, slots=True)
 class CheckRow:
-    """One asking about one secret: a row of the table `liveness`, whose columns say what the fields mean."""
+    """One verification of one secret: a row of the table `liveness`. `schemas.tables` describes the columns."""
 
     tenant: str
     secret_hash: str
@@ -130,7 +131,7 @@ class CheckRow:
     rests_until: datetime | None = None
 
     def to_record(self) -> dict[str, object]:
-        """The row as JSON can hold it, led by `type`: what an event says."""
+        """Return the row as the JSON value of an event, with `type` first."""
         record: dict[str, object] = {"type": "liveness"}
         for name in (each.name for each in fields(self)):
             value = getattr(self, name)
@@ -153,20 +154,20 @@ _TIMES = ("asked_at", "due_at", "rests_until")
 
 
 def iso(moment: datetime) -> str:
-    """A time as the records of the lake's findings have it."""
+    """Format a time as in the records of the lake's findings: ISO 8601, UTC, with microseconds."""
     return f"{moment.astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"
 
 
 class Known(NamedTuple):
-    """What a lake has of the askings about a secret."""
+    """A secret's verification history in the lake: its latest row and its current status."""
 
     last: CheckRow
     liveness: Liveness | None
-    """None where the only request has no answer."""
+    """None if the only request so far has no response."""
 
 
 class SecretPlace(NamedTuple):
-    """An occurrence, as far as is needed to choose its secret, to read it again and to name it."""
+    """The fields of an occurrence that are needed to select its secret, read it again and display it."""
 
     secret_hash: str
     finding_id: str
@@ -184,5 +185,5 @@ class SecretPlace(NamedTuple):
     decode_path: tuple[str, ...]
     container_path: tuple[str, ...]
     target_id: str = ""
-    """Empty for a finding of the scan under way, whose target is known by its name."""
+    """Empty for a finding of the current scan, whose target is identified by name."""
     seen_at: datetime | None = None

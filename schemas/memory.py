@@ -1,4 +1,4 @@
-"""What an incremental scan asks of its memory, and what it is told."""
+"""Interfaces between an incremental scan and its stored state, and the data that they exchange."""
 
 from __future__ import annotations
 
@@ -17,107 +17,107 @@ class Failure:
     """A unit that an earlier run could not scan in full."""
 
     attempts: int
-    """Since the unit was last unparked."""
+    """Attempts since the unit was last unparked."""
     permanent: bool
     losses: tuple[str, ...]
-    """As the ledger names them."""
+    """The losses in the text form of the ledger."""
 
 
 @dataclass(frozen=True, slots=True)
 class LedgerState:
-    """What earlier runs left in the ledger about a target, under one policy."""
+    """The ledger's record of earlier runs for one target under one policy."""
 
     done: frozenset[str] = frozenset()
-    """Ids of units that need no scan, those that failed for good included."""
+    """Ids of units that need no scan, including those that failed permanently."""
     failed: Mapping[str, Failure] = field(default_factory=dict)
     covered: frozenset[str] = frozenset()
-    """Ids in hex of tips that were scanned completely, but for the missing objects."""
+    """Hex ids of the tips that were scanned completely, except for the missing objects."""
     missing: tuple[tuple[str, str], ...] = ()
-    """Objects that were not there then: id in hex, and where it belongs."""
+    """Hex id and location of each object that was missing in those scans."""
     policy: str = ""
     """The policy of the target: that of the run, or one that builds on an earlier one."""
     base: LedgerState | None = None
-    """What is known under the policy that this one builds on, where some rules still have to look at that content."""
+    """State under the policy that this one builds on, if some rules still have to scan that content."""
     again: frozenset[int] = frozenset()
-    """Those rules, by their index in the rule set of the run."""
+    """The rules that still have to scan the content of `base`, as indexes into the run's rule set."""
     opened: bool = True
-    """Whether the ledger says that the target stands under this policy."""
+    """Whether the ledger already records that the target is under this policy."""
     head: str = ""
-    """State of the target at the end of its last complete scan; empty where none ended since the policy was opened."""
+    """State of the target after its last complete scan; empty if none has completed since the policy was opened."""
     head_unit: str = ""
     """Id of the last unit of kind `head`."""
     unheaded: bool = True
-    """Whether findings may have come since then."""
+    """Whether findings may have been added since the last `head` unit."""
 
 
 class News(NamedTuple):
-    """What of a unit's findings is to be reported."""
+    """The findings of a unit that are new and are to be reported."""
 
     findings: list[Finding]
     settled: int = 0
-    """Secrets that are left out because somebody has decided on them."""
+    """Number of secrets that are left out because they have a triage decision."""
 
 
 class Shard(Protocol):
-    """Commits what an incremental scan did, exactly once. Errors of ours end the run."""
+    """Commits the results of an incremental scan exactly once. A GossipError from it ends the run."""
 
     def add(self, record: UnitRecord) -> News | None:
-        """Take a unit: what nobody was told of and nobody has decided on. None where the unit is done already."""
+        """Add a unit to the next commit. Returns its unreported, untriaged findings, or None if it is already done."""
 
     def close(self) -> None:
-        """Nothing more comes. To be called after a commit."""
+        """End the shard; no more units are added. Call it after a commit."""
 
     def forget(self, target_id: str) -> None:
-        """Nothing more of the target comes until it is planned again. To be called after a commit."""
+        """Drop the state of a target that gets no more units until it is planned again. Call it after a commit."""
 
     def seen(self, target_id: str) -> Iterator[Seen]:
-        """Each occurrence of a target once, of all policies; with what was added and is not committed yet."""
+        """Yield each occurrence of a target once, under all policies, including those not yet committed."""
 
 
 class Outbox(Protocol):
     """Sends the findings that a shard commits, exactly once. After an error the next run sends what is left."""
 
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
-        """Findings that the shard's commit of this number will add. Before the commit."""
+        """Record the findings that the shard's commit number `seq` will add. Call it before the commit."""
 
     def publish(self) -> None:
-        """That commit is durable."""
+        """Send the staged findings. Call it once their commit is durable."""
 
     def close(self) -> None:
-        """Let go of the connection."""
+        """Close the connection."""
 
 
 class PendingResults(Protocol):
-    """The matches of units whose history was not walked yet."""
+    """Cache for the matches of units whose history has not been walked yet."""
 
     def keep(self, unit_id: str, result: UnitResult) -> None:
-        """Keep what was matched in a unit until its history was walked: a cache, which may forget. Never raises."""
+        """Store a unit's matches until its history is walked. The cache may lose them. Never raises."""
 
     def find(self, unit_id: str, target: int) -> UnitResult | None:
-        """What `keep` was given in an earlier run."""
+        """Return the result that an earlier run stored with `keep`, or None."""
 
     def drop(self, unit_id: str) -> None:
-        """Forget what `keep` was given: the unit was committed. Never raises."""
+        """Delete the stored result of a unit that was committed. Never raises."""
 
 
 class Memory(Protocol):
-    """Where an incremental scan looks up and keeps what was done. Any process may have its own."""
+    """The stored state that an incremental scan reads and extends. Each process may have its own instance."""
 
     shards: int
-    """Fixed for the life of a state."""
+    """Number of shards; fixed when the state is created."""
 
     @property
     def pending(self) -> PendingResults:
-        """The cache beside the lake."""
+        """The cache of pending matches, which is stored outside the lake."""
 
     def known(self, target_id: str, shard: int) -> LedgerState:
-        """What is known of a target. Raises errors of ours."""
+        """Return the ledger's state for a target. Raises GossipError."""
 
     def look_again(self) -> None:
-        """Others have committed what the next questions are about."""
+        """Refresh before the next queries, so that they see the commits of other processes."""
 
     def commit(self, shards: Iterable[Shard]) -> None:
         """Make everything that was added to some shards durable, in one commit."""
 
     def shard(self, number: int) -> Shard:
-        """A shard to commit by; one process at a time may hold it."""
+        """Open a shard for committing. Only one process at a time may hold it."""

@@ -1,4 +1,4 @@
-"""The phases of a scan, and the observer that is told when work belongs to one."""
+"""The phases of a scan, and the observer that attributes work to them."""
 
 from __future__ import annotations
 
@@ -26,18 +26,18 @@ PHASES = (START, ENUMERATE, READ, INFLATE, CONTENT, MATCH, CONFIRM, ATTRIBUTE, C
 
 
 class Observer:
-    """Sees nothing, and costs nothing: functions come back as they are. `--profile` hands out one that measures."""
+    """The no-op observer: it returns functions unchanged and costs nothing. `--profile` uses one that measures."""
 
     def phase(self, name: str) -> AbstractContextManager[None]:
-        """A context that belongs to a phase."""
+        """Return a context manager that attributes the work inside it to a phase."""
         return nullcontext()
 
     def timed(self, name: str, work: Callable[P, R]) -> Callable[P, R]:
-        """The same function, whose calls belong to a phase."""
+        """Wrap a function so that its calls are attributed to a phase."""
         return work
 
     def iterated(self, name: str, work: Callable[P, Iterator[X]]) -> Callable[P, Iterator[X]]:
-        """The same generator function; what happens inside it belongs to a phase, what its reader does does not."""
+        """Wrap a generator function so that its own work, but not its consumer's, is attributed to a phase."""
         return work
 
 
@@ -49,4 +49,4 @@ class Observable(Protocol):
     """A source whose reading has phases of its own."""
 
     def observe(self, observer: Observer) -> None:
-        """Tell this observer of them from now on."""
+        """Report the source's phases to this observer from now on."""

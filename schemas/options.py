@@ -1,4 +1,4 @@
-"""Fields of settings that say how they are given: command lines, files and signatures are made from them."""
+"""Dataclass fields that declare options. Command lines, configuration keys and signatures are generated from them."""
 
 from __future__ import annotations
 
@@ -13,24 +13,24 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 class Option(NamedTuple):
-    """One setting. Its default tells its kind: a truth value is a switch, and a tuple may be given repeatedly."""
+    """One setting. The default gives its kind: a bool is a switch, and a tuple is a repeatable option."""
 
     default: Any
     flags: str
-    """Its spellings, apart by spaces; `--on/--off` for a switch that is on by default."""
+    """Its flags, separated by spaces; `--on/--off` for a switch that is on by default."""
     help: str
     metavar: str | None = None
     choices: tuple[str, ...] = ()
     bounds: tuple[int | None, int | None] | None = None
-    """Of a whole number: the least and the greatest, where there are any."""
+    """Minimum and maximum of an integer option; None for either means no limit."""
     hidden: bool = False
     also: str | None = None
-    """Who takes it besides `gossip scan`, apart by spaces; None: everybody."""
+    """Commands (or `library`) that accept it besides `gossip scan`, separated by spaces; None means all."""
     in_policy: bool = True
-    """Of a field of `Detection`: with another value, what was scanned has to be scanned again."""
+    """For a field of `Detection`: whether changing its value requires scanning again."""
 
     def spelled(self, value: object) -> list[tuple[str, ...]]:
-        """A value on a command line: (flag,) or (flag, text), as often as it takes; nothing for the default."""
+        """Return the arguments that set `value`: (flag,) or (flag, text) for each item; none for the default."""
         on, _, off = self.flags.split()[0].partition("/")
         if value == self.default:
             return []
@@ -40,18 +40,18 @@ class Option(NamedTuple):
 
 
 def option(default: X, flags: str, text: str, **more: Any) -> X:
-    """A field of a dataclass that is an `Option`."""
+    """Declare a dataclass field that carries an `Option` in its metadata."""
     return field(default=default, metadata={Option: Option(default, flags, text, **more)})
 
 
 def options_of(settings: type, taker: str = "scan") -> dict[str, Option]:
-    """The options of a class of settings that a command, or the `library`, takes; by the names of their fields."""
+    """Return, by field name, the options of a settings class that a command or the `library` accepts."""
     declared = {each.name: each.metadata[Option] for each in fields(settings) if Option in each.metadata}
     return {name: one for name, one in declared.items() if one.also is None or taker in ("scan", *one.also.split())}
 
 
 def keywords(options: Mapping[str, Option]) -> Callable[[Function], Function]:
-    """Let a function's `**settings` be these options and no others, also for `help` and `inspect`."""
+    """Return a decorator that limits a function's `**settings` to these options and adds them to its signature."""
 
     def decorate(function: Function) -> Function:
         whole = inspect.signature(function)

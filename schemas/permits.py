@@ -1,4 +1,4 @@
-"""Whom a run may ask about secrets, and how: the settings that `verify`, `scan --verify` and a watch share."""
+"""Settings that limit live verification, shared by `verify`, `scan --verify` and watches."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from gossip.schemas.options import option
 
 @dataclass(frozen=True, kw_only=True)
 class Permits:
-    """As typed. `engine.live.routes` checks them."""
+    """The verification options as the user gave them; `engine.live.routes` validates them."""
 
     level: Level = option(
-        "high", "--level", "Ask about findings of this level and above.", choices=("low", "medium", "high")
+        "high", "--level", "Verify findings of this level and above.", choices=("low", "medium", "high")
     )
     hosts: tuple[str, ...] = option(
-        (), "--host", "Also ask these hosts, which scanned content or a rule file names.", metavar="GLOB"
+        (), "--host", "Also contact these hosts if scanned content or a rule file names them.", metavar="GLOB"
     )
     effects: tuple[str, ...] = option(
-        (), "--effect", "Also ask where that prolongs a secret's life, or counts.", metavar="prolongs,counts"
+        (), "--effect", "Allow requests that prolong a secret's life or count.", metavar="prolongs,counts"
     )
     endpoints: tuple[str, ...] = option(
-        (), "--endpoint", "Ask this server instead of the provider's; *=URL: instead of all.", metavar="NAME=URL"
+        (), "--endpoint", "Use this server instead of the provider's; *=URL: instead of all.", metavar="NAME=URL"
     )
-    ca: str | None = option(None, "--ca", "Also trust these authorities when asking.", metavar="FILE")
+    ca: str | None = option(None, "--ca", "Also trust these certificate authorities.", metavar="FILE")
     rate: str | None = option(None, "--rate", "Requests a second to each host; default: 1.", metavar="NUMBER")

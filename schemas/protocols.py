@@ -1,4 +1,4 @@
-"""What connectors offer and operators use. Neither imports the other: flows hand the objects over."""
+"""Protocols that connectors implement and operators use. Neither imports the other; flows pass the objects in."""
 
 from __future__ import annotations
 
@@ -15,50 +15,51 @@ from gossip.schemas.units import BlobPlace, HistoryUnit, Place, PlanReport, Scan
 
 @dataclass(slots=True)
 class Lineage:
-    """A document held whole, and how it was made of another one: what they have in common need not be scanned twice."""
+    """A document held in memory and its delta from a base, so that the bytes they share are not scanned twice."""
 
     data: bytes | None
-    """None: no longer held."""
+    """The content; None once it has been released."""
     base: Lineage | None = None
     copies: Callable[[], Iterable[tuple[int, int, int]] | bytes] | None = None
-    """(start, start in the base, size) of what was copied from the base, or the bytes of an `array("q")` of these; set
-    where `base` is."""
+    """Ranges copied from the base as (start, start in the base, size), or the bytes of an `array("q")` of such triples.
+    Set whenever `base` is.
+    """
     cause: str = "no-delta"
-    """Why there is no base."""
+    """Reason why there is no base."""
     awaited: bool = False
-    """Others are made of it."""
+    """Whether other documents use this one as their base."""
     size: int = 0
-    """Of `data`; kept where that is no longer held."""
+    """Size of `data`; kept after `data` is released."""
     hits: array[int] | None = None
-    """The scanner's: what it needs for documents that are made of this one."""
+    """The scanner's hits in this document, kept for the documents that use it as their base."""
 
 
-@dataclass(slots=True)  # not frozen: one is made for every blob, and that takes three times as long
+@dataclass(slots=True)  # not frozen: one is created for every blob, and a frozen one takes three times as long
 class Document:
     """Content to scan, opened on the worker that scans it; it never leaves that worker.
 
-    `chunks` is read once. A read that fails raises an error of ours, which becomes a loss.
+    `chunks` is read once. A failed read raises a GossipError, which becomes a loss.
     """
 
     name: str
-    """Display form of where it lies, for losses."""
+    """Display form of its location, used in losses."""
     chunks: Iterable[bytes]
     version: Callable[[], bytes]
-    """Version bytes; called after `chunks` was read, and only if something was found."""
+    """Returns the bytes that identify its version. Called after `chunks` was read, and only if there is a match."""
     place: Callable[[], Place] | None = None
-    """Called only if something was found. None: the place is found later, by the history."""
+    """Returns its location; called only if there is a match. None if the history walk finds the location later."""
     path: bytes | None = None
-    """Where known beforehand: for rules that look at paths alone."""
+    """Its path if known in advance, for rules that match on paths alone."""
     object_id: str = ""
     seekable: Callable[[], BinaryIO] | None = None
-    """Opens the same content anew, for formats that are read from their end."""
+    """Opens the same content again as a seekable file, for formats that are read from the end."""
     lineage: Lineage | None = None
-    """Where all of the content is in memory."""
+    """Set if the whole content is in memory."""
 
 
 @dataclass(frozen=True, slots=True)
 class Skip:
-    """A document that policy left out, instead of a Document."""
+    """Yielded in place of a `Document` that is left out on purpose."""
 
     reason: str
     path: bytes | None = None
@@ -68,53 +69,53 @@ Opened = Document | Skip | Loss
 
 
 class Source(Protocol):
-    """One target's content. Built in the shard that plans it and again on every worker that opens its units."""
+    """The content of one target. It is built by the target's planner, and again by each worker that opens its units."""
 
     connector: str
-    """Connector tag of item identity, at most 8 bytes."""
+    """Tag of the connector, at most 8 bytes; it is part of every item's identity."""
 
     @property
     def instance(self) -> bytes:
-        """What tells this target from others of its kind, whatever the spelling of its name."""
+        """Bytes that distinguish this target from others of its kind, however its name is spelled."""
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """Units in a deterministic order, ended by one PlanReport."""
+        """Yield the units in a deterministic order, then one PlanReport."""
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """The documents of a unit. A document must be read before the next one is asked for."""
+        """Yield the documents of a unit. Each must be read before the next one is requested."""
 
 
 class HistorySource(Source, Protocol):
-    """A source whose documents find their places in a history."""
+    """A source whose documents are located by walking a history."""
 
     def ahead(self, history: HistoryUnit) -> HistoryUnit:
-        """Add which blobs each commit introduces, so that `walk` only filters them."""
+        """Return the unit with the blobs that each commit introduces, so that `walk` only has to filter them."""
 
     def walk(self, unit: WalkUnit, path_wanted: Callable[[bytes], bool] | None) -> WalkResult:
-        """The places of a history unit's wanted blobs."""
+        """Return the locations of the wanted blobs in a history unit."""
 
     def places_beyond(self, wanted: frozenset[bytes]) -> list[BlobPlace]:
-        """Places of blobs that no ref leads to: in commits to which none leads either, earliest first; else, for an
-        object of this repository, one without a path. None for what only an alternate object folder holds.
+        """Return the locations of unreachable blobs in unreachable commits, earliest first. A blob in no commit gets a
+        location without a path, unless only an alternate object folder holds it.
         """
 
 
 class Before(NamedTuple):
-    """What a change started from, as far as it tells a new secret from one that was there. Files are (path, raw id)."""
+    """The state before a change, as needed to tell new secrets from existing ones. Files are (path, raw id)."""
 
     at: Callable[[str], Iterable[tuple[bytes, bytes]]]
-    """The files that were at a path, as findings show it."""
+    """Returns the files that were at a path, given in the form that findings show."""
     gone: tuple[tuple[bytes, bytes], ...]
-    """Files that the change took away or replaced, and did not merely move."""
+    """Files that the change deleted or replaced; files that it only moved are not included."""
     came: tuple[frozenset[tuple[str, str]], ...]
-    """(path, id in hex) of the files that it brought or changed; for each of its ends, as the branches of a push."""
+    """(path, hex id) of the added or changed files: one set for each tip of the change, such as a pushed branch."""
 
 
 class ChangeSource(Source, Protocol):
-    """A source of what a change brings. It opens units of kind `BEFORE` too: files of `Before`."""
+    """A source for the content that a change adds. It also opens units of kind `BEFORE`: the files of `Before`."""
 
     def before(self) -> Before:
-        """What the change started from. To be called after `plan`."""
+        """Return the state before the change. Call it after `plan`."""
 
 
 BEFORE = "before"
@@ -122,75 +123,73 @@ BEFORE = "before"
 
 @runtime_checkable
 class RereadSource(Protocol):
-    """A source that can open one document again, so that its secrets can be asked about."""
+    """A source that can open one document again, so that its secrets can be verified."""
 
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
-        """The document of a finding, if it is still there."""
+        """Yield the document of a finding, if it still exists."""
 
 
 class ResultWriter(Protocol):
-    """Takes results as they come: an output in this process, or the way to the one that has it."""
+    """Receives results as they arrive, and writes them to an output or forwards them to the process that has it."""
 
     def write(self, result: Result) -> None:
         """Take one result."""
 
     def failed(self, err: BaseException) -> None:
-        """What is to be written failed before it came here; the caller raises the error."""
+        """Report that producing the results failed. The caller raises the error."""
 
     def close(self) -> None:
-        """No more results will come."""
+        """Signal that no more results will come."""
 
 
 class Reporter(Protocol):
     """Turns findings into one output: `finding` any number of times, then `close` or `abort`, all from one thread.
 
-    A GossipError of any call means that the output is lost. BrokenPipeError means that the reader of the output has
-    seen enough; it is no failure of the run.
+    A GossipError from any call means that the output is lost. BrokenPipeError means that the reader closed the pipe,
+    which is not a failure of the run.
     """
 
     def finding(self, finding: Finding, /) -> None:
         """Take one finding. Streaming formats have written it when this returns."""
 
     def close(self, summary: Summary, /) -> None:
-        """Write what is left and put the output in its place. To be called once."""
+        """Write the rest and move the output into place. Call it once."""
 
     def abort(self) -> None:
-        """Give the output up: a file that is not streamed stays as it was before the run. Never raises."""
+        """Discard the output: a file that is not streamed stays as it was before the run. Never raises."""
 
 
 class IncrementalSource(Source, Protocol):
-    """A source that can tell what it has given before."""
+    """A source that identifies its content across runs, so that scanned content can be skipped."""
 
     def fresh(self) -> IncrementalSource:
-        """A source of the same content, as it was when this one was opened, that has planned nothing yet."""
+        """Return a source that has planned nothing yet, for the content as it was when this one was opened."""
 
     @property
     def reach(self) -> str:
-        """Digest of what decides which documents have a place, as `PlanReport.reach`."""
+        """Digest of the settings that decide which documents get a location; see `PlanReport.reach`."""
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """As `plan`, less what the covered tips lead to. `covered` are ids that reports gave as `reached`."""
+        """Like `plan`, but skip what the `covered` tips lead to. They are ids from `PlanReport.reached`."""
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Whether objects that were missing in what is covered have to be looked for anew: one is there now, or may be
-        missed by nobody.
-        """
+        """Whether the covered history must be walked again: a missing object has appeared or may no longer matter."""
 
     def fingerprint(self) -> bytes:
-        """Bytes that differ when a plan may give something new. Cheap: nothing is read but what lists the content.
+        """Return bytes that change whenever a plan may yield something new. Only listings are read, no content.
 
-        Only of a source that was just opened. Raises what opening it raises.
+        Call it only on a source that was just opened. It raises the same errors as opening.
         """
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """Bytes that are the same in every run exactly while the unit's content is."""
+        """Return bytes that stay the same across runs if and only if the unit's content does."""
 
     def head(self) -> Head:
-        """The target as it is now. Raises errors of ours where that cannot be known."""
+        """Return the current state of the target. Raises GossipError if it cannot be determined."""
 
 
 class Seen(NamedTuple):
-    """An occurrence in the lake, as far as is needed to see whether it is still there."""
+    """The fields of a stored occurrence that are needed to check whether it is still present."""
 
     occurrence_id: str
     finding_id: str
@@ -200,22 +199,22 @@ class Seen(NamedTuple):
     end: int
     container_path: tuple[str, ...]
     present: bool | None
-    """What the lake says of it; None: nothing yet."""
+    """Whether the lake records it as present; None if nothing is recorded yet."""
     match_id: bytes = b""
-    """What its id was made of, beside its place: see `engine.identity.match_id`."""
+    """The part of its id that does not depend on its location; see `engine.identity.match_id`."""
 
 
 class Head(Protocol):
-    """A target as it is now."""
+    """The current state of a target."""
 
     commit: str
-    """Id in hex; empty where there are no commits. So are the others."""
+    """Commit id in hex. It is empty, as are the fields below, if the target has no commits."""
     author: str
     email: str
     date: str
 
     def holds(self, seen: Seen) -> bool | None:
-        """Whether an occurrence is there; None where that cannot be read now, which is a loss and no removal."""
+        """Whether an occurrence is present. None if it cannot be read now, which is a loss and not a removal."""
 
 
 SourceFactory = Callable[[Target], Source]
@@ -225,7 +224,7 @@ class KnownSecrets(Protocol):
     """Secrets that are not to be reported: a baseline."""
 
     def covers(self, finding: Finding) -> bool:
-        """Whether a finding is one of them. Asked once for each finding."""
+        """Whether the finding's secret is known. Called once for each finding."""
 
 
 RememberedSource = IncrementalSource

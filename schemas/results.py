@@ -1,4 +1,4 @@
-"""What flows to the commit step and to the writer: one class for each thing that can be said of a target."""
+"""The results that flow to the commit step and to the writer: one class for each kind of outcome for a target."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Result:
-    """What every result adds to the report of a run."""
+    """Base class: the findings, losses and totals that a result adds to the report of a run."""
 
     target: int
     findings: list[Finding] = field(default_factory=list)
@@ -26,30 +26,28 @@ class Result:
 
 @dataclass(kw_only=True)
 class PlanResult(Result):
-    """A target was planned."""
+    """Result of planning a target."""
 
     planned_units: int
 
     @classmethod
     def of(cls, plan: PlanReport) -> PlanResult:
-        """What a plan adds to the totals."""
+        """Build the result from a planner's report: its losses, skips, notes and number of units."""
         totals = Totals(skipped=Counter(dict(plan.skipped)), notes=Counter(dict(plan.notes)))
         return cls(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units)
 
 
 @dataclass(kw_only=True)
 class UnitResult(Result):
-    """A unit was scanned, or its matches were placed."""
+    """Result of scanning a unit, or of locating its matches in a history."""
 
     redacted_matches: list[RedactedMatch] = field(default_factory=list)
-    """Matches that wait for their place in a history."""
+    """Matches that still have to be located in a history."""
     record: UnitRecord | None = None
-    """What an incremental scan commits of the unit. Its findings are those of this result."""
+    """The record that an incremental scan commits for the unit. It has the same findings as this result."""
 
     def for_writer(self) -> Result:
-        """What can be reported at once. The step that places redacted matches keeps this result, and its record with
-        it.
-        """
+        """Return the part that can be reported now. The step that locates matches keeps this result and its record."""
         if not self.redacted_matches:
             return self
         secrets = frozenset(redacted.secret_hash.hex() for redacted in self.redacted_matches)
@@ -59,26 +57,26 @@ class UnitResult(Result):
 
 @dataclass(kw_only=True)
 class UnplacedResult(Result):
-    """A unit was scanned, and its findings follow once the history was walked."""
+    """Result of a scanned unit whose findings follow after the history walk."""
 
     secrets: frozenset[str]
-    """Hashes of the secrets that wait."""
+    """Hashes of the secrets that are not located yet."""
 
 
 @dataclass(kw_only=True)
 class TargetEnd(Result):
-    """A target's last result. The commit step holds it back until so many records of each kind have come."""
+    """A target's last result. The commit step holds it back until the given numbers of records have arrived."""
 
     content_records: int
     marks: int
 
 
 class Mark(NamedTuple):
-    """A ledger row about no content. It ends in the commit step: the writer has no use for it."""
+    """A ledger row without content. It goes no further than the commit step, since the writer does not need it."""
 
     target: int
     record: UnitRecord
     content_records: int = 0
-    """Commit the row only after so many records of the target's content."""
+    """Commit the row only after this many content records of the target."""
     if_found: bool = False
     """Commit it only if something new was found in the target."""

@@ -1,6 +1,6 @@
-"""Findings, events, units and runs as rows of the lake, column by column: what Arrow takes, without a row object each.
+"""Converts findings, events, units and runs to columns of the lake's tables, without creating an object per row.
 
-A text that is not UTF-8 (lone surrogates in a name) is kept with its odd characters escaped: bad input is data.
+Text that is not valid UTF-8 (lone surrogates in a name) is stored with those characters escaped; it is not an error.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ _END, _ESCAPED_END = ": ", ":\\x20"
 _LENGTH = re.compile(r"\((\d{1,18})\)\Z")
 _EVENT_FIELDS = frozenset(f.name for f in fields(Event)) - {"kind"}
 STORED_FIELDS = tuple(name for name in FINDING_FIELDS if name in {column.name for column in TABLES[OCCURRENCES]})
-"""The columns of a finding that the lake has too."""
+"""The fields of a finding that are also columns of the lake."""
 _FINDING_COLUMNS = tuple(name for name in STORED_FIELDS if name != "target")
 
 Columns = dict[str, list[Any]]
 
 
 class Stamp(NamedTuple):
-    """Where in the lake's history rows go."""
+    """The context, shard, sequence number and time that all rows of one commit share."""
 
     context: ShardContext
     shard: str
@@ -42,7 +42,7 @@ class Stamp(NamedTuple):
 
 
 class Accepted(NamedTuple):
-    """A unit as a shard has decided to write it: only what the lake does not hold yet, and its row of the ledger."""
+    """A unit as a shard will write it: the findings and events that the lake lacks, and its ledger values."""
 
     record: UnitRecord
     findings: Sequence[Finding]
@@ -54,13 +54,13 @@ class Accepted(NamedTuple):
 
 
 def secret_bytes(preview: str) -> int | None:
-    """Length of the secret, as its preview says; None where it does not."""
+    """Return the secret's length as given in its preview, or None if the preview has none."""
     found = _LENGTH.search(preview)
     return int(found[1]) if found else None
 
 
 def occurrence_columns(units: Iterable[Accepted], stamp: Stamp) -> Columns:
-    """Columns of `occurrences` for a commit: findings first, then events, unit by unit. All lists are as long."""
+    """Columns of `occurrences` for a commit, all of equal length. Each unit's findings come before its events."""
     owners: list[UnitRecord] = []
     items: list[Finding | Event] = []
     for unit in units:
@@ -85,7 +85,7 @@ def occurrence_columns(units: Iterable[Accepted], stamp: Stamp) -> Columns:
 
 
 def fact_texts(facts: Facts) -> list[str]:
-    """Facts as the lake's columns have them."""
+    """Format facts as the lake stores them: `name=value`."""
     return [f"{name}={value}" for name, value in facts]
 
 
@@ -94,7 +94,7 @@ def _part_text(part: Part) -> str:
 
 
 def ledger_columns(units: Sequence[Accepted], stamp: Stamp) -> Columns:
-    """Columns of `ledger` for a commit: one row a unit."""
+    """Columns of `ledger` for a commit: one row per unit."""
     records = [unit.record for unit in units]
     columns = _shard_columns(records, stamp)
     for name in ("kind", "version", "documents", "bytes", "started_at"):
@@ -144,7 +144,7 @@ def run_columns(run: RunRecord, summary: Summary) -> Columns:
 
 
 def triage_columns(verdicts: Sequence[Verdict], tenant: str, seq: int) -> Columns:
-    """Columns of `triage` for a commit: one row a verdict."""
+    """Columns of `triage` for a commit: one row per triage decision."""
     columns: Columns = {f.name: [getattr(verdict, f.name) for verdict in verdicts] for f in fields(Verdict)}
     columns["reason"] = [verdict.reason or None for verdict in verdicts]
     columns["tenant"] = [tenant] * len(verdicts)
@@ -153,7 +153,7 @@ def triage_columns(verdicts: Sequence[Verdict], tenant: str, seq: int) -> Column
 
 
 def liveness_columns(rows: Sequence[CheckRow], seq: int) -> Columns:
-    """Columns of `liveness` for a commit: one row an asking."""
+    """Columns of `liveness` for a commit: one row per verification."""
     columns: Columns = {f.name: [getattr(row, f.name) for row in rows] for f in fields(CheckRow)}
     said = columns.pop("said")
     return columns | {
@@ -166,7 +166,7 @@ def liveness_columns(rows: Sequence[CheckRow], seq: int) -> Columns:
 
 
 def arrow_table(table: str, columns: Columns) -> Any:
-    """The `pyarrow.Table` of a table's columns, given in any order and complete."""
+    """Build a `pyarrow.Table` from all columns of a table, given in any order."""
     import pyarrow as pa
 
     schema = arrow_schema(table)
@@ -189,9 +189,7 @@ def counts_text(counts: Counter[str]) -> str:
 
 
 def loss_names(losses: Iterable[Loss]) -> list[str]:
-    """Losses for people, each as `kind: where: why`. What looks like the end of a place and is a part of its name is
-    escaped, as bytes of names are that are no text.
-    """
+    """Format losses as `kind: where: why`. A `: ` inside `where` is escaped, so that `loss_of` can parse the text."""
     return [
         without_credentials(
             _END.join(part for part in (loss.kind, loss.where.replace(_END, _ESCAPED_END), loss.detail) if part)
@@ -201,7 +199,7 @@ def loss_names(losses: Iterable[Loss]) -> list[str]:
 
 
 def loss_of(text: str) -> Loss:
-    """The loss that a text of `loss_names` is about."""
+    """Parse a text of `loss_names` back into a loss."""
     kind, _, rest = text.partition(_END)
     where, _, detail = rest.partition(_END)
     return Loss(kind, where.replace(_ESCAPED_END, _END), detail)
@@ -224,7 +222,7 @@ def _shard_columns(owners: Sequence[UnitRecord], stamp: Stamp) -> Columns:
 
 
 def encodable(value: Any) -> Any:
-    """A value as the lake has it: in texts, what is not UTF-8 is escaped."""
+    """Return the value as the lake stores it, with characters that UTF-8 cannot encode escaped."""
     if isinstance(value, str):
         return value.encode("utf-8", "backslashreplace").decode()
     return [encodable(part) for part in value] if isinstance(value, (list, tuple)) else value

@@ -1,4 +1,4 @@
-"""What flows through `gossip stream`. Messages hold content and never leave the worker that fetched them."""
+"""Data and protocols of `gossip stream`. Messages hold content and never leave the worker that fetched them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from gossip.schemas.summary import Loss
 
 Headers = Sequence[tuple[str, bytes | None]]
 REFUSALS = ("oversized", "refused")
-"""Kinds of the loss of a message that was scanned, and that a topic does not take."""
+"""Loss kinds for a message that was scanned but that a topic rejected."""
 
 
 class Message(Protocol):
@@ -23,83 +23,84 @@ class Message(Protocol):
 
     @property
     def offset(self) -> int:
-        """Its place in the partition."""
+        """Its offset in the partition."""
 
     @property
     def timestamp(self) -> int:
-        """Milliseconds since 1970, of its producer or its broker."""
+        """Milliseconds since 1970, set by the producer or the broker."""
 
     @property
     def key(self) -> bytes | None:
-        """What it is about; messages of one key are in one partition."""
+        """The message key; messages with the same key are in the same partition."""
 
     @property
     def value(self) -> bytes | None:
-        """The content; None says that the key is deleted."""
+        """The content; None is a tombstone, which deletes the key."""
 
     @property
     def headers(self) -> Headers:
-        """Names and values beside the content."""
+        """The headers as (name, value) pairs."""
 
 
 class Position(NamedTuple):
-    """How far a partition was done."""
+    """Progress of a stream in one partition."""
 
     partition: int
     offset: int
-    """Of the first message that was not done."""
+    """Offset of the first message that has not been handled."""
     rewind: int
-    """Of the first message that must be read again to know what `offset` needs to know; at most `offset`."""
+    """Offset from which messages are read again to rebuild the context needed at `offset`; at most `offset`."""
 
 
 class Origin(NamedTuple):
-    """What a stream's positions belong to; stored with each."""
+    """The topic and starting point that a stream's positions refer to; stored with every position."""
 
     topic: str
-    """Id of the topic; empty where the cluster has none."""
+    """Id of the topic; empty if the cluster has no topic ids."""
     skipped: int
-    """How many partitions there were when the stream began at their ends; 0 where it began at their starts. Those that
-    came later are read whole."""
+    """Number of partitions at the time when the stream started from their ends; 0 if it started from their beginnings.
+    Partitions that are added later are read in full.
+    """
 
 
 class Stored(NamedTuple):
-    """A position as it is kept."""
+    """A stored position with its origin."""
 
     position: Position
     origin: Origin | None
-    """None where an earlier Gossip or another program has stored it."""
+    """None if an earlier version of Gossip or another program stored the position."""
 
 
 class TopicChangedError(RetryableError):
-    """The topic that was opened has gone. What was fetched may be another one's: it is dropped."""
+    """The opened topic no longer exists. Fetched messages may belong to another topic, so they are dropped."""
 
 
 class Polled(NamedTuple):
-    """Messages of one partition, in their order. Without any, it stands for the position alone."""
+    """Messages of one partition, in order. A batch without messages only carries the position."""
 
     partition: int
     start: int
-    """Position before them."""
+    """Offset before the messages."""
     end: int
-    """Position after them."""
+    """Offset after the messages."""
     messages: Sequence[Message]
     lost: tuple[Loss, ...] = ()
-    """Messages before these that were never seen."""
+    """Losses for earlier messages that could not be read."""
 
 
 class Outgoing(NamedTuple):
-    """A message to send on. Holds no secret that was found in it."""
+    """A message to be sent to a topic. It holds none of the secrets that were found in its source message."""
 
     key: bytes | None
     value: bytes | None
     headers: Headers
     timestamp: int
     offset: int = -1
-    """Of the message that it was made of."""
+    """Offset of the source message."""
 
 
 def dead_letter(message: Outgoing, where: str, reason: str) -> Outgoing:
-    """A message that is set aside: its last two headers say where it was, and why."""
+    """Return the message as a dead letter, with two more headers that give its source and the reason."""
     return message._replace(
         headers=[*message.headers, ("gossip-source", where.encode()), ("gossip-reason", reason.encode())]
     )
@@ -107,7 +108,7 @@ def dead_letter(message: Outgoing, where: str, reason: str) -> Outgoing:
 
 @dataclass(slots=True)
 class JudgedMessages:
-    """What became of some messages: to be made durable all at once, together with the position after them."""
+    """Results of a batch of messages, to be committed atomically together with the position after them."""
 
     position: Position
     start: int
@@ -115,10 +116,10 @@ class JudgedMessages:
     forwards: list[Outgoing] = field(default_factory=list)
     dead: list[Outgoing] = field(default_factory=list)
     latest: int = 0
-    """As `StreamResult.latest`."""
+    """See `StreamResult.latest`."""
 
     def committed(self, origin: Origin) -> StreamResult:
-        """What the writer is told once all of this is durable."""
+        """Return the result that goes to the writer once the batch is committed."""
         result = self.result
         return StreamResult(
             0, result.findings, result.losses, result.totals, position=self.position, origin=origin, latest=self.latest
@@ -126,59 +127,59 @@ class JudgedMessages:
 
     @property
     def findings(self) -> list[Finding]:
-        """What was found, in the order of the messages."""
+        """The findings, in the order of the messages."""
         return self.result.findings
 
 
 @dataclass(kw_only=True)
 class StreamResult(Result):
-    """A run of messages was judged and committed."""
+    """Result of a batch of messages that was scanned and committed."""
 
     position: Position
     origin: Origin
     latest: int
-    """When the last of the messages was written, in milliseconds since 1970; 0 where there was none."""
+    """Timestamp of the last message, in milliseconds since 1970; 0 if there was none."""
 
 
 class Channel(Protocol):
-    """One partition: where its messages come from, and where what becomes of them goes. Raises errors of ours."""
+    """Reads the messages of one partition and commits their results. Its methods raise GossipError."""
 
     position: Position
-    """Where it stood when it was opened. What is read before `position.offset` is only to know, and gives nothing."""
+    """The position when the channel was opened. Messages before `position.offset` only rebuild context."""
     origin: Origin
 
     @property
     def at_end(self) -> bool:
-        """Whether all was read that was there when the channel was opened."""
+        """Whether every message that existed when the channel was opened has been read."""
 
     def poll(self) -> Polled | None:
-        """Some messages; None where there are none now. Waits for a few milliseconds at most."""
+        """Return the next messages, or None if there are none now. Waits a few milliseconds at most."""
 
     def commit(self, judged: JudgedMessages) -> None:
-        """Make it durable, once: what is committed again after a failure is told by its position."""
+        """Commit a batch exactly once. A batch that is repeated after a failure is recognised by its position."""
 
     def settle(self, *, now: bool = False) -> None:
-        """Make a position durable that had nothing to write with it; `now`, or when it is due."""
+        """Commit a position that had no output to commit with it: when it is due, or at once with `now`."""
 
     def close(self) -> None:
-        """Let go of connections. What was not committed is nowhere."""
+        """Close the connections. Uncommitted work is discarded."""
 
 
 class StreamLedger(Protocol):
-    """Keeps the findings of one partition beside Kafka, with the position after them."""
+    """Stores the findings of one partition outside Kafka, together with the position after them."""
 
     def resume(self) -> Stored | None:
-        """How far it came; None where it has nothing yet."""
+        """Return the stored position to resume from, or None if there is none yet."""
 
     def last(self) -> Stored | None:
-        """The same, for whom the partition does not belong to: nothing is written."""
+        """Like `resume`, but writes nothing; for callers that do not own the partition."""
 
     def write(self, record: UnitRecord) -> None:
-        """Take the next run of messages, and return when it is durable."""
+        """Store the next batch of messages, and return when it is durable."""
 
 
 def date_text(milliseconds: int) -> str:
-    """A message's time as ISO 8601 in UTC; empty where it has none that a calendar knows."""
+    """Format a message's timestamp as ISO 8601 in UTC; empty if it is missing or out of range."""
     if milliseconds < 0:
         return ""
     try:
@@ -188,12 +189,12 @@ def date_text(milliseconds: int) -> str:
 
 
 EVENT_VERSION = "1"
-"""Goes up when a field of a finding's event changes its meaning or goes away; new fields may come at any time."""
+"""Incremented when a field of a finding's event changes its meaning or is removed. New fields may be added any time."""
 
 EVENT_HEADERS = (("gossip-schema", EVENT_VERSION.encode()), ("content-type", b"application/json"))
 
 ANSWER_HEADERS = (("gossip-schema", b"liveness/1"), ("content-type", b"application/json"))
-"""Of an event that is a row of the table `liveness`."""
+"""Headers of an event that carries a row of the table `liveness`."""
 
 _TEXT = {"type": "string"}
 _HASH = {"type": "string", "pattern": "^[0-9a-f]{64}$"}

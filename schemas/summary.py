@@ -1,4 +1,4 @@
-"""What a run did and did not do. The last line of the JSON Lines output; the basis of the exit code."""
+"""The summary of a run: its totals and losses. It is the last line of JSON Lines output and decides the exit code."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 LOSSES_NAMED_MAX = 50
-"""How many losses of each kind are named in a summary; the counters stay exact."""
+"""Most losses of each kind that a summary names; the counters stay exact."""
 
 LOSSES_REMEMBERED_MAX = 1 << 20
-"""How many objects are remembered, so that one that several steps miss is counted once; past it, each counts."""
+"""Most lost objects that are tracked so that each counts once. Beyond that, every report of an object counts."""
 
 _OBJECT_LOSSES = frozenset({"damaged-object", "missing-object", "too-large", "tree-too-deep"})
 
@@ -20,7 +20,7 @@ EXIT_MISUSE = 2
 EXIT_INCOMPLETE = 3
 EXIT_INTERNAL = 4
 EXIT_SIGNAL = 128
-"""And the number of the signal."""
+"""A run that a signal ends exits with this plus the signal number."""
 
 PARKED = "parked"
 """Kind of the loss of a parked unit."""
@@ -35,7 +35,7 @@ class Loss:
     where: str
     """Display form of the path, object id or unit."""
     detail: str = ""
-    """Why, in a few words. Never document bytes."""
+    """The reason, in a few words. Never contains document bytes."""
 
 
 @dataclass(kw_only=True)
@@ -52,13 +52,12 @@ class Totals:
     suppressed: Counter[str] = field(default_factory=Counter)
     """Candidates rejected, by gate; shown with --debug."""
     whole: Counter[str] = field(default_factory=Counter)
-    """Git blobs that were scanned whole, not by what tells them from their base, by reason; shown with --debug."""
+    """Git blobs that were scanned in full and not as a delta from their base, by reason; shown with --debug."""
     notes: Counter[str] = field(default_factory=Counter)
-    """What is worth knowing of the content, though all that is there was scanned (`shallow`, `lfs`, ...): the run stays
-    complete."""
+    """Counts of remarks about the content (`shallow`, `lfs`, ...). They are not losses: the run stays complete."""
 
     def add(self, other: Totals) -> None:
-        """Count another's content too."""
+        """Add the counters of `other` to these."""
         self.units += other.units
         self.documents += other.documents
         self.bytes += other.bytes
@@ -79,18 +78,18 @@ class Summary(Totals):
     losses: Counter[str] = field(default_factory=Counter)
     losses_named: list[Loss] = field(default_factory=list)
     secrets: int = 0
-    """Different secrets so far, those included that wait for their place in a history. For who watches the run."""
+    """Distinct secrets so far, including those not yet located in a history. Used for progress display."""
     policy_hash: str = ""
     rules: int = 0
     seconds: float = 0.0
     version: str = ""
     unverified: int = field(default=0, kw_only=True)
-    """Secrets about which their providers were to be asked, and could not be. No loss: the findings are all there."""
+    """Secrets that should have been verified and could not be. This is not a loss: no finding is missing."""
     _lost: set[tuple[int, str, str]] = field(default_factory=set, repr=False)
 
     @property
     def status(self) -> Literal["complete", "incomplete"]:
-        """Incomplete with any loss."""
+        """The run's status: `incomplete` if there is any loss."""
         return "incomplete" if self.losses else "complete"
 
     def add_losses(self, losses: list[Loss], target: int = -1) -> None:
@@ -113,7 +112,7 @@ class Summary(Totals):
         return EXIT_FINDINGS if self.findings and not exit_zero else EXIT_CLEAN
 
     def to_record(self) -> dict[str, Any]:
-        """A mapping with sorted counters, led by `type`."""
+        """Return the summary as a mapping with `type` first and sorted counters."""
         return {
             "type": "summary",
             "status": self.status,

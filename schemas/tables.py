@@ -1,7 +1,7 @@
-"""The tables of the lake: every column with its type, unit and source, and the Arrow schemas made of them.
+"""The tables of the lake: every column with its type, unit and source, and the Arrow schemas built from them.
 
-Columns are flat. No column ever holds a secret: there is none to hold it, and `tests` keep it that way.
-`docs/run/lake.md` shows the same tables; a test compares them.
+Columns are flat, and no column holds a secret; tests enforce that. `docs/run/lake.md` shows the same tables, and a test
+compares the two.
 """
 
 from __future__ import annotations
@@ -17,11 +17,10 @@ TRIAGE = "triage"
 LIVENESS = "liveness"
 
 TABLE_VERSION = 3
-"""Format of all tables. A reader accepts its own version and older ones; it refuses a newer one.
+"""Format version of all tables. A reader accepts its own version and older ones, and refuses a newer one.
 
-1: the first. 2: `unreachable` in `occurrences`. 3: finding ids that outlive changes of their rules; the ones before are
-in `former_id`. The table `triage` came later than 1; a lake without it has no verdicts. So did `liveness`,
-later than 3.
+Version 2 added `unreachable` to `occurrences`. Version 3 made finding ids survive rule changes; the earlier ids are in
+`former_id`. The table `triage` was added after version 1 and `liveness` after 3, so a lake may lack either.
 """
 
 FORMER_ID = "former_id"
@@ -29,7 +28,7 @@ FORMER_ID = "former_id"
 META_TABLE = "gossip.table"
 META_VERSION = "gossip.version"
 META_SHARDS = "gossip.lanes"
-"""Of a lake that a share has begun: among how many shards targets are divided."""
+"""Metadata key of a lake that a shared scan has created: the number of shards that targets are divided among."""
 
 ColumnType = Literal["string", "int64", "bool", "timestamp", "strings"]
 """`timestamp` is microseconds, UTC; `strings` is a list of strings."""
@@ -39,7 +38,6 @@ KIND_RETRACTED = "retracted"
 KIND_RESTORED = "restored"
 KIND_PRESENT = "present"
 KIND_ABSENT = "absent"
-KINDS = (KIND_FOUND, KIND_RETRACTED, KIND_RESTORED, KIND_PRESENT, KIND_ABSENT)
 
 
 class Column(NamedTuple):
@@ -102,7 +100,7 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column("facts", "strings", "What the validator read off the secret, each `name=value`."),
     Column("parts", "strings", "Components of a multi-part rule, each `rule_id@line:column=secret_hash`."),
     Column("tags", "strings", "Tags of the rule."),
-    Column(  # the last one, as all that come with a format: somebody may know the others by their place
+    Column(  # new columns go last, because readers may select columns by position
         FORMER_ID,
         "string",
         "An id by which the secret was known here: before format 3 of the lake, or when a rule took other text for it.",
@@ -178,7 +176,7 @@ LIVENESS_COLUMNS: tuple[Column, ...] = (
     Column("run_id", "string", "The run of `gossip verify` that asked.", True),
     Column("check_key", "string", "Keyed BLAKE3 of check, secret and the servers of `--endpoint`.", True),
     Column("with_key", "string", "Keyed BLAKE3 of the values near the secret that were sent with it.", True),
-    Column("rule_id", "string", "Rule whose check has asked.", True),
+    Column("rule_id", "string", "Rule whose check was used.", True),
     Column("check_digest", "string", "BLAKE3 of the check's definition: 64 hex digits.", True),
     Column("endpoint", "string", "Host that has answered, or would have been asked; never with a path.", True),
     Column("status", "string", "`live`, `limited`, `revoked`, `unclear`; `asking` before a request that counts.", True),

@@ -1,4 +1,4 @@
-"""What people decide about a finding. A verdict is never changed: a later one takes its place."""
+"""Triage decisions about findings. A decision is never changed: a later one replaces it."""
 
 from __future__ import annotations
 
@@ -7,12 +7,13 @@ from datetime import datetime
 from typing import Literal
 
 VerdictStatus = Literal["open", "accepted", "fixed", "false"]
-"""`open`: to be acted on; `accepted`: known and left, maybe until a time; `fixed`: the secret was revoked or replaced,
-so that its copies are worthless; `false`: it is no secret."""
+"""`open`: needs action; `accepted`: known and tolerated, possibly until a given time; `fixed`: the secret was revoked
+or replaced, so its copies are worthless; `false`: it is not a secret.
+"""
 
 STATUSES: tuple[VerdictStatus, ...] = ("open", "accepted", "fixed", "false")
 OPEN_STATUSES = ("open", "accepted")
-"""Of findings whose secrets may still work, for all that people have said."""
+"""Triage statuses under which a secret may still work."""
 KNOWN_STATES = ("open", "present", "removed", "reappeared")
 """All states of a finding but `retracted`."""
 REASON_CHARS_MAX = 1000
@@ -20,14 +21,14 @@ REASON_CHARS_MAX = 1000
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """One decision about one finding. Holds no secret; what people write into `reason` is theirs to keep clean."""
+    """One triage decision about one finding. Holds no secret, unless its author writes one into `reason`."""
 
     finding_id: str
     """64 hex digits."""
     status: VerdictStatus
     author: str
     decided_at: datetime
-    """With a time zone."""
+    """Time of the decision, with a time zone."""
     reason: str = ""
     until: datetime | None = None
     """End of an acceptance, exclusive, with a time zone."""

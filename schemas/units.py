@@ -1,7 +1,6 @@
-"""What travels through the dataflow before it is scanned or placed: descriptors, never content. All of it can be
-pickled.
+"""Descriptors of work that travel through the dataflow. They never hold content, and all of them can be pickled.
 
-What travels by the thousand is a named tuple: it is pickled several times faster than a dataclass with slots.
+Types that are sent by the thousand are named tuples, which pickle several times faster than dataclasses with slots.
 """
 
 from __future__ import annotations
@@ -17,14 +16,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """One thing to scan, as a source understands it. `options` are the source's own."""
+    """One thing to scan. The meaning of `options` depends on its source."""
 
     kind: str
-    """A row of the flows' table of sources: `files`, `git`, `stdin`."""
+    """Key into the flows' table of sources, such as `files`, `git` or `stdin`."""
     location: str
     """Path or URL; undecodable bytes as surrogates."""
     name: str
-    """What the user typed: shown in every finding."""
+    """The name as the user typed it; shown in every finding."""
     options: tuple[tuple[str, str], ...] = ()
     index: int = 0
     """Position among the run's targets; its units carry it."""
@@ -46,16 +45,16 @@ class ScanUnit:
     bytes: int = 0
     """Estimated content bytes, for progress."""
     id: str = ""
-    """Names the same content in every run; empty where nothing is remembered."""
+    """Identifies the same content in every run; empty unless the scan is incremental."""
     policy: str = ""
-    """The policy under which it is scanned; empty where nothing is remembered."""
+    """Hash of the policy under which it is scanned; empty unless the scan is incremental."""
     again: frozenset[int] | None = None
-    """Its content was scanned before: only these rules, by index, look for something new. None: all do."""
+    """For content that was scanned before, the indexes of the rules that must scan it again. None means all rules."""
 
 
 @dataclass(frozen=True, slots=True)
 class HistoryUnit:
-    """A run of consecutive commits, ancestors first, to be searched for the places of blobs with findings."""
+    """Consecutive commits, ancestors first, that are searched for the locations of blobs with findings."""
 
     target: int
     payload: object
@@ -63,7 +62,7 @@ class HistoryUnit:
 
 @dataclass(frozen=True, slots=True)
 class WalkUnit:
-    """A HistoryUnit and the blobs to place: raw object ids."""
+    """A HistoryUnit and the raw object ids of the blobs to locate in it."""
 
     history: HistoryUnit
     wanted: frozenset[bytes]
@@ -71,7 +70,7 @@ class WalkUnit:
 
 @dataclass(frozen=True, slots=True)
 class WalkBatch:
-    """Several HistoryUnits of a target that one worker walks: what is wanted travels once for all of them."""
+    """Several HistoryUnits of a target that one worker walks, so that `wanted` is sent once for all of them."""
 
     histories: tuple[HistoryUnit, ...]
     wanted: frozenset[bytes]
@@ -88,25 +87,25 @@ class PlanReport:
     losses: tuple[Loss, ...] = ()
     skipped: tuple[tuple[str, int], ...] = ()
     reached: tuple[str, ...] = ()
-    """Ids in hex of the tips that a complete scan of this plan covers, and that none covered before."""
+    """Hex ids of the tips that a complete scan of this plan covers for the first time."""
     known: tuple[Loss, ...] = ()
-    """Losses that the ledger keeps: they are reported, and the target may be complete but for them."""
+    """Losses already stored in the ledger. They are reported, but do not keep the target from being completed."""
     reach: str = ""
-    """Digest of everything that decides which documents have a place. Empty where every document has one."""
+    """Digest of everything that decides which documents get a location. Empty if every document gets one."""
     opening: tuple[UnitRecord, ...] = ()
-    """What an incremental scan commits before anything else of the target."""
+    """Records that an incremental scan commits before any others of the target."""
     closing: tuple[UnitRecord, ...] = ()
-    """What an incremental scan commits once all of the target was scanned."""
+    """Records that an incremental scan commits once the whole target has been scanned."""
     policy: str = ""
     """The policy of its units."""
     news: bool = False
-    """The target has changed since its last complete scan. Else `closing` is committed only if something was found."""
+    """Whether the target changed since its last complete scan. If not, `closing` is committed only with findings."""
     notes: tuple[tuple[str, int], ...] = ()
-    """As `Summary.notes`."""
+    """See `Summary.notes`."""
 
 
 class Place(NamedTuple):
-    """Where a document lies. `path` is raw bytes, relative to its target."""
+    """Location of a document. `path` is raw bytes, relative to its target."""
 
     path: bytes
     commit: str = ""
@@ -114,12 +113,12 @@ class Place(NamedTuple):
     email: str = ""
     date: str = ""
     unreachable: bool = False
-    """No ref leads to the document. `path` is empty where no commit does either."""
+    """True if no ref leads to the document. `path` is empty if no commit holds it either."""
 
 
 class RedactedMatch(NamedTuple):
-    """A match as it may leave its worker, before its place is known. Holds no secret bytes unless the user asked to see
-    secrets.
+    """A match in the form that may leave its worker, before its location is known. It holds no secret bytes unless the
+    user asked to see secrets.
     """
 
     rule: int
@@ -142,13 +141,13 @@ class RedactedMatch(NamedTuple):
     parts: tuple[Part, ...] = ()
     secret: bytes | None = None
     characters: tuple[int, int] = (1, 1)
-    """As `Finding.characters`."""
+    """See `Finding.characters`."""
     unix_hash: bytes = b""
-    """As `Finding.unix_hash`."""
+    """See `Finding.unix_hash`."""
 
 
 class BlobPlace(NamedTuple):
-    """A place of a wanted blob: `order` ascends with the history, then with the paths."""
+    """One location of a wanted blob. `order` sorts by position in the history, then by path."""
 
     blob: bytes
     order: tuple[int, bytes]
@@ -157,7 +156,7 @@ class BlobPlace(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class WalkResult:
-    """What one WalkUnit found."""
+    """The locations and losses that one WalkUnit produced."""
 
     target: int
     places: tuple[BlobPlace, ...]

@@ -1,1 +1,1 @@
-"""The way to providers: one request, one answer. Only `gossip verify` and `--verify` ever import it."""
+"""HTTP client for live verification. Only `gossip verify` and `--verify` import it."""

@@ -1,4 +1,4 @@
-"""The addresses of a server. A name is looked up once, and the very address that was checked is connected to."""
+"""Resolves and checks server addresses. A name is resolved once, and the connection uses the checked address."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ _PRIVATE = tuple(
     map(ipaddress.ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"))
 )
 _METADATA = tuple(map(ipaddress.ip_network, ("100.100.100.200/32", "fd00:ec2::/32", "168.63.129.16/32")))
-"""Of Alibaba, of AWS over IPv6, and Azure's host agent; those of the others are link-local."""
+"""Metadata services of Alibaba, AWS over IPv6 and Azure's host agent. Those of other clouds are link-local."""
 _NAT64 = ipaddress.ip_network("64:ff9b::/96")
 _GLOBAL_V6 = ipaddress.ip_network("2000::/3")
 _NOT_PUBLIC_V4 = ipaddress.ip_network("192.0.0.0/24")
-"""Before 3.11.10 Python takes most of it for global."""
+"""Python before 3.11.10 treats most of this network as global."""
 
 
 def is_within(text: str, reach: Reach) -> bool:
-    """Whether an address may be connected to. Loopback and link-local ones only where `--endpoint` names them."""
+    """Whether an address may be connected to. Loopback and link-local ones are allowed only through `--endpoint`."""
     address = ipaddress.ip_address(text.partition("%")[0])
     if reach == "any":
         return True
-    if address in _NAT64:  # RFC 6052: all that a machine without IPv4 gets for many providers
+    if address in _NAT64:  # RFC 6052: an IPv6-only machine gets only such addresses for many providers
         address = ipaddress.IPv4Address(address.packed[-4:])
     if any(address in network for network in _METADATA):
         return False
@@ -42,7 +42,7 @@ def is_within(text: str, reach: Reach) -> bool:
 
 
 def spelled_address(host: str) -> str | None:
-    """The address that a host is in itself, in any of the spellings that resolvers take, such as `0x7f.1`."""
+    """Return the address if `host` is an IP literal in any form that resolvers accept, such as `0x7f.1`; else None."""
     with suppress(ValueError):
         return str(ipaddress.ip_address(host))
     with suppress(OSError):
@@ -51,13 +51,13 @@ def spelled_address(host: str) -> str | None:
 
 
 def is_loopback(host: str) -> bool:
-    """Whether a host is this machine by its very name."""
+    """Whether a host is a loopback address or a `localhost` name. It is not resolved."""
     address = spelled_address(host)
     return ipaddress.ip_address(address).is_loopback if address else f".{host}".endswith(".localhost")
 
 
 def addresses_of(host: str, port: int, reach: Reach, seconds: float) -> list[str]:
-    """All addresses of a host. Raises Unasked where it has none, or one that is out of reach."""
+    """Resolve a host to all its addresses. Raises Unasked if it has none, or if `reach` forbids any of them."""
     found: queue.SimpleQueue[list[str]] = queue.SimpleQueue()
 
     def look_up() -> None:
@@ -66,7 +66,7 @@ def addresses_of(host: str, port: int, reach: Reach, seconds: float) -> list[str
         except (OSError, UnicodeError):
             found.put([])
 
-    # The resolver knows no time-out, and cannot be interrupted.
+    # The resolver has no timeout and cannot be interrupted.
     threading.Thread(target=look_up, daemon=True).start()
     try:
         addresses = list(dict.fromkeys(found.get(timeout=seconds)))

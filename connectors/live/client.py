@@ -1,10 +1,8 @@
-"""One request to one server: no redirect, no cookie, one deadline from the look-up to the last byte.
+"""Sends one HTTP request to one server: no redirects, no cookies, and one deadline from DNS lookup to the last byte.
 
-What libraries say of a failure may quote the request or the answer. So nothing of it leaves here but a reason.
-
-The proxy and the authorities of the user, from where Git takes them (git-config(1), `http.proxy`, `http.sslCAInfo`).
-
-Only the user's own settings count, never those of a repository that is scanned.
+Error messages of libraries may quote the request or the response, so a failure is reported only as a fixed reason. The
+proxy and certificate authorities come from where Git takes them (git-config(1), `http.proxy`, `http.sslCAInfo`). Only
+the user's own settings are read, never those of a scanned repository.
 """
 
 from __future__ import annotations
@@ -31,24 +29,26 @@ from gossip.schemas.errors import MisuseError
 if TYPE_CHECKING:
     from gossip.engine.live.routes import Route
 
+DEADLINE_SECONDS = 10.0
+ANSWER_BYTES_MAX = 64 * 1024
 _CURL_PORT = 1080
 _CA_BYTES_MAX = 16 << 20
 
 
 class Proxy(NamedTuple):
-    """An HTTP proxy. It is asked for a tunnel, and sees neither request nor answer."""
+    """An HTTP proxy. It is used only for a CONNECT tunnel, so it sees neither request nor response."""
 
     host: str
     port: int
     headers: Mapping[str, str]
-    """With its login, if it has one."""
+    """Headers of the CONNECT request: the proxy's credentials, if it has any."""
 
 
 class Proxies:
-    """Which server is reached through the proxy."""
+    """The user's proxy settings, which decide whether a server is reached through a proxy."""
 
     def __init__(self, environment: Mapping[str, str]) -> None:
-        """Raises MisuseError for a proxy that cannot be used: going past it is not what its owner wants."""
+        """Raises MisuseError for an unusable proxy, since bypassing it would go against the user's settings."""
         named = ((name, environment.get(name)) for name in ("https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"))
         source, address = next((one for one in named if one[1]), ("", None))
         if (of_git := git_setting("http.proxy")) is not None:
@@ -58,14 +58,14 @@ class Proxies:
         self._exempt = exempt.replace(",", " ").lower().split()
 
     def of(self, server: Server) -> Proxy | None:
-        """The proxy for a server. Plain http never has one, which would read the secret; nor has this machine."""
+        """Return the proxy for a server. None for loopback, and for plain HTTP, where it would see the secret."""
         if server.scheme != "https" or is_loopback(server.host):
             return None
         return None if any(_exempts(entry, server) for entry in self._exempt) else self._proxy
 
 
 def _exempts(entry: str, server: Server) -> bool:
-    """As curl reads `no_proxy`: `*`, a domain with or without its dot, an address or a network; or with a port."""
+    """Match a `no_proxy` entry as curl does: `*`, a domain (dot optional), an address, a network, or host and port."""
     if address := spelled_address(server.host):
         with suppress(ValueError):
             return ipaddress.ip_address(address) in ipaddress.ip_network(entry, strict=False)
@@ -74,7 +74,7 @@ def _exempts(entry: str, server: Server) -> bool:
 
 
 def _parsed(source: str, address: str) -> Proxy:
-    wrong = MisuseError(f"{source}: only a proxy such as http://host:3128 can be used for asking")
+    wrong = MisuseError(f"{source}: verification supports only HTTP proxies, such as http://host:3128")
     try:
         url = urlsplit(address.strip() if "://" in address else f"http://{address.strip()}")
         port = url.port or _CURL_PORT
@@ -87,7 +87,7 @@ def _parsed(source: str, address: str) -> Proxy:
 
 
 def git_setting(key: str) -> str | None:
-    """A value of the user's or the system's configuration of Git."""
+    """Return a value from the user's or the system's Git configuration, or None."""
     import pygit2
 
     for read in (pygit2.Config.get_global_config, pygit2.Config.get_xdg_config, pygit2.Config.get_system_config):
@@ -97,12 +97,12 @@ def git_setting(key: str) -> str | None:
 
 
 def tls_context(ca: str | None) -> ssl.SSLContext:
-    """Trusts the system's authorities, those of `SSL_CERT_FILE`, of Git and of a file. Raises MisuseError."""
-    # Not `create_default_context`: that writes the keys of sessions to $SSLKEYLOGFILE.
+    """Return a context that trusts the CAs of the system, `SSL_CERT_FILE`, Git and `ca`. Raises MisuseError."""
+    # Not `create_default_context`, which writes session keys to $SSLKEYLOGFILE.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_default_certs()
     if of_git := os.environ.get("GIT_SSL_CAINFO") or git_setting("http.sslCAInfo"):
-        with suppress(OSError):  # without it a server is not trusted, and that is said
+        with suppress(OSError):  # a server that needs this file is then reported as untrusted
             context.load_verify_locations(os.path.expanduser(of_git))
     if ca is not None:
         try:
@@ -117,32 +117,28 @@ def tls_context(ca: str | None) -> ssl.SSLContext:
 
 
 def _certificates(data: bytes, name: str) -> str | bytes:
-    """DER as it is; PEM in ASCII, whatever the editor has made of it."""
+    """Return DER data unchanged, and PEM data as ASCII, whichever encoding it was saved in."""
     if data.startswith(b"\x30\x82"):
         return data
     return text_of(data, f"--ca {name}").encode("ascii", "ignore").decode()
 
 
-DEADLINE_SECONDS = 10.0
-ANSWER_BYTES_MAX = 64 * 1024
-
-
 class Silence(Unasked):
-    """Not a byte of an answer has come, so that the request may be sent once more."""
+    """No byte of a response has arrived, so the request may be sent once more."""
 
 
 class Client:
     """Sends requests, from any number of threads."""
 
     def __init__(self, agent: str, ca: str | None = None, deadline: float = DEADLINE_SECONDS) -> None:
-        """Opens no socket. Raises MisuseError for authorities or a proxy that cannot be used."""
+        """Opens no socket. Raises MisuseError if the certificate authorities or the proxy cannot be used."""
         self._agent = agent
         self._tls = tls_context(ca)
         self._proxies = Proxies(os.environ)
         self._deadline = deadline
 
     def send(self, route: Route, request: Request) -> Answer:
-        """The answer to a request. Raises Unasked."""
+        """Send a request and return the response. Raises Unasked."""
         server = route.detour or route.server
         path = request.path if route.detour is None else f"{server.prefix}/{request.host}{request.path}"
         end = time.monotonic() + self._deadline
@@ -150,13 +146,13 @@ class Client:
             connection = self._connected(server, end, held)
             heard = False
             try:
-                connection.sendall(_written(request, server, path, self._agent))
+                connection.sendall(_request_bytes(request, server, path, self._agent))
                 answer = held.enter_context(http.client.HTTPResponse(connection, method=request.method))
                 heard = bool(answer.fp.peek(1))
                 found = _read(answer)
             except (OSError, http.client.HTTPException, ValueError):
                 found = None
-        # An answer without a length seems whole when the deadline cuts it off.
+        # A response without a length looks complete when the deadline cuts it off.
         if time.monotonic() >= end:
             raise (Unasked if heard else Silence)("timeout")
         if found is None:
@@ -164,13 +160,13 @@ class Client:
         return found
 
     def _connected(self, server: Server, end: float, held: ExitStack) -> socket.socket:
-        """A connection that is cut at the deadline, whatever waits for it then."""
+        """Return a connection that is shut down at the deadline, which ends any call that is blocked on it."""
         proxy = self._proxies.of(server)
         address = spelled_address(server.host)
         if address is not None and not is_within(address, server.reach):
             raise Unasked("private address")
         plain = held.enter_context(_opened(server, proxy, end))
-        # By a handle of its own, for TLS takes the first one away.
+        # The timer needs a duplicate of the socket, because wrapping it in TLS detaches the original.
         handle = held.enter_context(plain.dup())
         timer = threading.Timer(_left(end), _cut, (handle,))
         timer.daemon = True
@@ -198,7 +194,7 @@ def _cut(connection: socket.socket) -> None:
 
 
 def _opened(server: Server, proxy: Proxy | None, end: float) -> socket.socket:
-    """A connection to the first address that takes it; each gets its share of the time."""
+    """Connect to the first address that accepts. Each address except the last gets half of the remaining time."""
     host, port = (server.host, server.port) if proxy is None else (proxy.host, proxy.port)
     failure = "offline" if proxy is None else "proxy"
     try:
@@ -232,7 +228,7 @@ def _head(start: str, headers: dict[str, str]) -> bytes:
     return ("\r\n".join(lines) + "\r\n\r\n").encode("ascii")
 
 
-def _written(request: Request, server: Server, path: str, agent: str) -> bytes:
+def _request_bytes(request: Request, server: Server, path: str, agent: str) -> bytes:
     headers = {"Host": server.name, "Accept-Encoding": "identity", "Connection": "close"}
     if not any(name.lower() == "user-agent" for name in request.headers):
         headers["User-Agent"] = agent
@@ -242,12 +238,12 @@ def _written(request: Request, server: Server, path: str, agent: str) -> bytes:
 
 
 def _read(answer: http.client.HTTPResponse) -> Answer | None:
-    """None for one that ends before its length."""
+    """Read a response. Returns None if it is truncated."""
     answer.begin()
-    while answer.status in {102, 103}:  # the library reads past 100 alone
+    while answer.status in {102, 103}:  # the library skips only status 100
         answer.headers = None  # type: ignore[assignment]
         answer.begin()
-    # The library takes the end of a connection for that of the headers.
+    # The library treats a closed connection as the end of the headers.
     unbounded = answer.length is None and not answer.chunked
     body = answer.read(ANSWER_BYTES_MAX + 1)
     whole = len(body) <= ANSWER_BYTES_MAX

@@ -1,6 +1,6 @@
-"""Output formats of findings. To add one: one file here and one row in `formats.FORMATS`.
+"""Output formats of findings. To add one, add a module here and a row in `formats.FORMATS`.
 
-The list and the summary for people are in `listing` and `summary`: only who shows them loads them.
+The terminal list and summary are in `listing` and `summary`, which are imported only when they are shown.
 """
 
 from __future__ import annotations

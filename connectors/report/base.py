@@ -1,4 +1,4 @@
-"""What every output format shares: the output it writes to, and the collector that sorts."""
+"""Parts shared by the output formats: the output file or stream, and the base class that collects findings."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ ADVICE: Final = (
     "Revoke the credential where it was issued and issue a new one; then take it out of the source. "
     "Deleting the line is not enough: the history and every copy of it keep the old value."
 )
-"""What to do about any secret, for readers who see a report and nothing else."""
+"""Remediation advice for any secret, for readers who see only the report."""
 UPLOADED_MAX: Final = 25_000
-"""Findings in a file that is uploaded. GitHub takes no more results, and GitLab no more than 30 MB of tests."""
+"""Most findings in an uploaded file. GitHub accepts no more results, and GitLab no more than 30 MB of tests."""
 
 _RETRYABLE: Final = frozenset(
     {
@@ -47,7 +47,7 @@ _RETRYABLE: Final = frozenset(
         errno.ETIMEDOUT,
     }
 )
-"""Someone may clear these without touching the command. Every other error asks for another output."""
+"""Errors that can clear without a change to the command. Any other error calls for a different output."""
 
 _TRY_SPACE: Final = "free some space and run again, or choose another place"
 _TRY_ELSEWHERE: Final = "choose a place that you may write to"
@@ -66,38 +66,38 @@ _TRY: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What a report is about, and how it looks."""
+    """Settings for the content and appearance of a report."""
 
     color: bool | None = None
-    """None: on a terminal, unless NO_COLOR is set or the terminal is dumb."""
+    """None means colour on a terminal, unless NO_COLOR is set or the terminal is dumb."""
     debug: bool = False
     """Show ids and offsets too."""
     rules: str | None = None
-    """File with the rules of the scan, for what they say of rotation; None: those built in."""
+    """The scan's rule file, which supplies rotation advice; None for the built-in rules."""
     changes: bool = False
-    """The scan was about what a change adds, not about all that is there."""
+    """Whether the scan covered only what a change adds."""
     verified: bool = False
-    """The scan asks providers: tables have columns for that, whether or not any finding fills them."""
+    """Whether the scan verifies secrets. Tables then have liveness columns, even if no finding fills them."""
 
 
 class Output:
-    """Owns the bytes' way out: standard output, a file replaced as a whole, or a file written in place.
+    """Destination of a report: standard output, a file that is replaced atomically, or a file written in place.
 
     - No path, or `-`: standard output. It is flushed, never closed.
-    - A path: content goes to a temporary file in the same folder, which takes the place (and the mode) of the file in
-      `commit`. A reader sees the old file or the whole new one. Nothing lies in the folder before the first write, so
-      a scan of that folder does not find its own unfinished report.
-    - A path with `streamed`, or one that is no regular file (`/dev/null`, a named pipe: renaming over it would break
+    - A path: content goes to a temporary file in the same folder, which replaces the file (keeping its mode) in
+      `commit`. A reader sees the old file or the whole new one. The temporary file does not exist before the first
+      write, so a scan of that folder does not find its own unfinished report.
+    - A path with `streamed`, or one that is not a regular file (`/dev/null`, a named pipe: renaming over it would break
       it): written in place.
 
-    Whether the file can be made is found out here, before a scan spends an hour. OSErrors leave as RetryableError or
-    MisuseError, except BrokenPipeError, which passes untouched.
+    The constructor checks that the file can be created, so that a long scan does not fail at its end. An OSError is
+    raised as RetryableError or MisuseError, except BrokenPipeError, which passes unchanged.
     """
 
     def __init__(self, path: str | None = None, *, streamed: bool = False, stream: BinaryIO | None = None) -> None:
         self._path = None if path == STDOUT else path
         self._final: str | None = None
-        """Where the temporary file goes in the end; None where there is none."""
+        """Path that the temporary file is renamed to; None if no temporary file is used."""
         self._temporary: str | None = None
         self._stream: BinaryIO | None = None
         if self._path is None:
@@ -108,7 +108,7 @@ class Output:
 
     @property
     def is_terminal(self) -> bool:
-        """True where a person watches the bytes arrive."""
+        """Whether the output is a terminal."""
         return self._stream is not None and self._stream.isatty()
 
     @property
@@ -124,13 +124,13 @@ class Output:
             self._stream.write(data)
 
     def flush(self) -> None:
-        """Hand what was written to the system, so that a reader of a streamed output sees it."""
+        """Flush the buffer, so that the reader of a streamed output sees what was written."""
         with self._guard("write"):
             if self._stream is not None:
                 self._stream.flush()
 
     def commit(self) -> None:
-        """Finish: everything is written, a file is in its place. An output without a byte is an empty file."""
+        """Flush everything and move the file into place. If nothing was written, the file is empty."""
         self.write(b"")
         self.flush()
         if self._path is None or self._stream is None:
@@ -140,14 +140,14 @@ class Output:
                 # Some file systems report a full disk only here; after the rename it would be too late.
                 os.fsync(self._stream.fileno())
                 self._stream.close()
-                # os.replace, for `Path.replace` adds nothing to two strings.
+                # os.replace, because both paths are strings and `Path.replace` would add nothing.
                 os.replace(self._temporary, self._final)
                 self._temporary = None
             else:
                 self._stream.close()
 
     def abort(self) -> None:
-        """Give up: the temporary file goes; a file written in place keeps what it has. Never raises."""
+        """Delete the temporary file; a file written in place keeps its content. Never raises."""
         if self._path is None:
             return
         if self._stream is not None:
@@ -165,7 +165,7 @@ class Output:
         return sys.stdout.buffer
 
     def _silence(self) -> None:
-        """What a failed write left in the buffer would fail again, noisily, when Python flushes it at exit."""
+        """Redirect a failed stdout to /dev/null, or Python would report the error again when it flushes at exit."""
         if sys.stdout is not None and self._stream is sys.stdout.buffer:
             with suppress(OSError, ValueError):
                 os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -180,7 +180,7 @@ class Output:
         if streamed or (info is not None and not stat.S_ISREG(info.st_mode)):
             self._stream = open(path, "wb")  # noqa: SIM115 - closed by commit and abort
             return
-        # A link keeps pointing where it points: the file behind it is replaced.
+        # If the path is a symlink, the link stays and the file it points to is replaced.
         self._final = os.path.realpath(path)
         # The rename would succeed over a file that its owner has protected.
         if info is not None and not os.access(self._final, os.W_OK):
@@ -195,7 +195,7 @@ class Output:
         assert final is not None
         # Not the file's name with a suffix: that could be too long. Not `tempfile`: its mode ignores the umask.
         temporary = os.path.join(os.path.dirname(final), f".gossip-{os.urandom(8).hex()}.tmp")
-        self._temporary = temporary  # first: a signal may come as soon as the file is there
+        self._temporary = temporary  # set first: a signal may arrive as soon as the file exists
         handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o666)
         with suppress(OSError):
             os.fchmod(handle, stat.S_IMODE(os.stat(final).st_mode))
@@ -226,8 +226,8 @@ class Output:
 
 
 def foremost(findings: list[Finding]) -> list[Finding]:
-    """As many findings as an uploaded file may have, in the same order: each secret once before any is there again,
-    those that work first, then the surest.
+    """Return at most UPLOADED_MAX findings in their original order. The first occurrence of each secret is preferred,
+    then secrets that work, then those with the highest confidence.
     """
     if len(findings) <= UPLOADED_MAX:
         return findings
@@ -256,7 +256,7 @@ class CollectingReporter(ABC):
         self._findings.append(finding)
 
     def close(self, summary: Summary) -> None:
-        """Sort, write, put in place."""
+        """Sort the findings, write the document and move it into place."""
         self._findings.sort(key=Finding.sort_key)
         for piece in self.pieces(self._findings, summary):
             self._output.write(piece)
@@ -270,4 +270,4 @@ class CollectingReporter(ABC):
 
     @abstractmethod
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The document. `findings` are sorted and must not be changed."""
+        """Yield the document in pieces. `findings` are sorted and must not be changed."""

@@ -1,4 +1,4 @@
-"""CSV after RFC 4180, for spreadsheets and databases: a header, then one finding a row."""
+"""CSV output (RFC 4180), for spreadsheets and databases: a header, then one row per finding."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ _FORMULA_STARTS: Final = ("=", "+", "-", "@", "\t", "\r")
 
 
 def cell(value: Any) -> str:
-    r"""One cell: lists joined with `;`; text that a spreadsheet would run as a formula after an apostrophe.
+    r"""Format one cell. Lists are joined with `;`, and text that looks like a formula gets a leading apostrophe.
 
-    Whoever writes a commit picks its author and paths; opened in a spreadsheet, `=HYPERLINK(...)` as an author would
-    act. So a cell that starts with `=`, `+`, `-`, `@`, tab or CR starts with `'` here. The target `-` (standard input)
-    becomes `'-`. RFC 4180 has no place for control characters but line breaks: they are shown as escapes (`\x1b`).
-    Both change the value, and a `;` in an item of a list is not escaped: who needs exact values reads json or jsonl.
+    A commit's author chooses its name and paths, and a spreadsheet would run the name `=HYPERLINK(...)`. So a cell that
+    starts with `=`, `+`, `-`, `@`, tab or CR is prefixed with `'`; the target `-` (standard input) becomes `'-`. RFC
+    4180 allows no control characters except line breaks, so they are escaped (`\x1b`). Both steps change the value, and
+    a `;` inside a list item is not escaped. Use json or jsonl for exact values.
 
     >>> cell("=1+1"), cell(["base64", "gzip"]), cell(7)
     ("'=1+1", 'base64;gzip', '7')
@@ -43,7 +43,7 @@ def cell(value: Any) -> str:
 
 
 def _item(value: Any) -> str:
-    """One item of a list: a component of a multi-part finding by its rule and place."""
+    """Format one list item. A component of a multi-part finding is shown as its rule and location."""
     return f"{value['rule_id']}@{value['line']}:{value['column']}" if isinstance(value, dict) else str(value)
 
 
@@ -55,15 +55,15 @@ def csv_row(values: Iterable[Any]) -> bytes:
 
 
 class CsvReporter(CollectingReporter):
-    """The fields of a finding in their documented order, sorted rows, UTF-8, CRLF line ends.
+    """Writes sorted rows with a finding's fields in their documented order, in UTF-8 with CRLF line ends.
 
-    A column `secret` follows only where a finding carries its secret (`--show-secrets`), and the fields of `Liveness`
-    only where the scan verifies. A table of findings has no place for the summary: that a run was incomplete shows in
-    its exit code and on standard error.
+    The column `secret` is added only if a finding carries its secret (`--show-secrets`), and the fields of `Liveness`
+    only if the scan verifies. The table cannot hold the summary, so an incomplete run shows only in the exit code and
+    on standard error.
     """
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The header, then one row a piece."""
+        """Yield the header, then each row."""
         columns = FINDING_FIELDS
         if any(finding.secret is not None for finding in findings):
             columns = (*columns, "secret")

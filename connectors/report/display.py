@@ -1,4 +1,4 @@
-"""Text from scanned things, made safe to show. Paths, authors and previews are written by whoever wrote the history."""
+"""Makes untrusted text safe to display. Paths, authors and previews come from whoever wrote the scanned content."""
 
 from __future__ import annotations
 
@@ -15,14 +15,15 @@ _UNIT_BYTES: Final = 1024
 _NAMED: Final = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
 _SURROGATE: Final = lazy.regex("[\ud800-\udfff]")
 _LOG_COMMAND: Final = lazy.regex(r"(?:\A|(?<=[\r\n]))[^\S\r\n]*::(?=[a-zA-Z])|##\w*\[")
-"""What CI takes for a command in the log of a job: GitHub `::name` where a line starts and `##[name]` anywhere, Azure
-`##vso[name]`, TeamCity `##teamcity[name]`. (actions/runner, ActionCommand.cs; azure-pipelines-agent, Command.cs)
+"""Text that CI systems run as a command in a job's log: GitHub's `::name` at the start of a line and `##[name]`,
+Azure's `##vso[name]`, TeamCity's `##teamcity[name]`. (actions/runner, ActionCommand.cs; azure-pipelines-agent,
+Command.cs)
 """
-# DEL and the C1 controls steer terminals; U+0085, U+2028 and U+2029 end a line for many readers of JSON Lines; U+202A
-# to U+202E and U+2066 to U+2069 turn the direction of what follows on a screen. For the last part see _LOG_COMMAND.
+# DEL and the C1 controls control terminals; U+0085, U+2028 and U+2029 end a line for many readers of JSON Lines; U+202A
+# to U+202E and U+2066 to U+2069 change the text direction on a screen. For the last part see _LOG_COMMAND.
 _JSON_UNSAFE: Final = lazy.regex("[\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]|##\\w*\\[")
 _BYTE_SURROGATES: Final = range(0xDC80, 0xDD00)
-"""Where `surrogateescape` puts the bytes 0x80 to 0xFF of a name that is not UTF-8."""
+"""The code points that `surrogateescape` uses for the bytes 0x80 to 0xFF of a name that is not UTF-8."""
 
 
 def _escape(char: str) -> str:
@@ -39,16 +40,16 @@ def _harmless(char: str) -> bool:
 
 
 def _disarm(match: re.Match[str]) -> str:
-    """A command of a log with its last character as an escape."""
+    """Neutralise a log command by escaping its last character."""
     return f"{match[0][:-1]}\\x{ord(match[0][-1]):02x}"
 
 
 def visible(text: str, *, keep: str = "") -> str:
-    r"""`text` in one line with nothing in it that a terminal or the log of a CI job obeys, or XML 1.0 forbids.
+    r"""Return `text` as one line, without anything that a terminal or CI log interprets or that XML 1.0 forbids.
 
     Controls, format characters (text direction, zero width), line separators, private and unassigned code points and
-    surrogates become escapes in the style of Python; a byte that was no UTF-8 becomes `\xNN`. A backslash stays as it
-    is: the result is for eyes, not for parsing back. `keep` names characters that stay, line breaks for example.
+    surrogates become Python-style escapes; a byte that was not UTF-8 becomes `\xNN`. A backslash is not escaped, so the
+    result is for display and cannot be parsed back. Characters in `keep`, such as line breaks, stay as they are.
 
     >>> visible("a\x1b[31m\n\u202eb")
     'a\\x1b[31m\\n\\u202eb'
@@ -61,7 +62,7 @@ def visible(text: str, *, keep: str = "") -> str:
 
 
 def shell_line(*words: str) -> str:
-    r"""Words as one line that is safe to show, and of which a shell makes the same words again.
+    r"""Quote words as one line that is safe to display and that a shell splits into the same words.
 
     >>> print(shell_line("scan", "my app", "a\n"))
     scan 'my app' $'\141\012'
@@ -85,7 +86,7 @@ def counted(count: int, noun: str) -> str:
 
 
 def size_of(count: int) -> str:
-    """Bytes in the unit that suits them.
+    """Format a number of bytes in a suitable unit.
 
     >>> size_of(7), size_of(5_452_595)
     ('7 bytes', '5.2 MiB')
@@ -105,25 +106,25 @@ def utf8(text: str) -> bytes:
 
 def _json_escape(match: re.Match[str]) -> str:
     before, char = match[0][:-1], match[0][-1]
-    # A lone surrogate is no text, and strict JSON readers refuse its escape: the value gets the display form instead.
+    # Strict JSON readers reject the escape of a lone surrogate, so the value gets its display form instead.
     return "\\" + _escape(char) if _SURROGATE.match(char) else f"{before}\\u{ord(char):04x}"
 
 
 _ENCODER: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False)
-"""Made once: `json.dumps` makes one for every call that is not all defaults."""
+"""Created once, because `json.dumps` creates an encoder for every call with non-default arguments."""
 
 
 def json_utf8(value: Any) -> bytes:
-    r"""`value` as compact JSON in one line of UTF-8, without the line end. Readers get the same text back.
+    r"""Encode `value` as one line of compact UTF-8 JSON, without a line end. Parsing it returns the same text.
 
-    Exception: a surrogate arrives as its display form (`\xNN`), since it is no text.
+    The exception is a lone surrogate, which is not valid text and is replaced by its display form (`\xNN`).
     """
     return safe_json(_ENCODER.encode(value))
 
 
 def safe_json(text: str) -> bytes:
-    """JSON of somebody else as `json_utf8` writes it: nothing in it steers a terminal or a log, or ends the line."""
-    # Most JSON is plain; to know that is twenty times cheaper than to search it.
+    """Escape existing JSON as `json_utf8` does, so that nothing in it controls a terminal or log, or ends the line."""
+    # Most JSON needs no escapes, and this check is twenty times faster than the search.
     if text.isascii() and "\x7f" not in text and "##" not in text:
         return text.encode()
     return _JSON_UNSAFE.sub(_json_escape, text).encode()

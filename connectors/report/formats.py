@@ -1,4 +1,4 @@
-"""The table of output formats, and the way from a format's name or a file's extension to its reporter."""
+"""The table of output formats, and the selection of a reporter by format name or file extension."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """One row of the table. The module is imported when the format is asked for, not before."""
+    """One output format. Its module is imported only when the format is used."""
 
     reporter: str
     """`module:class`; the class takes an Output and Options."""
     extensions: tuple[str, ...] = ()
-    """With the dot, in lower case; no two formats share one."""
+    """File extensions in lower case, with the dot; no two formats share one."""
     name: str = ""
-    """A file whose name ends so has this format, whatever its extension; in lower case."""
+    """A file name with this lower-case ending selects the format, whatever its extension."""
     streamed: bool = False
     """A file of this format is written in place as findings arrive, instead of being replaced as a whole."""
 
@@ -46,13 +46,13 @@ FORMATS: Final[Mapping[str, Format]] = MappingProxyType(
         "text": Format("gossip.connectors.report.text:TextReporter", (".txt",)),
     }
 )
-"""Sorted by name; a test holds it so."""
+"""Formats by name, sorted; a test checks the order."""
 
 
 def format_of(fmt: str | None, path: str | None) -> str:
-    """The name of the format to use: `fmt`, else by the name of the file, else by who reads standard output.
+    """Return the format to use: `fmt` if given, else the one that the file name implies.
 
-    On a terminal that is text; a pipe or a redirected file gets jsonl. MisuseError lists what there is.
+    Standard output gets text on a terminal and jsonl otherwise. Raises a MisuseError that lists the valid choices.
 
     >>> format_of(None, "leaks.sarif"), format_of("csv", "leaks.sarif")
     ('sarif', 'csv')
@@ -89,8 +89,8 @@ def open_reporter(  # noqa: PLR0913 - one keyword for each of `Options`
 ) -> Reporter:
     """Open the output and return the reporter that writes to it; no path, or `-`, is standard output. See `Options`.
 
-    The format is checked before the output is touched, and the output before the scan: a mistake costs no scan, and an
-    unknown format costs no file.
+    The format is checked before the output is opened, and the output before the scan starts. So an unknown format
+    overwrites no file, and a bad path wastes no scan.
     """
     row = FORMATS[format_of(fmt, path)]
     module, _, attribute = row.reporter.partition(":")

@@ -1,14 +1,14 @@
-"""GitLab's own report of secret detection: what a job uploads as `artifacts:reports:secret_detection`.
+"""GitLab's secret detection report, which a job uploads as `artifacts:reports:secret_detection`.
 
-What GitLab makes of it, and what follows from that:
+The output follows from how GitLab reads it:
 
-- It refuses a report of a newer revision than it knows, and takes those of older ones: what is here is valid from
-  15.0 to 15.2, and says 15.0. (gitlab-org/gitlab, issue 497405; gitlab-security_report_schemas on rubygems.org)
-- It knows a vulnerability by value and file where there is a signature `rule_value`, and else by rule and line.
+- GitLab rejects a schema version newer than it knows and accepts older ones. This report is valid from 15.0 to 15.2 and
+  declares 15.0. (gitlab-org/gitlab, issue 497405; gitlab-security_report_schemas on rubygems.org)
+- It identifies a vulnerability by value and file if there is a `rule_value` signature, else by rule and line.
   (docs.gitlab.com, "Vulnerability deduplication process"; gitlab, lib/gitlab/ci/parsers/security/common.rb)
-- Every place needs a commit. One of zeros is that of files as they are. (secret-detection-report-format.json)
+- Every location needs a commit. An id of zeros stands for the working files. (secret-detection-report-format.json)
 
-Secrets never go in, not even with `--show-secrets`, nor does any text around them.
+The report never holds secrets or the text around them, even with `--show-secrets`.
 """
 
 from __future__ import annotations
@@ -41,10 +41,10 @@ _TIME: Final = "%Y-%m-%dT%H:%M:%S"
 
 
 class GitlabReporter(CollectingReporter):
-    """One vulnerability a secret and file, sorted, where it was seen last: GitLab would keep no more of them."""
+    """Writes one vulnerability per secret and file, sorted, at its latest occurrence; GitLab would keep only one."""
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The document, one vulnerability a piece."""
+        """Yield the document, one vulnerability at a time."""
         layout = Layout({*summary.targets, *(finding.target for finding in findings)})
         last: dict[tuple[str, ...], Finding] = {}
         for finding in live_first(findings):
@@ -59,7 +59,7 @@ class GitlabReporter(CollectingReporter):
 
 
 def _when(finding: Finding) -> float:
-    """When a place was written, by its commit. Files as they are come last."""
+    """Return the commit time of an occurrence. Occurrences without a commit count as the newest."""
     if not finding.commit:
         return float("inf")
     try:
@@ -96,7 +96,7 @@ def _vulnerability(finding: Finding, key: tuple[str, ...]) -> dict[str, Any]:
         ("decoded", "Decoded from", ", ".join(finding.decode_path)),
         *((label, label.capitalize(), text) for label, text in told(finding.liveness)),
     )
-    # A rule says how bad a leak is; how sure this one is bounds that.
+    # The rule gives the severity, and the finding's confidence level caps it.
     severity = min(finding.severity, finding.level if finding.level != "high" else "critical", key=_SEVERITIES.index)
     return {
         "id": identity,

@@ -1,4 +1,4 @@
-"""HTML, for people: the page of `gossip report` about one scan."""
+"""HTML output: the page of `gossip report`, built for a single scan."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class HtmlReporter(CollectingReporter):
     """One self-contained document."""
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The document, in one piece: the same SQL as over a lake says what is on it."""
+        """Yield the whole page. Its content comes from the same SQL queries as the report of a lake."""
         from gossip.connectors.lake.overview import overview
         from gossip.connectors.lake.views import connect_rows
         from gossip.connectors.report.tables import scan_tables

@@ -1,7 +1,4 @@
-"""JSON: one document, `{"findings": [...], "summary": {...}}`, with the records of JSON Lines.
-
-JSON Lines: one finding a line as it arrives, the summary as the last line.
-"""
+"""JSON output (one document with `findings` and `summary`) and JSON Lines output (the same records, one per line)."""
 
 from __future__ import annotations
 
@@ -20,10 +17,10 @@ if TYPE_CHECKING:
 
 
 class JsonReporter(CollectingReporter):
-    """Sorted findings, one a line: whole for a parser, and still fit for `diff` and `grep`."""
+    """Writes one JSON document with sorted findings, one per line, so that `diff` and `grep` work on it too."""
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The document, one finding a piece."""
+        """Yield the document, one finding at a time."""
         yield b'{"findings":['
         for index, finding in enumerate(live_first(findings)):
             yield (b",\n" if index else b"\n") + json_utf8(finding.to_record())

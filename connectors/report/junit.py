@@ -1,11 +1,11 @@
-"""JUnit XML, for the test tabs of CI systems: findings are failed tests, losses are broken ones.
+"""JUnit XML, for the test tabs of CI systems: a finding is a failed test, and a loss is a test error.
 
-What its readers show, and what follows from that:
+The output follows from how those systems read it:
 
-- GitLab keeps one test of those that have class and name in common, and takes all but ASCII letters and digits for the
-  same character then: `a_b.py` and `a/b.py` are one. Its table has class, name and file.
+- GitLab keeps only one of the tests with the same class and name, and treats all characters except ASCII letters and
+  digits as equal: `a_b.py` and `a/b.py` collide. Its table shows class, name and file.
   (docs.gitlab.com/ci/testing/unit_test_reports; gitlab, lib/gitlab/ci/reports/test_case.rb)
-- Azure DevOps lists names alone, Jenkins groups by class. So a class is a rule, and a name is a place.
+- Azure DevOps lists only names, and Jenkins groups by class. So the class is the rule, and the name is the location.
 - GitLab shows the text of a failure or error, not its `message`. (gitlab, lib/gitlab/ci/parsers/test/junit.rb)
 """
 
@@ -36,19 +36,19 @@ _ALIKE: Final = re.compile("[^0-9A-Za-z]")
 class _Case(NamedTuple):
     """One test. `kind` is `failure`, `error`, `skipped`, or empty where it passed."""
 
-    owner: str
+    classname: str
     name: str
     kind: str = ""
     message: str = ""
     type: str = ""
     text: str = ""
-    """XML."""
+    """Body of the element, already escaped for XML."""
     place: tuple[tuple[str, object], ...] = ()
-    """More attributes."""
+    """The attributes `file` and `line`, for a finding."""
 
 
 def _safe(text: str) -> str:
-    """Fit for XML text and attributes: what XML 1.0 forbids, and every line break, is shown as an escape."""
+    """Escape text for XML content and attributes. Line breaks and characters that XML 1.0 forbids become escapes."""
     return escape(visible(text))
 
 
@@ -97,17 +97,17 @@ def _lost(summary: Summary) -> Iterator[_Case]:
 
 
 class JunitReporter(CollectingReporter):
-    """One suite a rule, sorted; one failed test a finding; a last suite `losses` where the run is incomplete, and one
-    `notes` of skipped tests where something is worth knowing.
+    """Writes one suite per rule, sorted, with one failed test per finding. A suite `losses` follows if the run is
+    incomplete, and a suite `notes` of skipped tests if the summary has notes.
 
-    A run without findings and losses has one passed test, since CI systems take a report without tests for a broken
-    job. Secrets never go in, not even with `--show-secrets`: these reports are kept and shown by other systems.
+    A run without findings or losses has one passed test, because CI systems treat a report without tests as a broken
+    job. Secrets are never included, even with `--show-secrets`, because other systems store and show these reports.
     """
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The document, one test a piece."""
+        """Yield the document, one test at a time."""
         layout = Layout({*summary.targets, *(finding.target for finding in findings)})
-        # The sorts are stable: inside a rule the documented order of findings stays, but for what works.
+        # The sorts are stable, so findings keep their documented order within a rule, except that live ones come first.
         shown = sorted(live_first(foremost(findings)), key=lambda finding: finding.rule_id)
         by_rule = [list(group) for _, group in groupby(shown, key=lambda finding: finding.rule_id)]
         by_rule.sort(key=lambda group: rank_of(group[0]))
@@ -125,7 +125,7 @@ class JunitReporter(CollectingReporter):
         for name, cases in suites:
             yield f"  <testsuite{_attributes(name=name, **_counts(cases))}>\n".encode()
             for case in cases:
-                yield f"    {_written(case, taken)}\n".encode()
+                yield f"    {_test_element(case, taken)}\n".encode()
             yield b"  </testsuite>\n"
         yield b"</testsuites>\n"
 
@@ -136,20 +136,20 @@ def _counts(cases: Iterable[_Case]) -> dict[str, int]:
     return counts | ({"skipped": kinds.count("skipped")} if "skipped" in kinds else {})
 
 
-def _key(owner: str, name: str) -> str:
-    """What tells a test from others in GitLab."""
-    return _ALIKE.sub("-", visible(f"{owner}_{name}"))
+def _key(classname: str, name: str) -> str:
+    """Return the key by which GitLab distinguishes tests."""
+    return _ALIKE.sub("-", visible(f"{classname}_{name}"))
 
 
-def _written(case: _Case, taken: Counter[str]) -> str:
-    """The element of a test. One whose name is taken has a number behind it."""
+def _test_element(case: _Case, taken: Counter[str]) -> str:
+    """Return the XML element of a test. A number is appended to its name if that is already taken."""
     name = case.name
-    first = key = _key(case.owner, name)
+    first = key = _key(case.classname, name)
     while key in taken:
         taken[first] += 1
         name = f"{case.name} ({taken[first]})"
-        key = _key(case.owner, name)
+        key = _key(case.classname, name)
     taken[key] = 1
     said = {"message": case.message, "type": case.type}
     inner = _element(case.kind, case.text, **{k: v for k, v in said.items() if v}) if case.kind else ""
-    return _element("testcase", inner, classname=case.owner, name=name, **dict(case.place))
+    return _element("testcase", inner, classname=case.classname, name=name, **dict(case.place))

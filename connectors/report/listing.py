@@ -1,7 +1,7 @@
-"""The list of secrets that people act on: one line a secret, as much of it as the terminal has room for.
+"""The terminal list of secrets: one line per secret, with as many columns as fit.
 
-A path is never cut, for an editor has to open it: other columns get shorter or go, and a path that still has no room
-stands in a line of its own.
+Paths are never truncated, so that an editor can open them. Other columns are shortened or dropped, and a path that
+still does not fit gets its own line.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import RANKS
 
 ROWS_SHOWN: Final = 20
-"""Secrets that a terminal gets unless more are asked for."""
+"""Number of secrets that a terminal shows by default."""
 UNCOMMITTED: Final = datetime.max.replace(tzinfo=UTC)
-"""The time of what no commit holds yet: newer than any commit."""
+"""Sort time of an uncommitted secret: newer than any commit."""
 _NAME_CELLS_MAX: Final = 20
 _TITLES: Final = {
     "short id": "id", "level": "", "live": "verdict", "date": "since", "author": "by", "name": "by", "presence": "now"
@@ -29,7 +29,7 @@ _TITLES: Final = {
 _PRESENCE: Final = {"files": "in files", "history": "only in history", "no ref": "unreachable", "": ""}
 
 Presence = Literal["files", "history", "no ref", ""]
-"""Where a secret is today: in the files, only in history, only in objects that no ref leads to; or it is not known."""
+"""Current location of a secret: in the files, only in history, or only in unreachable objects; empty if unknown."""
 
 
 class _Layout(NamedTuple):
@@ -48,7 +48,7 @@ _LAYOUTS: Final = (
     _Layout(1, ("short id", "level", "live", "status", "in", "age", "name", "rule")),
     _Layout(1, ("short id", "level", "live", "status", "in", "age"), ("name", "rule")),
 )
-"""The widest first."""
+"""Layouts to try, widest first."""
 
 
 class Row(NamedTuple):
@@ -58,7 +58,7 @@ class Row(NamedTuple):
     rule: str
     preview: str
     file: str
-    """Of a place in today's files, if there is one; else of the first place."""
+    """Path of an occurrence in the current files if there is one, else of the first occurrence."""
     line: int
     author: str
     since: datetime | None
@@ -66,25 +66,25 @@ class Row(NamedTuple):
     presence: Presence
     finding_id: str = ""
     status: str = ""
-    """What people decided, or scans saw, beyond that the secret is open."""
+    """Triage status or scan state to show; empty if the secret is simply open."""
     live: str = ""
-    """What its provider says: `live`, `limited`, `unclear` or `revoked`; empty where nobody has asked."""
+    """The provider's verdict: `live`, `limited`, `unclear` or `revoked`; empty if the secret was not verified."""
 
 
 def urgency(row: Row) -> tuple[int, int, float, str, int]:
-    """The order of a list: what works first and what is revoked last; within that high first, then newest."""
+    """Return the sort key of a row: live secrets first and revoked ones last, then by level, then newest first."""
     return RANKS[row.live], LEVELS.index(row.level), -(row.since or UNCOMMITTED).timestamp(), row.file, row.line
 
 
 def presence_of(*, in_files: bool | None, unreachable: bool) -> Presence:
-    """Where a secret of a repository is today. `in_files`: None where that is not known."""
+    """Return the `Presence` of a secret in a repository. `in_files` is None if it is unknown."""
     if in_files is None:
         return ""
     return "files" if in_files else "no ref" if unreachable else "history"
 
 
 def commit_time(text: str | None) -> datetime | None:
-    """The time of an author date in ISO 8601; None for none, or for one that no calendar has."""
+    """Parse an ISO 8601 author date. Returns None if it is missing or invalid."""
     try:
         return datetime.fromisoformat(text or "").astimezone(UTC)
     except (ValueError, OverflowError):
@@ -92,7 +92,7 @@ def commit_time(text: str | None) -> datetime | None:
 
 
 def listed(rows: Sequence[Row], columns: int | None, *, color: bool, now: datetime) -> str:
-    """The rows below a line of titles, with line ends; nothing for no rows."""
+    """Render the rows below a title line, with line ends. Returns an empty string if there are no rows."""
     if not rows:
         return ""
     cells = [_cells(row, now) for row in rows]
@@ -119,7 +119,7 @@ def listed(rows: Sequence[Row], columns: int | None, *, color: bool, now: dateti
 
 
 def _fronts(cells: list[dict[str, str]], layout: _Layout, *, color: bool) -> Iterator[tuple[str, int]]:
-    """The titles and each row up to its path, with the width of that. A column that no row fills is left out."""
+    """Yield the text before the path, and its width, for the titles and each row. Empty columns are left out."""
     filled = (name for name in layout.aligned + layout.ragged if any(row[name] for row in cells))
     titles = {name: _TITLES.get(name, name) for name in filled}
     widths = {name: max(cell_len(row[name]) for row in (titles, *cells)) for name in titles}
@@ -141,7 +141,7 @@ def _style(name: str, row: dict[str, str]) -> str:
 
 
 def _cells(row: Row, now: datetime) -> dict[str, str]:
-    """Every form of every column."""
+    """Return the text of every column of a row, in its long and short forms."""
     author = visible(row.author).strip()
     name = author.partition(" ")[0]
     return {

@@ -1,4 +1,4 @@
-"""What outputs share to show what a provider says of a secret: its order, and its words."""
+"""Order and wording of verification results, shared by all output formats."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ MEANINGS: Final = MappingProxyType(
         "revoked": "the provider refuses it",
     }
 )
-"""What a verdict says. What `unclear` says depends on its reason."""
+"""Meaning of each verdict. The meaning of `unclear` depends on its reason."""
 
 
 def rank_of(finding: Finding) -> int:
-    """One of RANKS."""
+    """Return the sort rank of the finding's verdict, from RANKS."""
     return RANKS[finding.liveness.live if finding.liveness else ""]
 
 
 def live_first(findings: Iterable[Finding]) -> list[Finding]:
-    """What works first, what is revoked last, and otherwise in the same order."""
+    """Sort findings stably, with live secrets first and revoked ones last."""
     return sorted(findings, key=rank_of)
 
 
 def verdict_told(live: str, reason: str) -> str:
-    """A verdict with what it means; none of it is a stranger's text.
+    """Return a verdict with its meaning. The result contains no untrusted text.
 
     >>> verdict_told("live", ""), verdict_told("unclear", "timeout")
     ('live: the provider accepts it', 'unclear: no whole answer came in time')
@@ -44,7 +44,7 @@ def verdict_told(live: str, reason: str) -> str:
 
 
 def with_verdict(finding: Finding, message: str) -> str:
-    """A message about a finding, behind a sentence with its verdict if it has one."""
+    """Prefix a message about a finding with a sentence that gives its verdict, if it has one."""
     if finding.liveness is None:
         return message
     text = verdict_told(finding.liveness.live, finding.liveness.live_reason)
@@ -52,12 +52,12 @@ def with_verdict(finding: Finding, message: str) -> str:
 
 
 def time_told(text: str) -> str:
-    """A time in ISO 8601 and UTC, to the second."""
+    """Format an ISO 8601 UTC time for display, to the second."""
     return text[:19].replace("T", " ") + " UTC"
 
 
 def told(liveness: Liveness | None) -> Iterator[tuple[str, str]]:
-    """Label and text of all that is known. Facts are as the provider wrote them: they must pass `visible`."""
+    """Yield (label, text) for each detail of a verification. Facts are untrusted: pass them through `visible`."""
     if liveness is None:
         return
     yield "verdict", verdict_told(liveness.live, liveness.live_reason)

@@ -1,4 +1,4 @@
-"""What a summary has to say beside the findings, as sentences."""
+"""The notes and losses of a summary, as sentences."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from gossip.schemas.summary import Summary
 
-_SAID: Final = MappingProxyType(
+_SENTENCES: Final = MappingProxyType(
     {
         "beside-prefix": (
             "1 prefix may be an object too, which may not be read; end it with /",
@@ -60,27 +60,27 @@ _SAID: Final = MappingProxyType(
         ),
     }
 )
-"""By kind, for one and for more: what it is, and what to do next. Those of `Summary.notes` fit a line of a terminal."""
+"""Singular and plural sentence for each kind of note. Those for `Summary.notes` fit one terminal line."""
 
 
 def sentences(notes: Mapping[str, int], left_out: int = 0) -> Iterator[tuple[str, str]]:
-    """Kind and sentence of each note, sorted by kind. One that is not known is named as it is.
+    """Yield the kind and sentence of each note, sorted by kind. An unknown kind is shown as its name and count.
 
-    `left_out`: findings for which a file has no room.
+    `left_out` is the number of findings that did not fit into the file.
 
     >>> list(sentences({"other": 2, "held": 1}))
     [('held', '1 secret that was there before is left out; --whole-files reports it'), ('other', 'other 2')]
     """
     for kind, count in sorted({**notes, **({"left-out": left_out} if left_out else {})}.items()):
-        if kind in _SAID:
-            one, more = _SAID[kind]
+        if kind in _SENTENCES:
+            one, more = _SENTENCES[kind]
             yield kind, one if count == 1 else more.format(count)
         else:
             yield kind, f"{visible(kind)} {count:,}"
 
 
 def losses_told(summary: Summary) -> Iterator[tuple[str, str]]:
-    """Kind and sentence of each loss that is named, and one more a kind for those that are only counted."""
+    """Yield the kind and sentence of each named loss, and one more sentence per kind for those only counted."""
     record = summary.to_record()
     for kind, total in record["losses"].items():
         named = [loss for loss in record["losses_named"] if loss["kind"] == kind]

@@ -1,4 +1,4 @@
-"""Parquet, for DuckDB, pandas and whatever else reads columns: one finding a row, typed as in the lake."""
+"""Parquet output, for DuckDB, pandas and similar tools: one row per finding, with the column types of the lake."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 
 class ParquetReporter(CollectingReporter):
-    """The fields of a finding in their documented order, sorted rows. Never with secrets; no place for the summary."""
+    """Writes sorted rows with a finding's fields in their documented order. Holds no secrets and no summary."""
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The file, in one piece."""
+        """Yield the whole file."""
         import pyarrow.parquet as pq
 
         table = scan_tables(findings, summary, datetime.now(UTC))[OCCURRENCES].select(STORED_FIELDS)
@@ -36,7 +36,7 @@ class ParquetReporter(CollectingReporter):
 
 
 def _with_liveness(table: Any, findings: list[Finding]) -> Any:
-    """With the last four columns of the view `findings`, and what works first."""
+    """Append the four liveness columns of the view `findings`, and sort live secrets first."""
     import pyarrow as pa
 
     # The table has its targets in the order in which they were named, which is not that of the findings.

@@ -1,4 +1,4 @@
-"""Where findings lie: for a person with an editor, and for a program that knows files by their repository."""
+"""Paths of findings: relative to the working folder for people, and to the repository root for other programs."""
 
 from __future__ import annotations
 
@@ -16,15 +16,13 @@ if TYPE_CHECKING:
 
 
 def location(finding: Finding) -> str:
-    """`path:line:column` as terminals and editors open it where the scan was started, and the archive member before the
-    line.
-    """
+    """Return `path:line:column` as an editor opens it from the working folder. Archive members follow the path."""
     file = file_of(finding.target, finding.shown_path, finding.container_path)
     return f"{visible(file)}:{finding.line}:{finding.column}"
 
 
 def file_of(target: str, path: str, members: Iterable[str]) -> str:
-    """A file of a target as it is named where the scan was started, and the members of archives in it."""
+    """Return a file's path as seen from the folder where the scan started, with archive members joined by `!`."""
     file = target
     if path != target and not _is_one_file(target, path):
         file = f"{target.rstrip('/')}/{path}" if target else path
@@ -32,29 +30,29 @@ def file_of(target: str, path: str, members: Iterable[str]) -> str:
 
 
 def from_here(file: str) -> str:
-    """The shortest name of a file below the working folder; any other name as it is."""
+    """Return a path below the working folder as a relative path, and any other path unchanged."""
     here = _working_folder(file) if os.path.isabs(file) else os.curdir
     return file.removeprefix(f"{here}/") if here else file
 
 
 def _is_one_file(target: str, path: str) -> bool:
-    """Whether a target is a file or an object by itself: its path is its name then."""
+    """Whether the target is a single file or object, in which case the finding's path is its base name."""
     name = display_path(os.fsencode(os.path.basename(target)))
     return path in (name, os.path.basename(target)) and not os.path.isdir(target)
 
 
 class Layout:
-    """Paths as a program knows them that has the repository: from the root of the one that a target lies in.
+    """Maps findings to paths relative to the root of the repository that holds their target.
 
-    What lies in none is named from the working folder, if it is below that, and else from the target. Where the targets
-    of a run have several roots, paths begin at a folder that holds all of them, so that no two files share one.
+    Outside a repository, paths are relative to the working folder if the target is below it, else to the target. If a
+    run's targets have several roots, paths start at a folder that holds them all, so that no two files share a path.
     """
 
     def __init__(self, targets: Collection[str]) -> None:
         real = {target: os.path.realpath(target) for target in targets if os.path.lexists(target)}
         top = _top({_root(path) for path in real.values()}) if real else ""
         self._paths = {target: os.path.relpath(path, top) for target, path in real.items()}
-        """Of targets that are here."""
+        """Path of each local target."""
         self._files = {target for target, path in real.items() if not os.path.isdir(path)}
         if len(targets) > 1:
             self._paths |= {target: target.partition("://")[2] or target for target in targets if target not in real}
@@ -65,7 +63,7 @@ class Layout:
         return "" if path == os.curdir else f"{path.rstrip('/')}/"
 
     def path(self, finding: Finding) -> str:
-        """The path of a finding's file. Of a text without a name it is that of the target: `-`."""
+        """Return the path of a finding's file. Unnamed input gets the name of its target, such as `-`."""
         if finding.target in self._files:
             return self._paths[finding.target]
         if finding.shown_path == finding.target:
@@ -74,7 +72,7 @@ class Layout:
 
 
 def _root(path: str) -> str:
-    """From where a path is named, by its real name."""
+    """Return the folder that a resolved path is named from: its repository, the working folder, or its own folder."""
     found = enclosing(path)
     if found is not None:
         return found
@@ -82,7 +80,7 @@ def _root(path: str) -> str:
 
 
 def _top(roots: set[str]) -> str:
-    """The folder that holds several roots: the working folder, if it does."""
+    """Return a folder that holds all the roots, preferring the working folder."""
     if len(roots) == 1:
         return next(iter(roots))
     common = os.path.commonpath(roots)
@@ -90,7 +88,7 @@ def _top(roots: set[str]) -> str:
 
 
 def _working_folder(path: str) -> str:
-    """The working folder if a path lies in it, else nothing. It may be gone."""
+    """Return the working folder if it still exists and contains the path, else an empty string."""
     try:
         here = os.path.realpath(os.curdir)
     except FileNotFoundError:

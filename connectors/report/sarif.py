@@ -1,22 +1,22 @@
 """SARIF 2.1.0, for code scanning services and editors.
 
-What its readers make of a file, and what follows from that:
+The output follows from how those programs read it:
 
-- GitHub takes paths as relative to the root of the repository, and wants `fullDescription` and `help`. It knows an
-  alert by path, rule and `primaryLocationLineHash`. That is made of the secret here: so an alert outlives edits around
-  it, and two secrets of a line are two alerts. GitHub's action would make one of the text that stands at the line now,
-  which says nothing of a secret in an old version. And such a hash of a line must not leave the machine: it is no
-  cryptographic one, and much of a secret can be told from it.
-  (docs.github.com, "SARIF support for code scanning"; github/codeql-action, src/fingerprints.ts)
-- GitHub refuses a file with more than 25,000 results, 20 tags a rule, or 10 MB after gzip, which is twice what so many
-  results take. Of a description it takes 1024 characters. (the same page)
-- SonarQube takes columns as characters, and drops an issue that ends behind its line. It counts UTF-16 units, of which
-  a line never has fewer than code points. (sonar-scanner-engine, RegionMapper and RunMapper)
-- DefectDojo takes a region with a `byteOffset` for one of a binary file, and shows no line. (dojo/tools/sarif)
-- reviewdog and editors look for a path in their working folder where its base has no address. So none is given: where
-  a repository lies on the scanning machine says nothing to the reader's. (reviewdog, parser/sarif.go)
+- GitHub treats paths as relative to the repository root, and requires `fullDescription` and `help`. It identifies an
+  alert by path, rule and `primaryLocationLineHash`. That hash is derived from the secret here, so an alert survives
+  edits around it, and two secrets on one line are two alerts. GitHub's action would hash the line's current text, which
+  says nothing about a secret in an old version. Such a line hash must also not leave the machine: it is not
+  cryptographic, and reveals much of a secret. (docs.github.com, "SARIF support for code scanning";
+  github/codeql-action, src/fingerprints.ts)
+- GitHub rejects a file with more than 25,000 results, 20 tags per rule, or 10 MB after gzip (twice the size of that
+  many results). It keeps 1024 characters of a description. (the same page)
+- SonarQube reads columns as characters, and drops an issue that ends beyond its line. It counts UTF-16 units, and a
+  line has at least as many of those as code points. (sonar-scanner-engine, RegionMapper and RunMapper)
+- DefectDojo treats a region with a `byteOffset` as binary, and shows no line. (dojo/tools/sarif)
+- reviewdog and editors resolve a path in their working folder if its base has no URI. None is given, because the
+  repository's location on the scanning machine is of no use on the reader's. (reviewdog, parser/sarif.go)
 
-Secrets never go in, not even with `--show-secrets`: these files are uploaded to other systems.
+Secrets are never included, even with `--show-secrets`, because these files are uploaded to other systems.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ _ALERT_RULE: Final = attrgetter("alert_rule_id")
 _LEVELS: Final[dict[Level, str]] = {"high": "error", "medium": "warning", "low": "note"}
 _RULE_LEVELS: Final = {"critical": "error", "high": "error", "medium": "warning", "low": "note"}
 _SEVERITIES: Final = {"critical": "9.5", "high": "8.0", "medium": "5.0", "low": "2.0"}
-"""The middle of the bands to which GitHub gives these names."""
+"""The `security-severity` of each severity: the middle of the range that GitHub gives that name."""
 _RANKS: Final = (100.0, 90.0, 50.0, 0.0)
 """A result's `rank` by `rank_of`: the higher, the more urgent (3.27.25)."""
 
@@ -72,10 +72,10 @@ _PROPERTIES: Final = (
 
 
 def relative_uri(path: str) -> str:
-    r"""A path as a relative URI reference: UTF-8, everything but unreserved characters and `/` percent-encoded.
+    r"""Encode a path as a relative URI reference: UTF-8, with all but unreserved characters and `/` percent-encoded.
 
-    A byte that is not UTF-8 stands in a Finding as `\xNN` and stays that here (`%5CxNN`): the display form cannot be
-    told from a name that is spelled so.
+    A Finding shows a byte that is not UTF-8 as `\xNN`, and that form is kept (`%5CxNN`), because it cannot be
+    distinguished from a name that is really spelled that way.
 
     >>> relative_uri("a dir/[red]:1.py")
     'a%20dir/%5Bred%5D%3A1.py'
@@ -86,7 +86,7 @@ def relative_uri(path: str) -> str:
 
 
 def _rules(findings: Iterable[Finding]) -> list[dict[str, Any]]:
-    """One descriptor a rule, sorted by id. All of it is the rule's own, so that it is the same in every run."""
+    """Return one descriptor per rule, sorted by id. Each depends only on its rule, so it is equal in every run."""
     rules = []
     for rule_id, group in groupby(sorted(findings, key=_ALERT_RULE), key=_ALERT_RULE):
         finding = next(group)
@@ -106,7 +106,7 @@ def _rules(findings: Iterable[Finding]) -> list[dict[str, Any]]:
 
 
 def _result(finding: Finding, rule_index: int, path: str) -> dict[str, Any]:
-    # A verdict, what a rule says, a commit id: nothing that the scanned side or a provider wrote.
+    # The message holds a verdict, the rule's text and a commit id: nothing from scanned content or a provider.
     message = f"{(finding.description or finding.rule_id).rstrip('.')} (rule {finding.rule_id})"
     if finding.commit:
         message += f", first in commit {finding.commit}"
@@ -145,21 +145,21 @@ def _result(finding: Finding, rule_index: int, path: str) -> dict[str, Any]:
 
 
 def _plain(text: str) -> str:
-    """`text` for a SARIF message, where `{0}` is a placeholder (3.11.5) and `[text](address)` a link (3.11.6).
+    """Escape `text` for a SARIF message, where `{0}` is a placeholder (3.11.5) and `[text](address)` a link (3.11.6).
 
-    Braces are doubled, as the standard says. A bracket outside a link stays as it is, so a link is cut with a space.
+    Braces are doubled, as the standard says. Brackets outside links are not escaped, so a space breaks up any link.
     """
     return visible(text).replace("{", "{{").replace("}", "}}").replace("](", "] (")
 
 
 class SarifReporter(CollectingReporter):
-    """One run; sorted results, one a line. `executionSuccessful` is false where something could not be scanned."""
+    """Writes one run with sorted results, one per line. `executionSuccessful` is false if the scan has losses."""
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The log, one result a piece."""
+        """Yield the SARIF log, one result at a time."""
         layout = Layout({*summary.targets, *(finding.target for finding in findings)})
         results = live_first(foremost(findings))
-        # All or none: a result without a rank would stand behind those that are revoked.
+        # Rank all results or none: a result without a rank would sort after the revoked ones.
         ranked = any(finding.liveness for finding in findings)
         head = self._head(results, summary, layout, len(findings) - len(results))
         rule_indexes = {rule["id"]: index for index, rule in enumerate(head["tool"]["driver"]["rules"])}
@@ -174,7 +174,7 @@ class SarifReporter(CollectingReporter):
         yield (b"\n" if results else b"") + b"]}\n]}\n"
 
     def _head(self, results: list[Finding], summary: Summary, layout: Layout, left_out: int) -> dict[str, Any]:
-        """The run but for its results."""
+        """Return the `run` object without its results."""
         record = summary.to_record()
         told = [(kind, "error", text) for kind, text in losses_told(summary)]
         told += [(kind, "note", text) for kind, text in sentences(summary.notes, left_out)]
@@ -203,7 +203,7 @@ class SarifReporter(CollectingReporter):
             "properties": {"summary": record},
         }
         if self._options.changes:
-            # GitHub closes alerts that the next file of their category lacks, and this one lacks what was there before.
+            # GitHub closes alerts that the next upload of their category lacks, and a change scan lacks the older ones.
             folders = sorted(layout.folder(target) for target in summary.targets)
             head["automationDetails"] = {"id": f"gossip/changes/{''.join(folders)}"}
         return head

@@ -15,19 +15,19 @@ if TYPE_CHECKING:
     from gossip.schemas.summary import Summary
 
 _LOSSES_BRIEF: Final = 2
-"""Losses of a kind that are named below a short list, which is to stay on the screen."""
+"""Losses of each kind that are named below a short list; more would push the list off the screen."""
 
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """What the text says beyond a `Summary`, which counts places, and how it looks."""
+    """Display settings of a summary, and counts of secrets, since a `Summary` counts occurrences."""
 
     levels: Mapping[str, int] = field(default_factory=dict)
     """Secrets by level."""
     presence: Mapping[str, int] = field(default_factory=dict)
-    """Secrets by where they are today."""
+    """Number of secrets by `listing.Presence`."""
     remembered: bool = False
-    """The scan reported only what is new."""
+    """Whether the scan was incremental and so reported only new secrets."""
     brief: bool = False
     debug: bool = False
     """Add what each gate rejected, and why blobs were scanned whole."""
@@ -36,7 +36,7 @@ class Shown:
 
 
 def summary_lines(summary: Summary, shown: Shown) -> Iterator[str]:
-    """The lines, without their ends."""
+    """Yield the lines of the summary, without line ends."""
     rules = f", with {counted(summary.rules, 'rule')}" if summary.rules else ""
     amount = f"{counted(summary.documents, 'document')}, {size_of(summary.bytes)}"
     yield f"Scanned {amount}, in {summary.seconds:.1f} s{rules}"
@@ -48,7 +48,7 @@ def summary_lines(summary: Summary, shown: Shown) -> Iterator[str]:
 def _found(summary: Summary, shown: Shown) -> str:
     if not summary.findings:
         if "interrupted" in summary.losses:
-            # What was matched in a history has no place before its end: none found is not what is known.
+            # Matches in a history become findings only after the walk, so "no secrets" could be wrong here.
             return "Stopped before the places of findings were known"
         return "Found no new secrets" if shown.remembered or summary.suppressed["baseline"] else "Found no secrets"
     secrets = sum(shown.levels.values())
@@ -65,7 +65,7 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
         yield f"In objects that no ref leads to: {counted(summary.unreachable, 'place')}"
     if summary.skipped:
         yield f"Left out by choice: {_counters(summary.skipped)}"
-    if summary.suppressed["inline-allow"]:  # no number: each rule counts, in each version of a file
+    if summary.suppressed["inline-allow"]:  # no number is shown: it counts each rule in each version of a file
         yield "Allow comments let something pass; --no-allow-comments reports it"
     if shown.debug and summary.suppressed:
         yield f"Rejected by gate: {_counters(summary.suppressed)}"
@@ -79,7 +79,7 @@ def _counters(counters: Mapping[str, int]) -> str:
 
 
 def _losses(summary: Summary, shown: Shown) -> Iterator[str]:
-    """What was not scanned, by kind; a kind with more losses than are named says how many more."""
+    """Yield the lines that list losses by kind, with the number of those that are not named."""
     record = summary.to_record()
     incomplete = styled("Incomplete", "high", color=shown.color)
     stopped = record["losses"].pop("interrupted", 0)

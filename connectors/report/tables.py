@@ -1,4 +1,4 @@
-"""The findings of one scan as rows of the lake's tables, for formats that are made of columns."""
+"""Converts the findings of one scan to the lake's tables, for the Parquet and HTML formats."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _SCAN = "scan"
 
 
 def scan_tables(findings: list[Finding], summary: Summary, now: datetime) -> dict[str, Any]:
-    """Arrow tables by name: one unit a target, one run, one asking a secret. `findings` are sorted."""
+    """Return Arrow tables by name: one run, a unit per target, a verification per secret. `findings` are sorted."""
     by_target: dict[str, list[Finding]] = {target: [] for target in summary.targets}
     by_target |= {target: list(found) for target, found in groupby(findings, key=attrgetter("target"))}
     units = [
@@ -44,12 +44,12 @@ def scan_tables(findings: list[Finding], summary: Summary, now: datetime) -> dic
         OCCURRENCES: arrow_table(OCCURRENCES, occurrence_columns(units, stamp)),
         LEDGER: arrow_table(LEDGER, ledger_columns(units, stamp)),
         RUNS: arrow_table(RUNS, run_columns(run, summary)),
-        LIVENESS: arrow_table(LIVENESS, liveness_columns(_askings(findings, context.tenant), 1)),
+        LIVENESS: arrow_table(LIVENESS, liveness_columns(_check_rows(findings, context.tenant), 1)),
     }
 
 
-def _askings(findings: list[Finding], tenant: str) -> list[CheckRow]:
-    """Rows of which the views make the findings' liveness again."""
+def _check_rows(findings: list[Finding], tenant: str) -> list[CheckRow]:
+    """Return `liveness` rows from which the views reconstruct the liveness of the findings."""
     rows = {}
     for finding in findings:
         if known := finding.liveness:

@@ -1,4 +1,4 @@
-"""What text for a terminal shares: its width, lines that break between words, and colours."""
+"""Helpers for terminal output: width, word wrapping and colours."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import IO, Any, Final
 
 _COLUMNS_USUAL: Final = 80
 _WORD: Final = re.compile(r"( *)((?:`[^`]*`|[^ ])+)")
-"""A word and the blanks before it. A command in backticks is one word: it is there to be copied."""
+"""A word and the spaces before it. A command in backticks counts as one word, so that it can be copied."""
 _STYLES: Final = MappingProxyType(
     {"high": "1;31", "medium": "33", "low": "36", "bold": "1", "dim": "2"}
     | {"live": "1;7;31", "limited": "1;31", "revoked": "32"}
 )
-"""Of the eight colours that every theme, dark or light, defines for itself (ECMA-48, 8.3.117)."""
+"""Escape codes by style. They use only the eight basic colours, which every theme adapts (ECMA-48, 8.3.117)."""
 
 
 def use_color(*, is_terminal: bool) -> bool:
-    """Whether to colour where nobody said so: on a terminal that can, unless NO_COLOR is set (no-color.org)."""
+    """Whether to use colour by default: on a terminal that is not dumb, unless NO_COLOR is set (no-color.org)."""
     return is_terminal and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
@@ -28,7 +28,7 @@ def styled(text: str, style: str, *, color: bool) -> str:
 
 
 def columns_of(stream: IO[Any] | None) -> int | None:
-    """The width of a terminal; None for a file or a pipe, whose lines have no end."""
+    """Return the width of a terminal, or None for a file or a pipe."""
     if stream is None or not stream.isatty():
         return None
     named = os.environ.get("COLUMNS", "")
@@ -41,7 +41,7 @@ def columns_of(stream: IO[Any] | None) -> int | None:
 
 
 def wrapped(line: str, columns: int | None, indent: int = 0, start: int = 0) -> str:
-    r"""A line that begins in column `start`, broken between words; a word that is too long stays whole.
+    r"""Wrap a line that begins in column `start` between words. A word that is too long is not split.
 
     >>> wrapped("see `gossip rules list` for all", 12, indent=2)
     'see\n  `gossip rules list`\n  for all'

@@ -1,7 +1,7 @@
-"""For people: findings as blocks of text, with all detail.
+"""Text output: one detailed block per finding.
 
-All text from the scanned side passes `visible`: no terminal escape, line break or change of text direction in a path or
-an author reaches the terminal.
+All scanned text passes through `visible`, so no escape sequence, line break or change of text direction in a path or an
+author reaches the terminal.
 """
 
 from __future__ import annotations
@@ -68,9 +68,9 @@ def render_finding(finding: Finding, columns: int | None, *, color: bool, debug:
 
 
 class TextReporter:
-    """Writes a block for each secret of a file when it comes, in the order of the scan. The summary is not part of it.
+    """Writes one block per secret and file as findings arrive, in scan order. It does not write the summary.
 
-    Every version of a file that a history has holds the secret again: who reads that wants to see it once.
+    Every version of a file in a history repeats the secret, so only the first occurrence is shown.
     """
 
     def __init__(self, output: Output, options: Options | None = None) -> None:
@@ -81,7 +81,7 @@ class TextReporter:
         self._color = use_color(is_terminal=output.is_terminal) if color is None else color
 
     def finding(self, finding: Finding, /) -> None:
-        """Write one block, if there is none of this secret in this file."""
+        """Write a block, unless one was already written for this secret and file."""
         name = f"{finding.finding_id} {finding.target}/{finding.shown_path}"
         if name in self._shown:
             return
@@ -90,9 +90,9 @@ class TextReporter:
         self._output.flush()
 
     def close(self, _summary: Summary) -> None:
-        """Put the file in its place."""
+        """Move the file into place."""
         self._output.commit()
 
     def abort(self) -> None:
-        """Leave a file that was there as it was."""
+        """Discard the output; an existing file stays unchanged."""
         self._output.abort()

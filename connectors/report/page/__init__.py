@@ -1,1 +1,1 @@
-"""One self-contained HTML page about findings: `building` puts it together, `page.*` is what a browser gets."""
+"""The self-contained HTML report. `building` assembles it from the template, style sheet and scripts in this folder."""

@@ -1,5 +1,5 @@
-"""From an overview to the page: numbers and charts as HTML, findings as compressed columns, and a policy of the browser
-that runs nothing but the page's own script and fetches nothing.
+"""Builds the report page from an overview: numbers and charts as HTML, findings as compressed columns, and a Content
+Security Policy that runs only the page's own script and fetches nothing.
 """
 
 from __future__ import annotations
@@ -43,22 +43,22 @@ _POLICY: Final = (
 
 @dataclass(frozen=True, slots=True)
 class About:
-    """What a page says of itself."""
+    """Metadata of a report page."""
 
     scope: str
-    """The lake, or what was scanned."""
+    """Name of the lake, or of the scanned targets."""
     made: datetime
-    """With a time zone: UTC."""
+    """Creation time, in UTC with a time zone."""
     program: str
     """Version of Gossip."""
     kept: bool = True
-    """Whether the findings are in a lake, where people can judge them and scans come back to them."""
+    """Whether the findings are in a lake, where they can be triaged and later scans update them."""
     state: str = ""
-    """Of a lake whose page is served: the page asks whether there is a newer one."""
+    """Identifies the lake's state when the page is served; the page then polls for a newer one."""
     notes: tuple[str, ...] = ()
-    """What else is worth knowing of a scan."""
+    """Notes from the scan's summary, as sentences."""
     lake_options: str = ""
-    """What names the lake in the commands that the page shows, as a shell takes it."""
+    """Shell-quoted options that name the lake in the commands that the page shows."""
 
 
 def build_page(
@@ -67,8 +67,8 @@ def build_page(
     references: Mapping[str, Iterable[str]],
     revocations: Mapping[str, Revoking | None] | None = None,
 ) -> bytes:
-    """The whole document. `references`: by rule, pages that say how to rotate what it finds; `revocations`: what the
-    checks of rules say of that.
+    """Return the whole HTML document. `references` gives, by rule, links on how to rotate its secrets; `revocations`
+    gives the instructions for revoking them from the rule's check.
     """
     script, style = _text("rows.js") + _text("page.js"), _text("page.css")
     connect = "'self'" if about.state else "'none'"
@@ -120,7 +120,7 @@ def _hash(text: str) -> str:
 
 
 def age(days: float | None) -> str:
-    """A time in the unit that people use for it.
+    """Format a number of days in a suitable unit.
 
     >>> age(0.5), age(1.2), age(45), age(400), age(1000), age(None)
     ('under a day', '1 day', '6 weeks', '13 months', '2.7 years', 'none')
@@ -134,7 +134,7 @@ def age(days: float | None) -> str:
 
 
 def short_names(names: Sequence[str]) -> dict[str, str]:
-    """Names without the folders that all of them begin or end with.
+    """Map each name to a short form without the path components that all names begin or end with.
 
     >>> short_names(["/srv/app/repo", "/srv/web/repo"])
     {'/srv/app/repo': 'app', '/srv/web/repo': 'web'}
@@ -149,7 +149,7 @@ def short_names(names: Sequence[str]) -> dict[str, str]:
 
 
 def _shared(paths: Iterable[Sequence[str]]) -> int:
-    """How many parts all paths begin with."""
+    """Return the number of leading components that all paths share."""
     return sum(1 for _ in takewhile(lambda same: len(set(same)) == 1, zip(*paths, strict=False)))
 
 
@@ -174,7 +174,7 @@ def _lead(overview: Overview) -> str:
 
 
 def _figures(totals: Mapping[str, Any], *, kept: bool) -> Iterator[tuple[str, str, str]]:
-    """Name, value and kind of the numbers below the headline."""
+    """Yield the label, value and CSS class of each number below the headline."""
     for level in LEVELS:
         yield level.capitalize(), f"{totals[level]:,}", level
     yield "Places", f"{totals['places']:,}", ""
@@ -192,7 +192,7 @@ def _shown(loss: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _charts(overview: Overview, *, kept: bool) -> list[list[dict[str, Any]]]:
-    """Charts in columns."""
+    """Return the charts, grouped into the columns of the page."""
     from markupsafe import Markup
 
     def chart(title: str, svg: str, legend: Iterable[tuple[str, str]] = (), more: str = "") -> dict[str, Any]:
@@ -248,7 +248,7 @@ def _data(
 
 
 def _live(overview: Overview, revocations: Mapping[str, Revoking | None]) -> dict[str, Any]:
-    """The words for verdicts and reasons, and by rule how to revoke."""
+    """Return the wording of verdicts and reasons, and the revocation instructions by rule."""
     rules = {rule for name in ("rule", "said_by") for rule in overview.findings.column(name).unique().to_pylist()}
     revoke = [
         (visible(rule), {"how": visible(one.how), "page": one.page if _is_page(one.page) else ""})
@@ -267,8 +267,8 @@ def _is_page(url: str) -> bool:
 
 
 def columns(table: Any) -> dict[str, Any]:
-    """An Arrow table as JSON can hold it, by column: its values; or, where they repeat, the distinct ones in `of` and
-    which of them each row has in `at`, which is left out where there is one. Nothing in a text steers a screen.
+    """Convert an Arrow table to JSON by column, with all text passed through `visible`. A column is a list of values
+    or, if they repeat, the distinct values (`of`) and each row's index into them (`at`, omitted if all are equal).
     """
     found: dict[str, Any] = {}
     for name, column in zip(table.column_names, table.columns, strict=True):

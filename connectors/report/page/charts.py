@@ -1,7 +1,6 @@
-"""The charts of a report: Vega-Lite makes SVG of them when the page is built, so that the page needs no library.
+"""The charts of a report. Vega-Lite renders them to SVG when the page is built, so the page needs no library.
 
-Colours are CSS variables, so that one chart suits a light and a dark page. The row of a rule or a target is a link to
-its findings in the table.
+Colours are CSS variables, so one chart suits a light and a dark page. Each rule or target links to its findings.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from gossip.connectors.report.display import visible
 from gossip.schemas.finding import LEVELS
 
 WIDTH: Final = 380
-"""Of all charts, in pixels: three in a row on a laptop, one on a telephone."""
+"""Width of every chart in pixels: three fit side by side on a laptop, one on a phone."""
 _ROW: Final = 29
 _TIME_UNITS: Final = {
     "day": "utcyearmonthdate",
@@ -25,7 +24,7 @@ _TIME_UNITS: Final = {
     "year": "utcyear",
 }
 _BASE: Final = re.compile(r'xlink:href="[^"#]*#')
-"""Vega makes links absolute; these lead to the page itself."""
+"""Matches the base that Vega adds to links. It is removed, because the links point into the page itself."""
 _CONFIG: Final = {
     "background": None,
     "font": "inherit",
@@ -57,9 +56,9 @@ def _svg(spec: dict[str, Any], height: int | None = None) -> str:
 
 
 def ranked(rows: Sequence[Row], filter_name: str, shown: Mapping[str, str] | None = None) -> str:
-    """Open findings by rule or target: a name, a count, and a bar by level. Each row leads to its findings.
+    """Chart of open findings by rule or target. Each row has a name, a count and a bar, and links to its findings.
 
-    `shown`: what a name is shown as, if not as itself.
+    `shown` maps names to display names, where they differ.
     """
     names = [
         {
@@ -114,7 +113,7 @@ def ranked(rows: Sequence[Row], filter_name: str, shown: Mapping[str, str] | Non
 
 
 def over_time(rows: Sequence[Row], period: str) -> str:
-    """How many were open, and below how many came, and how many left the head."""
+    """Chart of open findings over time, above the numbers that were introduced and that left the head."""
     time = {"field": "period", "type": "temporal", "timeUnit": _TIME_UNITS[period]}
     few = {"tickCount": 3, "format": ",.0f", "domain": False, "ticks": False}
     data = [{**row, "left": -row["removed"]} for row in rows]
@@ -145,7 +144,7 @@ def over_time(rows: Sequence[Row], period: str) -> str:
 
 
 def exposure(rows: Sequence[Row]) -> str:
-    """For how long secrets have been open, and for how long those were that are fixed."""
+    """Chart of how long secrets have been open, and how long the fixed ones were open."""
     data = [
         {"under": row["under"], "what": what, "order": order, "count": row[what], "sum": row["open"] + row["fixed"]}
         for row in rows

@@ -1,4 +1,4 @@
-// What the page shows and does. Texts from scanned things, rules and providers become text nodes and nothing else.
+// Rendering and interaction. Text from scanned content, rules and providers only ever becomes text nodes.
 
 const PAGE = 50, PLACES = 100;
 const LOOK = 3000, QUIET = 5000;
@@ -16,14 +16,14 @@ const $ = (id) => document.getElementById(id);
 const number = (n) => n.toLocaleString("en");
 const joined = (parts, by = ", ") => parts.filter(Boolean).join(by);
 
-/** Do what a browser may refuse, and what can be done without. */
+/** Run an optional action that the browser may refuse. */
 function attempt(act) {
   try { return act(); } catch { return null; }
 }
 
 let findings, state;
 
-/** A day, given as its number; commits may claim one that no calendar has. */
+/** Format a day number as a date; a commit's date may be out of range. */
 function day(number) {
   const date = new Date(number * 86400000);
   return number === null || isNaN(date) ? "" : date.toISOString().slice(0, 10);
@@ -39,7 +39,7 @@ function el(tag, attributes, ...children) {
   return made;
 }
 
-/** A text from elsewhere, kept from changing the direction of what stands beside it. */
+/** Untrusted text, isolated so that it cannot change the direction of the text around it. */
 const text = (value, title) => el("bdi", { title }, value);
 
 const link = (url) =>
@@ -58,10 +58,10 @@ function readAddress() {
   if (!(state.sort.replace("-", "") in HEADS)) state.sort = DEFAULTS.sort;
 }
 
-/** The address says what is shown, so that it can be kept, sent and loaded again. */
+/** Store the view in the URL, so that it can be bookmarked, shared and reloaded. */
 function writeAddress() {
   const changed = Object.entries(state).filter(([name, value]) => value !== DEFAULTS[name]);
-  // Browsers allow so many changes in a while; who types faster than that loses an address, not the search.
+  // Browsers limit the rate of URL changes. Faster typing loses an update of the URL, but the search still works.
   attempt(() => history.replaceState(null, "", `#${new URLSearchParams(changed)}`));
 }
 
@@ -169,7 +169,7 @@ function drawPlaces(row) {
   return list;
 }
 
-/** What the provider has said, and when; a later asking that was unclear stands beside that. */
+/** The provider's verdict and its time, with any later verification that was unclear. */
 function drawVerdict(row, say) {
   const { of, data: { live } } = findings, verdict = of.verdict(row), reason = of.unclear(row);
   const why = reason && (Object.hasOwn(live.reasons, reason) ? live.reasons[reason] : reason);
@@ -182,7 +182,7 @@ function drawVerdict(row, say) {
 
 function drawSteps(row, say) {
   const { of, data } = findings, revoked = of.verdict(row) === "revoked", known = new Map(data.live?.revoke);
-  // The rule whose check has answered knows the provider, also where this finding is a generic rule's.
+  // The rule whose check gave the verdict identifies the provider, even if this finding is from a generic rule.
   const { how, page } = known.get(of.said_by(row)) || known.get(of.rule(row)) || {};
   say(revoked ? "Make sure that it is revoked for good, and not only suspended."
     : "Revoke it where it was issued and replace it. Taking it out of the files is not enough.");
@@ -282,7 +282,7 @@ function chooseTheme() {
   label();
 }
 
-/** A page that is served asks whether there is a newer one, and takes it once nobody has touched it for a moment. */
+/** A served page polls for a newer version, and loads it once the user has been idle for a moment. */
 function follow() {
   const { state: mine } = document.body.dataset, { hostname } = location;
   let touched = 0;
@@ -312,7 +312,7 @@ if ($("findings")) {
     draw();
     scrollTo(0, attempt(() => sessionStorage.getItem("gossip-scroll")) || scrollY);
     attempt(() => sessionStorage.removeItem("gossip-scroll"));
-    // For whoever measures: milliseconds from asking for the page to its table on the screen.
+    // For benchmarks: milliseconds from requesting the page to displaying its table.
     requestAnimationFrame(() => setTimeout(() => { document.body.dataset.ready = Math.ceil(performance.now()); }));
   });
 }

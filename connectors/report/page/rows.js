@@ -1,5 +1,5 @@
 "use strict";
-// The findings: read, searched, filtered and sorted. Nothing here touches the page but `unpack`, which reads it.
+// Loads, searches, filters and sorts the findings. Only `unpack` accesses the page, and only to read it.
 
 const LEVELS = ["high", "medium", "low"];
 const URGENCY = { live: 3, limited: 2, unclear: 1, unasked: 1, revoked: 0 };
@@ -14,14 +14,14 @@ async function unpack(text) {
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }
 
-/** A column is a list of values; or `of` distinct ones, with the number of one for each row (`at`) if they differ. */
+/** A column is a list of values, or the distinct values (`of`) and, if there are several, each row's index (`at`). */
 function reader(column, read = (value) => value) {
   if (!column.of) return (row) => read(column[row]);
   const { of, at } = column, known = of.map(read), [only] = known;
   return at ? (row) => known[at[row]] : () => only;
 }
 
-/** Says of a row whether its text holds a word; a text that repeats is looked at once. */
+/** Return a test for whether a row's text contains a word. Repeated text is searched once. */
 const holder = (column, word) => reader(column, (text) => text !== null && text.toLowerCase().includes(word));
 
 const readers = (columns) =>
@@ -33,11 +33,11 @@ class Rows {
     this.of = readers(data.findings);
     this.place = readers(data.places);
     this.size = data.size;
-    /** Number of the first place of each finding, and at the end that of all places. */
+    /** Index of each finding's first occurrence, followed by the total number of occurrences. */
     this.first = new Int32Array(this.size + 1);
     for (let i = 0; i < this.size; i++) this.first[i + 1] = this.first[i] + this.of.places(i);
     this.keysOf = new Map();
-    /** All rows as they come if nobody sorts them: what works first, then the highest level, then the newest. */
+    /** All rows in the default order: live secrets first, then the highest level, then the newest. */
     this.order = Array.from({ length: this.size }, (_, row) => row);
     const [verdict, level, date] = ["verdict", "level", "date"].map((name) => this.keys(name));
     this.order.sort((a, b) => verdict[b] - verdict[a] || level[b] - level[a] || date[b] - date[a]);
@@ -52,7 +52,7 @@ class Rows {
     return this.place.path(place) || this.of.target(row);
   }
 
-  /** What a column is sorted by: a number for each row. */
+  /** Sort keys of a column: one number per row. */
   keys(name) {
     if (!this.keysOf.has(name)) {
       const { of, place, first } = this;
@@ -76,7 +76,7 @@ class Rows {
     return this.keysOf.get(name);
   }
 
-  /** Rows that are in `order` by a column; equal ones stay as they are. */
+  /** Sort rows stably by a column. */
   sorted(by, rows) {
     if (by === DEFAULTS.sort) return rows;
     const keys = this.keys(by.replace("-", "")), sign = by.startsWith("-") ? -1 : 1;
