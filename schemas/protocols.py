@@ -167,7 +167,7 @@ class IncrementalSource(Source, Protocol):
 
     @property
     def reach(self) -> str:
-        """Digest of the settings that decide which documents get a location; see `PlanReport.reach`."""
+        """Digest of everything that decides which documents get a location; see `PlanReport.reach`."""
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Like `plan`, but skip what the `covered` tips lead to. They are ids from `PlanReport.reached`."""
