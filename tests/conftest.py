@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import hypothesis
 import pygit2
 import pytest
+from hypothesis.internal.conjecture import providers
 
 from gossip.engine.rules import compiler
 from gossip.flows.process.tuning import settle_heap, usable_cpus
@@ -145,6 +146,9 @@ def sealed_environment(pytestconfig: pytest.Config, tmp_path_factory: pytest.Tem
         patch.setenv("GOSSIP_CACHE_DIR", str(cache))
         patch.setenv(databases.VARIABLE, str(compiled))
         patch.setattr(compiler, "_compile", databases.shared_compiler())
+        if hypothesis.settings().derandomize:
+            # Hypothesis also draws literals of the modules that are imported, which depend on the tests that ran before.
+            patch.setattr(providers, "_get_local_constants", lambda: providers._local_constants, raising=False)
         # libgit2 read HOME when it was imported; without this the caller's Git settings would still apply.
         levels = (pygit2.enums.ConfigLevel.SYSTEM, pygit2.enums.ConfigLevel.XDG, pygit2.enums.ConfigLevel.GLOBAL)
         before = {level: pygit2.settings.search_path[level] for level in levels}
