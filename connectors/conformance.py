@@ -1,6 +1,6 @@
-"""What every source keeps, as tests: for the sources here, and for those of other packages.
+"""The contract of a source as a set of tests, for the built-in sources and for those of other packages.
 
-A test module of a connector says how its content is made, and gets all tests by inheritance:
+A connector's test module describes its content in a fixture, and inherits all tests:
 
     @pytest.fixture
     def world(tmp_path): return World(MySource, Target("notes", f"notes://{tmp_path}", "notes"), {b"a": b"content"})
@@ -8,7 +8,7 @@ A test module of a connector says how its content is made, and gets all tests by
     class TestMySource(SourceContract):
         pass
 
-Put `pytest.register_assert_rewrite("gossip.connectors.conformance")` into `conftest.py`, and failures show values.
+Put `pytest.register_assert_rewrite("gossip.connectors.conformance")` into `conftest.py` to see values in failures.
 docs/use/connectors.md has a whole example. This module needs no test library.
 """
 
@@ -32,7 +32,7 @@ from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 UNIT_BYTES_MAX = 32 * 1024 * 1024
-"""Of a unit that holds more than one document: a worker is done with it in about a second."""
+"""Size limit of a unit with several documents: a worker scans this much in about a second."""
 UNIT_DOCUMENTS_MAX = 4096
 PAYLOAD_BYTES_MAX = 64 * METADATA_BYTES_MAX
 PAYLOAD_BYTES_A_DOCUMENT_MAX = METADATA_BYTES_MAX
@@ -47,31 +47,31 @@ Outcome = tuple[bytes | None, str]
 
 @dataclass
 class World:
-    """A source and what it is to give. Made anew for each test."""
+    """A source under test and the content that it must yield. Created afresh for each test."""
 
     make: Callable[[Target], Source]
     target: Target
     content: Mapping[bytes, bytes]
-    """By path."""
+    """The content of each document, by path."""
     placed_later: bool = False
-    """Documents have no path: a history places them."""
+    """Whether documents come without a path, which a history walk supplies later."""
     change: Callable[[], bytes] | None = None
     """Changes the content of one document and returns its path."""
     remove: Callable[[], bytes] | None = None
     """Removes one document and returns its path."""
     broken: Iterable[Target] = ()
-    """Targets that cannot be read: not there, not permitted, no server."""
+    """Targets that cannot be read: missing, forbidden, or without a server."""
     spellings: Iterable[Target] = ()
-    """The same target, named in another way."""
+    """Other spellings of the same target."""
     credentials: tuple[str, ...] = ()
-    """Texts that must not be in anything but requests."""
+    """Strings that may appear in requests and nowhere else."""
     remembered: bool = True
-    """Whether the source is a IncrementalSource."""
+    """Whether the source is an `IncrementalSource`."""
     extras: dict[str, Any] = field(default_factory=dict)
-    """Whatever a fixture wants to keep alive."""
+    """Objects that the fixture wants to keep alive."""
 
     def source(self, target: Target | None = None) -> Source:
-        """A source that was just opened."""
+        """A newly opened source for `target`, by default the world's own."""
         return self.make(target or self.target)
 
 
@@ -89,12 +89,12 @@ def planned(source: Source) -> tuple[list[ScanUnit], PlanReport]:
 
 
 def read(opened: Opened) -> tuple[bytes | None, bytes] | Loss | Skip:
-    """Path and content of a document; what is none stays as it is."""
+    """The path and content of a document. A loss or skip is returned unchanged."""
     return (opened.path, b"".join(opened.chunks)) if isinstance(opened, Document) else opened
 
 
 def contents(source: Source, units: Iterable[ScanUnit]) -> list[tuple[bytes | None, bytes]]:
-    """Path and content of every document; anything else fails."""
+    """The path and content of every document in `units`. Fails on a loss."""
     found = []
     for unit in units:
         for opened in source.open(unit):
@@ -107,13 +107,13 @@ def contents(source: Source, units: Iterable[ScanUnit]) -> list[tuple[bytes | No
 
 
 def ids(source: Source, units: Iterable[ScanUnit]) -> list[str]:
-    """The ids under which units are remembered."""
+    """The ids that an incremental scan records for `units`."""
     remembered = cast("IncrementalSource", source)
     return [unit_id(_ITEM, unit.kind, remembered.content_key(unit)).hex() for unit in units]
 
 
 class SourceContract:
-    """Needs a fixture `world`. Each test says what it would mean to break it."""
+    """Base class of a connector's tests. It needs a fixture `world` that returns a `World`."""
 
     def test_full_traversal(self, world: World) -> None:
         """Every document once, with its content and its path: nothing is missed, nothing is scanned twice."""
@@ -125,7 +125,7 @@ class SourceContract:
             assert sorted(found, key=lambda one: one[0] or b"") == sorted(world.content.items())
 
     def test_second_traversal_is_the_same(self, world: World) -> None:
-        """Item by item: units are known again by that."""
+        """Two plans are equal item by item, so that later scans can recognise the units."""
         first = list(world.source().plan())
         assert list(world.source().plan()) == first
         if world.remembered:
@@ -133,7 +133,7 @@ class SourceContract:
             assert list(source.fresh().plan()) == first
 
     def test_a_unit_is_read_anywhere(self, world: World) -> None:
-        """In any order, by sources that planned nothing, after a journey to another process."""
+        """Pickled units can be read in any order, by sources that did not plan them."""
         units, _ = planned(world.source())
         whole = contents(world.source(), units)
         apart: list[tuple[bytes | None, bytes]] = []
@@ -142,7 +142,7 @@ class SourceContract:
         assert apart == whole
 
     def test_budgets(self, world: World) -> None:
-        """Units are small descriptions of little content: one is scanned in about a second, and thousands wait."""
+        """Payloads and units are small: thousands may be queued, and each is scanned in about a second."""
         source = world.source()
         units, report = planned(source)
         assert report.bytes == sum(unit.bytes for unit in units)
@@ -154,7 +154,7 @@ class SourceContract:
             assert size <= min(PAYLOAD_BYTES_MAX, max(1, documents) * PAYLOAD_BYTES_A_DOCUMENT_MAX)
 
     def test_identity(self, world: World) -> None:
-        """A short tag, and one instance for every spelling of the target: ids of findings hang on it."""
+        """The connector tag is short and all spellings of a target give one instance: finding ids depend on both."""
         source = world.source()
         assert 0 < len(source.connector.encode()) <= CONNECTOR_BYTES_MAX
         for target in (world.target, *world.spellings):
@@ -162,7 +162,7 @@ class SourceContract:
             assert world.source(target).connector == source.connector
 
     def test_versions(self, world: World) -> None:
-        """Version and place of a document can be asked for after it was read, and are the same in every run."""
+        """The version and place of a document are available after it was read, and are the same in every run."""
         runs: list[list[tuple[bytes, object]]] = []
         for _ in range(2):
             source, told = world.source(), list[tuple[bytes, object]]()
@@ -177,7 +177,7 @@ class SourceContract:
         assert len({version for version, _ in runs[0]}) == len(runs[0])
 
     def test_a_document_need_not_be_read(self, world: World) -> None:
-        """Policy may leave one out after a look at its beginning, or before."""
+        """Documents can be left unread or partly read, as happens when the scan policy skips them."""
         source = world.source()
         units, _ = planned(source)
         names = [opened.name for unit in units for opened in source.open(unit) if isinstance(opened, Document)]
@@ -190,7 +190,7 @@ class SourceContract:
         assert begun == names
 
     def test_seekable_content(self, world: World) -> None:
-        """Where a document can be read from its end, that is the same content, while it is read in sequence too."""
+        """Random access gives the same content as the chunks, even while the chunks are being read."""
         source = world.source()
         for unit in planned(source)[0]:
             for opened in source.open(unit):
@@ -207,7 +207,7 @@ class SourceContract:
                     assert (end, last) == (len(whole), whole[-3:])
 
     def test_resume_from_any_unit(self, world: World) -> None:
-        """Killed after any number of units, and planned again: exactly the rest. Ids that nobody knows drop nothing."""
+        """A scan resumed after any number of units reads exactly the rest. Unknown ids exclude nothing."""
         if not world.remembered:
             return
         source = world.source()
@@ -227,7 +227,7 @@ class SourceContract:
             assert contents(again, units[:done]) + contents(again, rest) == whole
 
     def test_a_change_is_seen(self, world: World) -> None:
-        """What was changed is in the units that are new, and the fingerprint tells that there are some."""
+        """A changed document alters the fingerprint and appears in a unit with a new id."""
         if world.change is None or not world.remembered:
             return
         source = cast("IncrementalSource", world.source())
@@ -244,7 +244,7 @@ class SourceContract:
         assert found[path] != world.content[path]
 
     def test_what_has_gone(self, world: World) -> None:
-        """A document that is removed after it was planned is a loss that says so, and costs no other one."""
+        """A document removed after planning is a `vanished` loss, and the other documents are still read."""
         if world.remove is None:
             return
         source = world.source()
@@ -263,7 +263,7 @@ class SourceContract:
         assert found == {name: data for name, data in world.content.items() if name != path}
 
     def test_error_classes(self, world: World) -> None:
-        """What cannot be opened is an error of ours, in one line: nothing else tells a runner what to do."""
+        """An unreadable target raises a one-line `GossipError`, whose class tells the caller what to do."""
         for target in world.broken:
             try:
                 list(world.source(target).plan())
@@ -276,7 +276,7 @@ class SourceContract:
                 raise AssertionError(f"{target.name}: planned, though it is broken")
 
     def test_no_credentials(self, world: World) -> None:
-        """Units travel, are logged and stored; losses and findings are shown."""
+        """Credentials appear neither in units, which are logged and stored, nor in losses and findings."""
         source = world.source()
         shown: list[object] = [source.instance, repr(source), world.target.name]
         for item in source.plan():
@@ -293,7 +293,7 @@ class SourceContract:
             assert word not in text
 
     def test_cancellation(self, world: World) -> None:
-        """A plan or a unit that is given up half-way leaves no thread and no file behind, and harms no later one."""
+        """Abandoning a plan or unit halfway leaks no thread or file handle, and does not affect later reads."""
         units, _ = planned(world.source())
         whole = contents(world.source(), units)
         gc.collect()
@@ -316,7 +316,7 @@ class SourceContract:
 
 
 def _settled(before: tuple[int, int]) -> bool:
-    """A library may keep a thread and a connection of its own; there must not be more for each attempt."""
+    """Whether nothing leaked per attempt. A library may keep a thread and a connection of its own."""
     return threading.active_count() < before[0] + CANCELLED and _handles() < before[1] + CANCELLED
 
 

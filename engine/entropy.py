@@ -15,5 +15,5 @@ def shannon_bits(data: bytes) -> float:
 
 
 def min_entropy_bits(data: bytes) -> float:
-    """log2 of length over the count of the most frequent byte: what a guesser of single bytes is up against."""
+    """Min-entropy in bits per byte: log2 of the length over the count of the most frequent byte; 0.0 if empty."""
     return log2(len(data) / max(Counter(data).values())) if data else 0.0

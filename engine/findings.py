@@ -42,7 +42,7 @@ class FindingMaker:
         self._detector = detector
         self._tenant = tenant_id(tenant.encode())
         self._key = TenantKey(tenant_key)
-        # Versions of a file have their secrets in common, and a document has one version.
+        # Versions of a file share most secrets, and all matches of a document share its version, hence the caches.
         self._known = lru_cache(_SECRETS_KNOWN_MAX)(self._look_at)
         self._version_id = lru_cache(1)(object_version_id)
         self._show_secrets = show_secrets
@@ -54,7 +54,7 @@ class FindingMaker:
         object_id: str,
         container: tuple[str, ...] = (),
     ) -> RedactedMatch:
-        """A match as it may leave the worker: hashed and redacted."""
+        """The hashed and redacted form of a match, which may leave the worker."""
         if container:
             version = _version_inside(version, container)
         secret_hash, unix_hash, shown = self._known(match.secret)
@@ -96,16 +96,17 @@ class FindingMaker:
         return Part(rule.id, hashed, preview(match.secret), match.line, match.column, match.start, match.end)
 
     def redacted_path(self, rule: int, path: bytes, object_id: str, pending: tuple[int, ...]) -> RedactedMatch:
-        """What a rule without a regex reports: the document itself. Its hash is that of the path."""
+        """The redacted match of a rule without a regex. It reports the document itself, and hashes its path."""
         version = object_version_id(path + b"\0" + object_id.encode())
         certain = confidence(self._detector.rule_set.rules[rule], Evidence())
         redacted = RedactedMatch(rule, self._hash(path), "", 0, 0, 1, 1, 1, 1, version, object_id, pending, certain)
-        # Programs that ask for secrets count on a text in every finding.
+        # Programs that ask for secrets expect a string in every finding.
         return redacted._replace(secret=b"") if self._show_secrets else redacted
 
     def member_redacted_matches(self, container: tuple[str, ...], document: Document) -> Iterator[RedactedMatch]:
-        """The same for a member of an archive, by the end of its path, `!conf/a.p12`: in a history nobody knows yet
-        where the archive lies.
+        """`redacted_path` for each path rule that matches an archive member.
+
+        Only the inner path, such as `!conf/a.p12`, is used: in a history, the archive's own path is not known yet.
         """
         path = b"".join(b"!" + name.encode("utf-8", "surrogateescape") for name in container)
         for rule, pending in self._detector.path_findings(path):
@@ -114,14 +115,14 @@ class FindingMaker:
             yield redacted._replace(version_id=version, container_path=container)
 
     def finding(self, redacted: RedactedMatch, place: Place, target: str, item: bytes) -> Finding | None:
-        """The finding at a place, None where the place makes it none."""
+        """The finding for a match at a place, or None if a gate rejects that path or commit."""
         inside = redacted.container_path
         if self._detector.place_rejects(redacted.rule, redacted.pending, place.path, place.commit, inside):
             return None
         rule = self._detector.rule_set.rules[redacted.rule]
         matched = match_id(self._tenant, item, rule.fingerprint, redacted.secret_hash)
         length = max(1, redacted.end - redacted.start)
-        # Once a ref leads to it, the same bytes are another occurrence: one with a place.
+        # An unreachable occurrence has its own id, so it is reported again once a ref leads to it.
         version = object_version_id(_NOWHERE + redacted.version_id) if place.unreachable else redacted.version_id
         secret = redacted.secret
         return Finding(

@@ -1,10 +1,10 @@
-"""The identity spine: domain-separated BLAKE3 ids of items, versions, rules, secrets, findings and occurrences, and the
-64-bit ids by which runs and shards are coordinated.
+"""Domain-separated BLAKE3 ids of items, versions, rules, secrets, findings and occurrences, and the 64-bit ids of runs
+and shards.
 
-Derivations run BLAKE3 in derive-key mode with their tag as the context. Those that need the tenant's key run in keyed
-mode and take their tag as leading data: `secret_hash`, and `tenant_key_id`, which no other id depends on. Variable byte
-strings carry a u64 little-endian length prefix; fixed 32-byte values go in raw; integers are u64 little-endian. Golden
-vectors in the tests pin every derivation.
+Derivations use BLAKE3's derive-key mode with their tag as the context. Those that need the tenant's key use keyed mode
+with their tag as leading data: `secret_hash`, and `tenant_key_id`, which no other id depends on. Variable byte strings
+carry a u64 little-endian length prefix; fixed 32-byte values go in raw; integers are u64 little-endian. Golden vectors
+in the tests pin every derivation.
 """
 
 from __future__ import annotations
@@ -86,19 +86,19 @@ _DISPLAY_HASH_BYTES = 4
 
 
 class SplitKind(IntEnum):
-    """What a shard that a split made is to its parent."""
+    """The relation between a shard that a split made and its parent."""
 
     CHILD = 0
-    """One of those that replace it."""
+    """One of the shards that replace the parent."""
     RESIDUAL = 1
-    """What it gave away and no longer covers."""
+    """The part that the parent gave away and no longer covers."""
 
 
 class TenantKey:
-    """The 32-byte secret that keys a tenant's hashes. ValueError if it has another size.
+    """The 32-byte secret that keys a tenant's hashes. Raises ValueError for any other size.
 
-    Compared in constant time; it has no order, no hash and no pickle, and its text never shows it. What crosses
-    processes are the raw bytes, in the one place that configures a worker.
+    It is compared in constant time, cannot be ordered, hashed or pickled, and its repr hides it. Only the raw bytes
+    cross processes, in the one place that configures a worker.
     """
 
     __slots__ = ("_raw",)
@@ -120,7 +120,7 @@ class TenantKey:
 
     @property
     def id(self) -> bytes:
-        """Tells keys apart without telling anything of them: see `tenant_key_id`."""
+        """An id that tells keys apart without revealing them: see `tenant_key_id`."""
         return tenant_key_id(self._raw)
 
     def secret_hash(self, norm: bytes) -> bytes:
@@ -128,7 +128,7 @@ class TenantKey:
         return secret_hash(self._raw, norm)
 
     def check_key(self, parts: Iterable[bytes]) -> bytes:
-        """Tells askings apart by what went into them, of which it reveals nothing."""
+        """A keyed hash of the inputs of a verification, which identifies it without revealing them."""
         return blake3(b"".join((TAG_CHECK_KEY.encode(), *map(var, parts))), key=self._raw).digest()
 
 
@@ -153,15 +153,13 @@ def derive64(tag: str, *parts: bytes) -> int:
 
 
 def opaque(what: str, value: bytes) -> str:
-    """Display form of bytes that came out of a connector: what they are, their length, four bytes of their hash."""
+    """A safe display form of a connector's bytes: `what`, their length, and four bytes of their hash."""
     shown = derive(TAG_DISPLAY, var(value))[:_DISPLAY_HASH_BYTES].hex()
     return f"{what} of {len(value)} bytes (#{shown})"
 
 
 def connector_tag(name: str) -> bytes:
-    """The 8-byte connector tag of a short printable ASCII name, padded with NUL. ValueError says which byte is
-    wrong.
-    """
+    """A short printable ASCII name, padded with NUL to 8 bytes. Raises ValueError for any other name."""
     raw = name.encode("utf-8", "surrogatepass")
     if not 0 < len(raw) <= CONNECTOR_TAG_BYTES:
         msg = f"connector tag of {len(raw)} bytes: give 1 to {CONNECTOR_TAG_BYTES}"
@@ -174,7 +172,7 @@ def connector_tag(name: str) -> bytes:
 
 
 def instance_hash(instance: bytes) -> bytes:
-    """Hash of what tells one instance of a connector from another: a host, a bucket, a repository's identity."""
+    """The hash of the name of a connector's instance, such as a host, a bucket or a repository's identity."""
     return derive(TAG_INSTANCE, var(instance))
 
 
@@ -195,7 +193,7 @@ def object_version_id(version: bytes) -> bytes:
 
 
 def unit_id(item: bytes, kind: str, content: bytes) -> bytes:
-    """A unit of work of a target: `content` names what it covers, whatever the size."""
+    """The id of a unit of a target. `content`, of any length, identifies what the unit covers."""
     return derive(TAG_UNIT, item, var(kind.encode()), var(content))
 
 
@@ -220,16 +218,15 @@ def tenant_id(name: bytes) -> bytes:
 
 
 def finding_id(tenant: bytes, item: bytes, rule_name: str, secret: bytes) -> bytes:
-    """FindingId of a secret under a rule's first name in an item. Nothing in it changes with the rule's definition, so
-    tickets and alerts outlive every release.
+    """FindingId of a secret under a rule's first name in an item.
+
+    It does not depend on the rule's definition, so tickets and alerts stay valid across releases.
     """
     return derive(TAG_NAMED_FINDING, tenant, item, var(rule_name.encode()), secret)
 
 
 def match_id(tenant: bytes, item: bytes, rule: bytes, secret: bytes) -> bytes:
-    """Identity of a secret as one definition of a rule, by its fingerprint, finds it in an item. Up to format 2 of the
-    lake this was the FindingId.
-    """
+    """The id of a secret in an item under one rule fingerprint. Up to lake format 2 this was the FindingId."""
     return derive(TAG_FINDING, tenant, item, rule, secret)
 
 
@@ -247,13 +244,13 @@ def rules_digest(fingerprints: Iterable[bytes]) -> bytes:
 
 
 def policy_hash(digest: bytes) -> bytes:
-    """What decides whether an earlier scan of the same content still counts. No tenant key inside."""
+    """The hash that decides whether an earlier scan of the same content is still valid. No tenant key enters it."""
     versions = bytes([POLICY_DERIVATION_VERSION]), bytes([ID_HASH_KEYED_V1]), bytes([POLICY_EVIDENCE_VERSION])
     return derive(TAG_POLICY, *versions, digest)
 
 
 def scan_policy(policy: bytes, options: bytes) -> bytes:
-    """The policy of a scan: that of its rules, and the options that decide what they get to see."""
+    """The policy hash of a scan: that of its rules, combined with the options that decide what the rules see."""
     return derive(TAG_SCAN_POLICY, policy, var(options))
 
 
@@ -264,7 +261,7 @@ def derived_shard_id(run: int, parent: int, op: int, kind: SplitKind, index: int
 
 
 def op_id(run: int, shard: int, name: str, ordinal: int, cursor_key: bytes = b"") -> int:
-    """OpId from what a replay sees again, never from a clock: operation, last cursor key and a count."""
+    """An OpId derived only from values that a replay reproduces: operation, last cursor key and count."""
     return derive64(TAG_OP_ID, u64(run), u64(shard), var(name.encode()), u64(ordinal), var(cursor_key))
 
 

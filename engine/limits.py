@@ -1,4 +1,4 @@
-"""Every named limit of the engine, unit last, and the relations between them."""
+"""The named limits of the engine, and the relations between them. Names include the unit."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ MATCH_BYTES_MAX = 16 * 1024
 """Longest match of a rule whose regex has no bound of its own (spec: full radius of the private-key rule)."""
 
 SCORED_BYTES_MAX = 512
-"""Longest match of a rule that the scorer judges. Such rules leave their repetitions without bounds: every count of a
-bounded one is a state of its own, and building the states took RE2 longer than all the rest of a first scan.
+"""Longest match of a scored rule. Such rules use unbounded repetitions, because each count of a bounded one is a
+separate state, and RE2 took longer to build those than the rest of a first scan.
 """
 
 READ_BEHIND_BYTES, READ_AHEAD_BYTES = 2 * 1024, 13 * 1024
-"""What a rule's reader sees around a match: with the match, no more than MATCH_BYTES_MAX."""
+"""The context that a rule's reader sees around a match. Together with the match it fits in MATCH_BYTES_MAX."""
 
 JUDGED_BYTES_MAX = 640
-"""Of a longer value, the scorer is shown this beginning."""
+"""The scorer sees only this much of a longer value."""
 
 KEYWORD_RADIUS_BYTES = 256
 """A rule's keyword must stand within this distance of the match (spec: radius of 202 of 223 rules)."""
@@ -33,29 +33,28 @@ BINARY_SNIFF_BYTES = 8192
 PREVIEW_CHARS_MAX = 4
 
 NEAR_BYTES_MAX = SCORED_BYTES_MAX
-"""Longest hit of an expression, so that those of a change are found in its neighbourhood."""
+"""Longest hit of an expression, so that the hits caused by a change are all found near it."""
 
 LINED_BREAKS_MAX = 2
-"""Expressions with no more line breaks in a hit have a database of their own, whose hits are remembered by lines."""
+"""Expressions with at most this many line breaks in a hit get their own database, whose hits are cached by line."""
 
 LINE_MEMORY_BYTES = 2 * 1024 * 1024
-"""For these: 114,000 lines and 32,000 hits."""
+"""Size of that cache: 114,000 lines and 32,000 hits."""
 
 HITS_HELD_MAX = 50_000
-"""Hits of one document that are held at once. A document with more is read as a stream, and nothing is carried over to
-what was made of it."""
+"""Most hits held for one document. One with more is streamed, and no hits carry over to its later versions."""
 
 SEARCHED_BYTES_MAX = 2 * 1024 * 1024
-"""Documents that are searched before the first of them is confirmed."""
+"""Total size of the documents that are searched as a batch before their hits are confirmed."""
 
 OUTCOMES_HELD_MAX = 16_384
-"""Windows that are remembered by their content, and matches in them, added up."""
+"""Size of the cache of window results, counting windows and their matches together."""
 
 QUIET_LINES_MAX = 16_384
-"""Blocks of lines that are remembered because rules with a scorer found nothing in them."""
+"""Size of the cache of line blocks in which scored rules found nothing."""
 
 WINDOW_RADIUS_BYTES = KEYWORD_RADIUS_BYTES
-"""What of the text around a match a rule's window gates look at, on each side."""
+"""The text on each side of a match that a rule's window gates see."""
 KEY_BYTES_MAX = 4096
 """Longest item key and bound of a shard's range."""
 
@@ -63,7 +62,7 @@ TOKEN_BYTES_MAX = 16 * 1024
 """Longest resume token of a connector."""
 
 METADATA_BYTES_MAX = 16 * 1024
-"""A shard's encoded hint and what its connector adds."""
+"""Size limit of a shard's encoded hint together with its connector's own data."""
 
 SHARDS_PER_RUN_MAX = 10_000
 """Shards that a run may be registered with."""
@@ -76,24 +75,24 @@ SHARDS_TOTAL_MAX = 1_000_000
 
 CHILDREN_PER_SPLIT_MAX = 256
 SPAWNED_PER_SHARD_MAX = 1024
-"""Children and residuals of one shard over its whole life: a flood of splits ends here."""
+"""Most children and residuals of one shard over its lifetime, which stops runaway splitting."""
 
 SHARD_OPS_KEPT = 16
 RUN_OPS_KEPT = 8
-"""Operations whose results are remembered, so that a lost reply can be asked for again."""
+"""Operations whose results are kept, so that a request can be repeated after a lost reply."""
 
 FAILURES_BEFORE_PARK = 3
-"""Consecutive failures after which a shard waits for a person."""
+"""Consecutive failures after which a shard is parked."""
 
 
 EVIDENCE_RADIUS_BYTES = 32
 """A keyword this near to a match is evidence for it (spec: keyword evidence radius)."""
 
 DECODE_DEPTH_MAX = 5
-"""Encodings inside one another that are followed (spec: 3; Kubernetes alone takes three)."""
+"""Most nested encodings that are decoded (spec: 3; Kubernetes alone takes three)."""
 
 DECODE_REACH_BYTES = 64 * 1024
-"""How much of an encoded span is decoded on each side of what gave it away (spec: 64 KiB a span)."""
+"""Bytes of an encoded span that are decoded on each side of the hit that revealed it (spec: 64 KiB a span)."""
 
 DECODED_BYTES_MAX = 16 * 1024 * 1024
 """Decoded output of one document, all encodings together. The spec's 512 KiB are for a call that scans 256 KiB."""
@@ -102,7 +101,7 @@ DECODED_ITEMS_MAX = 8192
 """Decoded buffers of one document (spec: 256 a call)."""
 
 BYTES_PER_DECODED_ITEM = 1024
-"""Each KiB of a document adds a buffer to its budget, and each byte a byte."""
+"""A document's decoding budget grows by one buffer for each KiB of its size, and by one byte for each byte."""
 
 INFLATED_BYTES_MAX = 4 * 1024 * 1024
 """Output of one compressed span."""
@@ -117,7 +116,7 @@ ESCAPE_GAP_BYTES = 64
 """Neighbourhoods of escapes that lie this close are decoded as one."""
 
 FINDINGS_PER_DOCUMENT_MAX = 100_000
-"""More are counted, not reported (spec: 8,192 a chunk)."""
+"""Further findings of a document are counted but not reported (spec: 8,192 a chunk)."""
 
 
 def overlap_bytes(widest_match_bytes: int, decode_bytes: int = 2 * DECODE_REACH_BYTES) -> int:

@@ -1,11 +1,11 @@
-"""What may be shown of a secret."""
+"""The redacted preview of a secret."""
 
 from __future__ import annotations
 
 from gossip.engine.limits import PREVIEW_CHARS_MAX
 
 _SHOWN_PART = 5
-"""At most one character in this many is shown, so that a short password stays one."""
+"""At most one character in this many is shown, so that a short password stays secret."""
 
 
 def preview(secret: bytes) -> str:

@@ -1,5 +1,6 @@
-"""Secrets out of a document once more. Bytes count only if their keyed hash is that of the finding: a file that has
-changed, or a wrong offset, gives nothing.
+"""Recovers secrets by reading their documents again.
+
+Bytes are accepted only if their keyed hash equals the finding's, so a changed file or a wrong offset gives nothing.
 """
 
 from __future__ import annotations
@@ -21,40 +22,40 @@ if TYPE_CHECKING:
     from gossip.schemas.live import SecretPlace
 
 HELD_BYTES_MAX = 64 << 20
-"""Of a text that was converted, whose offsets nobody knows beforehand: beyond this, nothing stands near a secret."""
+"""Bytes kept of a converted text, whose offsets are unknown in advance. Companions beyond them are not found."""
 _MISSING = frozenset({"incomplete", "alone"})
 
 
 class Sought(NamedTuple):
-    """A place, and the values that are needed from near it."""
+    """A place to read, and the companion values that are needed near it."""
 
     place: SecretPlace
     companions: tuple[Companion, ...]
 
 
 class Reading(NamedTuple):
-    """What one place has given. Holds the secret: it is never shown, stored or handed to another process."""
+    """The values read at one place. Holds the secret, so it is never shown, stored or sent to another process."""
 
     values: Mapping[str, str]
     """The secret and its companions, by name."""
     lacking: str = ""
-    """Why a companion is not among them."""
+    """The reason why a companion is missing, if one is."""
     sure: bool = True
-    """Every companion is the secret's own, as far as the text says."""
+    """Whether the text shows that every companion belongs to this secret."""
 
     def __repr__(self) -> str:
         return "Reading(...)"
 
 
 class Rereader:
-    """Finds secrets in the texts of documents. The detector is made only for what has to be decoded."""
+    """Recovers secrets from the texts of documents. The detector is built only if something has to be decoded."""
 
     def __init__(self, key: TenantKey, detector: Callable[[], Detector]) -> None:
         self._key = key
         self._detector = detector
 
     def read(self, contents: Iterable[Content], sought: Sequence[Sought]) -> Iterator[tuple[Sought, Reading]]:
-        """Those that are there, in one pass over the document."""
+        """Yield each sought place whose secret is still there, with its reading, in one pass over the document."""
         left: defaultdict[tuple[str, ...], set[Sought]] = defaultdict(set)
         for one in sought:
             left[one.place.container_path].add(one)
@@ -109,7 +110,7 @@ def _around(one: Sought) -> tuple[int, int]:
 
 
 def _reading(secret: bytes, companions: tuple[Companion, ...], near: Near, parts: Mapping[str, bytes]) -> Reading:
-    """`parts`: by rule, the components of a match, which may have been decoded with it."""
+    """The reading of a secret. `parts` holds the match's components by rule id, possibly decoded along with it."""
     found = _values(secret, companions, near, parts)
     return _values(secret, companions, near.decoded(secret), parts) if found.lacking in _MISSING else found
 
@@ -126,7 +127,7 @@ def _values(secret: bytes, companions: tuple[Companion, ...], near: Near, parts:
 
 
 class _Excerpts:
-    """Some ranges of a text that goes by in chunks; those that touch are one."""
+    """Keeps selected ranges of a text that streams past in chunks. Ranges that touch are merged."""
 
     def __init__(self, ranges: Iterable[tuple[int, int]]) -> None:
         self._starts: list[int] = []
@@ -140,7 +141,7 @@ class _Excerpts:
         self._held = [bytearray() for _ in self._starts]
 
     def taken_from(self, chunks: Iterable[bytes], *, to_end: bool = True) -> Iterator[bytes]:
-        """The chunks; not `to_end`: up to the last one that is needed."""
+        """Pass the chunks through and keep the ranges. Unless `to_end`, stop after the last range."""
         at = 0
         for chunk in chunks:
             for number in range(bisect_right(self._ends, at), bisect_right(self._starts, at + len(chunk))):

@@ -1,4 +1,4 @@
-"""Typed, strict reading of one TOML table. Every error names the place, the key and what would be right."""
+"""Typed, strict reading of one TOML table. Every error names the location, the key and the valid values."""
 
 from __future__ import annotations
 
@@ -12,9 +12,7 @@ _NUMBER = re.compile(r"[0-9]{1,9}(?:\.[0-9]{1,9})?")
 
 
 def plain_keys(data: dict[str, Any], known: frozenset[str] | set[str]) -> dict[str, Any]:
-    """The same table with known keys as we spell them: gitleaks does not care for their case. Those of YAML may be
-    numbers.
-    """
+    """The table with known keys in our spelling, since gitleaks ignores their case. YAML keys may be numbers."""
     if data.keys() <= known:
         return data
     ours = {key.lower(): key for key in known - data.keys()}
@@ -22,7 +20,7 @@ def plain_keys(data: dict[str, Any], known: frozenset[str] | set[str]) -> dict[s
 
 
 def _unquoted(value: object) -> object:
-    """The number that a text spells out, as gitleaks reads it; else the value itself."""
+    """A numeric string converted to a number, as gitleaks does; any other value unchanged."""
     if isinstance(value, str) and _NUMBER.fullmatch(value):
         return float(value) if "." in value else int(value)
     return value
@@ -46,7 +44,7 @@ class Table:
         return MisuseError(f"{self.where}: key {key}: {what}")
 
     def unfit(self, key: str, what: str) -> MisuseError:
-        """The error for a value of one key, which it names."""
+        """The error for an invalid value of one key. It quotes the value, or its type if the value is long."""
         said = repr(self.data.get(key))
         return self.error(key, f"{what}, not {said if len(said) <= _SHOWN_MAX else type(self.data[key]).__name__}")
 
@@ -67,7 +65,7 @@ class Table:
         return tuple(value)
 
     def flag(self, key: str) -> bool:
-        """A truth value, false if absent."""
+        """A boolean, false if absent."""
         value = self.data.get(key, False)
         if not isinstance(value, bool):
             raise self.unfit(key, "must be true or false")

@@ -1,7 +1,7 @@
-"""Text files that people bring (rules, baselines, settings, lists), as editors, shells and Windows save them.
+"""Reads text files from users (rules, baselines, settings, lists) as editors, shells and Windows save them.
 
-A mark at the beginning says the encoding; without one a text is UTF-8, or UTF-16 where every other byte is NUL. Which
-code page other bytes are from cannot be known, and is not guessed.
+A byte order mark decides the encoding. Without one, the text is UTF-8, or UTF-16 if every other byte is NUL. Legacy
+code pages cannot be detected reliably, and are not guessed.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ _SNIFFED_BYTES = 4096
 
 
 def read_text(path: str | Path, *, what: str = "", most: int = TEXT_BYTES_MAX, names: bool = False) -> str:
-    """The text of a file, its lines ended by `\\n`. Raises MisuseError that names the file and what is wrong with it.
+    """The text of a file, with `\\n` line ends. Raises MisuseError that names the file and the problem.
 
-    `what`: the kind of file, in front of its name in messages. `names`: lines are names of files, which need not be
-    UTF-8 and come as `os.fsdecode` gives them.
+    `what` is the kind of file, for messages. With `names`, the lines are file names, which need not be UTF-8 and are
+    decoded as by `os.fsdecode`.
     """
     where = f"{what} {path}".lstrip()
     try:
@@ -41,7 +41,7 @@ def read_text(path: str | Path, *, what: str = "", most: int = TEXT_BYTES_MAX, n
 
 
 def text_of(data: bytes, where: str, *, names: bool = False) -> str:
-    """The same for content that is there already; `where` starts messages."""
+    """Like `read_text`, for bytes that were read already. `where` starts every message."""
     mark, encoding = next(((mark, name) for mark, name in _MARKS if data.startswith(mark)), (b"", _unmarked(data)))
     data = data[len(mark) :]
     try:
@@ -71,15 +71,13 @@ def _unmarked(data: bytes) -> str:
 
 
 def _place(before: str) -> str:
-    """Line and column of what follows a text, from 1."""
+    """The 1-based line and column of the position that follows `before`."""
     lines = before.replace("\r\n", "\n").split("\n")
     return f"line {len(lines)}, column {len(lines[-1]) + 1}"
 
 
 def odd_character(text: str, line: int, column: int) -> str:
-    """What to say of the character at which a parser stopped, if it only looks like one that would be right: quotes,
-    dashes and spaces of word processors and web pages. Line and column from 1.
-    """
+    """A hint if a parser stopped at a typographic quote, dash or space, else empty. Line and column are 1-based."""
     lines = text.split("\n")
     char = lines[line - 1][column - 1 : column] if 0 < line <= len(lines) else ""
     if not char or char.isascii() or unicodedata.category(char) not in ("Pi", "Pf", "Ps", "Pd", "Zs", "Cf"):

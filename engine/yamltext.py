@@ -1,4 +1,4 @@
-"""YAML that people and other programs write: its values, or one error."""
+"""Safe reading of YAML from users and other programs, with a single kind of error."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ import yaml
 from gossip.engine.usertext import odd_character
 
 _TYPED = re.compile(r"(?s)[\u2018\u2019\u201a\u201c\u201d\u201e\u00ab\u00bb].*[\u2018\u2019\u201c\u201d\u00ab\u00bb]")
-"""A text in quotes of word processors, which to YAML are letters of it."""
+"""A value in typographic quotes, which YAML would keep as part of the text."""
 _UNSPACED = re.compile(r"(?m)^[ -]*[\w.-]+:(?=[^\S\t\n ])")
-"""A key before a blank that is none to YAML, so that the lines below it make no sense."""
+"""A key whose colon is followed by a Unicode space that YAML does not recognise, which breaks the lines below."""
 BRACKETS_MAX = 100
-"""Open at once. PyYAML looks at each open one for each token (its scanner.py, `stale_possible_simple_keys`)."""
+"""Most brackets open at once. PyYAML checks each one for every token (`stale_possible_simple_keys` in scanner.py)."""
 
 
 class _Loader(yaml.SafeLoader):
-    """Plain values only, and no text that has no bytes or whose quotes are none."""
+    """A safe loader that also rejects lone surrogates, typographic quotes and deeply nested brackets."""
 
     def fetch_flow_collection_start(self, token: type[yaml.Token]) -> None:
         if self.flow_level >= BRACKETS_MAX:
@@ -28,7 +28,7 @@ class _Loader(yaml.SafeLoader):
 
     def construct_scalar(self, node: yaml.ScalarNode | yaml.MappingNode) -> str:
         value = super().construct_scalar(node)
-        value.encode()  # an escape may name half of a character
+        value.encode()  # raises for an escape that names a lone surrogate
         if isinstance(node, yaml.ScalarNode) and node.style is None and _TYPED.fullmatch(value):
             what = f"{value[0]} and {value[-1]} are no quotes in YAML; write \" or '"
             raise yaml.constructor.ConstructorError(problem=what, problem_mark=node.start_mark)
@@ -36,12 +36,12 @@ class _Loader(yaml.SafeLoader):
 
 
 def read_yaml(data: str | bytes) -> Any:
-    """What a text says. Raises ValueError, which names the place, for whatever is wrong with it; it quotes nothing."""
+    """The value of a YAML text. Any fault raises ValueError, which gives the position but quotes no content."""
     try:
         return yaml.load(data, _Loader)  # noqa: S506 - a safe loader
     except yaml.YAMLError as err:
         raise ValueError(_unspaced(data) or _said(err)) from err
-    except Exception as err:  # a value that is not what its tag says raises whatever its constructor meets
+    except Exception as err:  # a tag's constructor can raise any error for a value that does not fit
         raise ValueError(f"malformed: {type(err).__name__}") from err
 
 
@@ -54,7 +54,7 @@ def _said(err: yaml.YAMLError) -> str:
 
 
 def _unspaced(data: str | bytes) -> str:
-    """What to say where the cause is a blank of web pages after a colon; the parser stumbles over the lines below."""
+    """The message for an unusual space after a colon, else empty. The parser would blame a later line."""
     found = _UNSPACED.search(data) if isinstance(data, str) else None
     if found is None:
         return ""

@@ -1,4 +1,4 @@
-"""Whether what was found in a file is still there: the file is read again, and its version compared."""
+"""Checks whether an occurrence is still present, by reading its file again and comparing versions."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _ESCAPED = re.compile(rb"\\x([0-9a-f]{2})")
 
 
 def raw_paths(shown: str) -> Iterator[bytes]:
-    """The paths that may be shown so: as it stands, and with the bytes for which escapes may stand."""
+    """The raw paths that a displayed path may stand for: taken literally, and with its escapes decoded."""
     plain = shown.encode("utf-8", "surrogateescape")
     yield plain
     odd = _ESCAPED.sub(lambda found: bytes((int(found[1], 16),)), plain)
@@ -25,18 +25,16 @@ def raw_paths(shown: str) -> Iterator[bytes]:
 
 
 class ReadHead:
-    """A `Head` without commits: content by path. What is at a path that held something is opened once, and read where
-    only that tells its version.
-    """
+    """A `Head` without commits. Each path is opened once, and read only if its version depends on the content."""
 
     commit = author = email = date = ""
 
     def __init__(self, open_path: Callable[[bytes], Iterator[Opened]]) -> None:
-        """`open_path`: the document at a path as it is now, or what became of it."""
+        """`open_path` yields the current document at a path, or the loss or skip in its place."""
         self._open = open_path
         self._versions: dict[str, tuple[bytes, ...] | None] = {}
         self.losses: list[Loss] = []
-        """Why paths could not be read."""
+        """The losses of paths that could not be read."""
 
     def holds(self, seen: Seen) -> bool | None:
         """Whether a file has the content in which the occurrence was seen, at the same path; None if unreadable."""
@@ -51,7 +49,7 @@ class ReadHead:
         return any(occurrence_id(seen.match_id, name, seen.start, length).hex() == seen.occurrence_id for name in names)
 
     def _read(self, shown: str) -> tuple[bytes, ...] | None:
-        """The versions that occurrences at a path have now; None where it cannot be read."""
+        """The current versions of the file at a path, or None if it cannot be read."""
         found: list[bytes] = []
         for path in raw_paths(shown):
             try:
@@ -60,7 +58,7 @@ class ReadHead:
                         self.losses.append(opened)
                         return None
                     if isinstance(opened, Document):
-                        # Rules that look at paths alone do not ask for the content.
+                        # Rules that match only the path use a version that does not depend on the content.
                         found += [opened.version(), path + b"\0" + opened.object_id.encode()]
             except (GossipError, OSError) as err:
                 self.losses.append(Loss(GossipError.loss_kind, shown, str(err)))
@@ -69,7 +67,7 @@ class ReadHead:
 
 
 class DiskHead(ReadHead):
-    """Files on this machine."""
+    """A `ReadHead` over local files."""
 
     def __init__(self, root: bytes, *, folder: bool = True) -> None:
         def open_path(path: bytes) -> Iterator[Opened]:

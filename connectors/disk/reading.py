@@ -24,21 +24,21 @@ if TYPE_CHECKING:
 CHUNK_BYTES = 1 << 20
 """Content is read in pieces of this size; a smaller file is one piece."""
 WHOLE_BYTES_MAX = SEGMENT_BYTES
-"""A smaller file is read at once and held whole, which the detector is faster at."""
+"""Smaller files are read in one call and kept whole, because the detector is faster on whole content."""
 
 _written: set[tuple[int, int]] = set()
-"""Device and number of the files that `leave_out_outputs` has met."""
+"""Device and inode numbers of the files that `leave_out_outputs` found."""
 
 
 def leave_out_outputs() -> None:
-    """Read no file that this process has open for writing now: a report in the folder that is scanned would bring up
-    each secret again. For programs that write nothing but reports.
+    """Exclude the files that this process has open for writing: a report inside the scanned folder would repeat every
+    secret. Meant for programs that write nothing but reports.
     """
     with suppress(ImportError, OSError):
         import fcntl  # not every system has it
 
         for handle in map(int, os.listdir("/dev/fd")):
-            with suppress(OSError):  # the listing's own
+            with suppress(OSError):  # the handle of the listing itself is closed by now
                 status = os.fstat(handle)
                 written = fcntl.fcntl(handle, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
                 if written and stat.S_ISREG(status.st_mode):
@@ -46,9 +46,9 @@ def leave_out_outputs() -> None:
 
 
 def weak_version(full: bytes, path: bytes) -> bytes:
-    """Path, size and times of a file: what says, without a read, that it is the one that was there before.
+    """The path, size and times of a file, which show without reading it whether it has changed.
 
-    The time of change is in it because tools can set the time of modification back.
+    The ctime is included because tools can set the mtime back.
     """
     try:
         found = os.lstat(full)
@@ -58,9 +58,9 @@ def weak_version(full: bytes, path: bytes) -> bytes:
 
 
 def open_file(full: bytes, path: bytes, *, follow: bool = False) -> Iterator[Opened]:
-    """The document of a file, under the name `path`; or what policy or the system says about it.
+    """Yield the document of a file under the name `path`, or the skip or loss in its place.
 
-    `follow`: the user named this very path, so a symlink or a pipe is what they meant.
+    Set `follow` if the user named this exact path: a symlink is then followed, and a pipe is read.
     """
     try:
         handle = os.open(full, os.O_RDONLY | (0 if follow else os.O_NOFOLLOW | os.O_NONBLOCK))
@@ -115,7 +115,7 @@ def document_of(handle: int, path: bytes, size: int | None = None) -> Document |
 
 
 def _pieces(data: bytes) -> Iterator[bytes]:
-    """The chunks in which it would have been read: what content is, is told by the first one."""
+    """`data` in the chunks that streaming would give, since the content type is detected from the first chunk."""
     return (data[at : at + CHUNK_BYTES] for at in range(0, len(data), CHUNK_BYTES))
 
 
@@ -126,9 +126,7 @@ def _unreadable(name: str, err: OSError) -> Loss:
 
 
 def _read_full(handle: int, wanted: int = CHUNK_BYTES) -> bytes:
-    """Up to `wanted` bytes. A pipe gives less at a time than is still to come, so it is asked until full or at its
-    end.
-    """
+    """Read `wanted` bytes, or up to the end. A pipe may return fewer at a time, hence the loop."""
     parts = []
     while wanted and (part := os.read(handle, wanted)):
         parts.append(part)
@@ -137,13 +135,13 @@ def _read_full(handle: int, wanted: int = CHUNK_BYTES) -> bytes:
 
 
 def _read_whole(handle: int, size: int) -> bytes:
-    """A regular file of a known size in one call, with a buffer of its size; more calls only if that was wrong."""
+    """Read a regular file of known size in one call. More calls follow only if the size has changed."""
     first = os.read(handle, size + 1)
     return first if len(first) == size else first + _read_full(handle, WHOLE_BYTES_MAX - len(first))
 
 
 class Content:
-    """A handle's content of more than one read, in chunks, and the digest of all of it once it was read."""
+    """Content that takes several reads: its chunks, and the digest of the whole."""
 
     def __init__(self, handle: int, first: bytes, name: str) -> None:
         self._handle = handle
@@ -152,7 +150,7 @@ class Content:
         self._hash: blake3 | None = None
 
     def chunks(self) -> Iterator[bytes]:
-        """The content once. Raises PermanentError where reading fails."""
+        """Yield the content; usable once. Raises PermanentError if reading fails."""
         yield from _pieces(self._first)
         self._hash = blake3(self._first)
         while True:
@@ -166,7 +164,7 @@ class Content:
             yield chunk
 
     def digest(self) -> bytes:
-        """32 bytes of BLAKE3 over the content; what nobody has read yet is read now."""
+        """The 32-byte BLAKE3 digest of the content. Content that is still unread is read now."""
         if self._hash is None:
             for _ in self.chunks():
                 pass
@@ -175,7 +173,7 @@ class Content:
 
 
 class _Anew(io.RawIOBase):
-    """A regular file's content from its start, read by position: the handle's own position stays where it is."""
+    """Random access to a regular file through `pread`, which leaves the handle's own position alone."""
 
     def __init__(self, handle: int) -> None:
         self._handle = handle

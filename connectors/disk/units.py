@@ -1,7 +1,4 @@
-"""How files are cut into units.
-
-Reading ahead: a disk gives many files at once much sooner than one after the other.
-"""
+"""Batching files into units, and prefetching the files of a unit: a disk serves parallel requests much faster."""
 
 from __future__ import annotations
 
@@ -18,16 +15,15 @@ if TYPE_CHECKING:
 UNIT_BYTES = 4 * 1024 * 1024
 UNIT_FILES_MAX = 512
 UNIT_FILES_MEAN = 256
-"""These three are of remembered units, whose ids would change with them."""
+"""These three apply to incremental scans. Changing them changes the ids of units."""
 _FINER = 4
-"""Other units are so much smaller: no worker waits long for the last one."""
+"""Units of other scans are smaller by this factor, so that no worker waits long for the last one."""
 
 
 def batched(files: Iterator[tuple[bytes, int]], *, remembered: bool = False) -> Iterator[tuple[tuple[bytes, ...], int]]:
-    """(paths, bytes) of units of about UNIT_BYTES, or a part of that.
+    """Yield (paths, total bytes) for each unit of about UNIT_BYTES, or a fraction of that.
 
-    `remembered`: some names end a unit whatever it holds, so that a new file changes the units near it and not all that
-    follow.
+    If `incremental`, some file names always end a unit, so that a new file changes only the units near it.
     """
     batch: list[bytes] = []
     total = 0
@@ -47,8 +43,9 @@ FILES_PER_LOOK = 8
 
 
 def read_ahead(root: bytes, paths: Sequence[bytes]) -> Iterator[tuple[bytes, bytes]]:
-    """(full path, path) of files in a folder, to be read in turn. Once that has gone to the disk, the system is asked
-    for all that follow. Not before: to ask for a file that is in memory takes half as long as to read it.
+    """Yield (full path, path) for each file. As soon as a read has hit the disk, prefetch all remaining files.
+
+    Prefetching does not start earlier because, for a cached file, it costs half as much as the read itself.
     """
     above = os.path.join(root, b"")
     before, asked = _blocks_read(), False
@@ -61,7 +58,7 @@ def read_ahead(root: bytes, paths: Sequence[bytes]) -> Iterator[tuple[bytes, byt
 
 
 def _blocks_read() -> int:
-    """From disks, by this process; always 0 on a system that takes no advice."""
+    """The number of blocks that this process has read from disk; always 0 without `posix_fadvise`."""
     if not hasattr(os, "posix_fadvise"):
         return 0
     import resource
@@ -70,7 +67,7 @@ def _blocks_read() -> int:
 
 
 def _ask_for(full: bytes) -> None:
-    with suppress(OSError):  # reading it will say what is wrong
+    with suppress(OSError):  # the read will report the error
         handle = os.open(full, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         try:
             os.posix_fadvise(handle, 0, WHOLE_BYTES_MAX, os.POSIX_FADV_WILLNEED)

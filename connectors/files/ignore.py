@@ -1,11 +1,7 @@
-"""`.gitignore` files of a tree, innermost last, as Git reads them.
+"""Ignore rules for folder scans. Inside a Git worktree, a folder scan skips the files that Git ignores.
 
-They are strangers' patterns on strangers' names: RE2 matches them, for whose time there is a bound. It reads bytes, as
-Git does.
-
-What a scan of a folder in a Git worktree leaves out, as a scan of the worktree does: the files that Git ignores.
-
-gitignore(5): patterns decide about untracked files alone, and nothing in an ignored folder can be taken in again.
+As in gitignore(5), patterns apply only to untracked files, and nothing in an ignored folder can be included again.
+Patterns and names are untrusted, so they are matched by RE2, which runs in linear time and, like Git, on bytes.
 """
 
 from __future__ import annotations
@@ -24,11 +20,11 @@ if TYPE_CHECKING:
     from pathspec.patterns.gitignore.spec import GitIgnoreSpecPattern
 
 _BACKEND = "simple"
-"""The others take no names that are not UTF-8."""
+"""The other backends of pathspec reject names that are not UTF-8."""
 
 
 class _Linear:
-    """Stands for a pattern of `re`."""
+    """An RE2 replacement for the `re` pattern that pathspec compiles."""
 
     def __init__(self, pattern: str) -> None:
         """Raises PatternError."""
@@ -42,17 +38,17 @@ class _Linear:
 
 
 class IgnoreRules:
-    """The ignore files that hold in one folder: its own and those of the folders above it."""
+    """The ignore files that apply in one folder: its own and those of the folders above it, innermost last."""
 
     def __init__(self, levels: tuple[tuple[bytes, pathspec.GitIgnoreSpec], ...] = ()) -> None:
         self._levels = levels
 
     def within(self, folder: bytes, prefix: bytes) -> IgnoreRules:
-        """The rules that hold below `folder`, whose path in the tree is `prefix` (ends in a slash, or is empty)."""
+        """The rules that apply below `folder`, whose path in the tree is `prefix` (ends in a slash, or is empty)."""
         return self.beside(Path(folder.decode("utf-8", "surrogateescape")) / ".gitignore", prefix)
 
     def beside(self, file: Path, prefix: bytes) -> IgnoreRules:
-        """These rules, and in front of them those of a file whose patterns are about what lies at `prefix`."""
+        """These rules plus those of `file`, which take precedence and apply to paths below `prefix`."""
         import pathspec
 
         try:
@@ -64,7 +60,7 @@ class IgnoreRules:
         return IgnoreRules((*self._levels, (prefix, spec)))
 
     def ignored(self, path: bytes, *, is_folder: bool) -> bool:
-        """Whether a path of the tree is ignored. The innermost file that says anything decides."""
+        """Whether a path of the tree is ignored. The innermost file with a matching pattern decides."""
         for prefix, spec in reversed(self._levels):
             rest = path[len(prefix) :].decode("utf-8", "surrogateescape")
             verdict = spec.check_file(rest + "/" if is_folder else rest).include
@@ -74,11 +70,11 @@ class IgnoreRules:
 
 
 def _patterns(line: str) -> list[GitIgnoreSpecPattern]:
-    """The pattern of a line; none where it cannot be read: Git takes the next line then."""
+    """The pattern of a line, as a list. The list is empty for a malformed line, which Git skips too."""
     from pathspec.patterns.gitignore.spec import GitIgnoreSpecPattern
 
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", FutureWarning)  # of `re`, about brackets within brackets
+        warnings.simplefilter("ignore", FutureWarning)  # `re` warns about nested brackets
         try:
             found = GitIgnoreSpecPattern(line)
             if found.regex is None:  # a comment, or blank
@@ -90,10 +86,10 @@ def _patterns(line: str) -> list[GitIgnoreSpecPattern]:
 
 
 class Rules(Protocol):
-    """What decides in one folder of a tree."""
+    """The ignore rules in effect in one folder of a tree."""
 
     def within(self, folder: bytes, prefix: bytes, /) -> Rules:
-        """What decides in a folder below, whose path in the tree is `prefix` (ends in a slash)."""
+        """The rules for a subfolder, whose path in the tree is `prefix` (ends in a slash)."""
         ...
 
     def ignored(self, path: bytes, /, *, is_folder: bool) -> bool:
@@ -105,11 +101,11 @@ class EveryFile:
     """Leaves nothing out."""
 
     def within(self, folder: bytes, prefix: bytes, /) -> EveryFile:
-        """The same below."""
+        """These same rules."""
         return self
 
     def ignored(self, path: bytes, /, *, is_folder: bool) -> bool:
-        """Never."""
+        """Always False."""
         return False
 
 
@@ -117,14 +113,14 @@ class _Untracked:
     """Leaves out what is ignored and not tracked."""
 
     def __init__(self, rules: IgnoreRules, above: bytes, tracked: frozenset[bytes], *, all_of_it: bool = False) -> None:
-        """`above`: the tree's path in the worktree, which those of the rules begin with. `all_of_it`: the folder is
-        ignored itself, and holds something that is tracked.
+        """`above` is the scanned folder's path in the worktree, to which the rules are relative. `all_of_it` means that
+        this folder is itself ignored, but contains tracked files.
         """
         self._rules, self._above, self._tracked, self._all = rules, above, tracked, all_of_it
 
     def within(self, folder: bytes, prefix: bytes, /) -> Rules:
         if os.path.lexists(os.path.join(folder, b".git")):
-            return EveryFile()  # another repository: these rules are not its
+            return EveryFile()  # a nested repository, to which these rules do not apply
         path = self._above + prefix
         all_of_it = self._all or self._rules.ignored(path[:-1], is_folder=True)
         return _Untracked(self._rules.within(folder, path), self._above, self._tracked, all_of_it=all_of_it)
@@ -137,9 +133,9 @@ class _Untracked:
 
 
 def worktree_rules(folder: bytes) -> Rules | None:
-    """The rules of the worktree that a folder lies in; None where there is no worktree, or it cannot be read.
+    """The rules of the worktree that contains `folder`, or None if there is no readable worktree.
 
-    Who names a folder that is ignored itself wants it: nothing in it is left out.
+    If `folder` is itself ignored, nothing in it is skipped: the user asked for it by name.
     """
     root = enclosing(os.fsdecode(folder))
     if root is None or not os.path.lexists(os.path.join(root, ".git")):
@@ -167,7 +163,7 @@ def worktree_rules(folder: bytes) -> Rules | None:
 
 
 def _everywhere(named: str | None) -> Path:
-    """The user's own list; git-config(1) says of `core.excludesFile` where it is if the setting is not there."""
+    """The user's global ignore file: `named` (from `core.excludesFile`), else the default of git-config(1)."""
     base = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
     return Path(os.path.expanduser(named or os.path.join(base, "git", "ignore")))
 

@@ -25,15 +25,15 @@ if TYPE_CHECKING:
 
 GIT_FOLDER = b".git"
 GIT_PARTS = frozenset({b"HEAD", b"objects", b"refs"})
-"""What a repository's own folder has, whatever its name."""
+"""The entries that identify a Git directory, whatever its name."""
 GIT_OBJECTS = frozenset({b"objects", b"lfs", b"modules"})
-"""Compressed or huge: the repository itself is the target that scans them."""
+"""Skipped inside a Git directory: they are compressed or huge, and a scan of the repository covers them."""
 ONLY = "only"
-"""Option of a target: paths in the folder, with NUL between them; no others are scanned."""
+"""Target option: NUL-separated paths in the folder. Only these are scanned."""
 INNER = "repositories"
-"""Said of repositories within a folder: their files were scanned, and no history."""
+"""Note kind for repositories inside the folder: their files were scanned, but not their history."""
 NOTE = "folder"
-"""Said of a folder that is a part of a Git worktree: its files were scanned, and no history."""
+"""Note kind for a folder inside a Git worktree: its files were scanned, but not the history."""
 
 
 class FileSource:
@@ -50,7 +50,7 @@ class FileSource:
         self._no_git = target.option("no_git") == "yes"
         self._in_worktree = False
         self._inner = 0
-        """Repositories that were met."""
+        """The number of nested repositories found."""
         self._is_folder = os.path.isdir(self._root)
         if not os.path.lexists(self._root):
             raise MisuseError(f"{target.name}: no such file or folder")
@@ -116,7 +116,7 @@ class FileSource:
             stack.extend((path, rules.within(os.path.join(self._root, path), path)) for path in reversed(folders))
 
     def _rules(self) -> Rules:
-        """What is left out: in a Git worktree what Git ignores, elsewhere nothing, unless that is asked for."""
+        """The ignore rules: Git's inside a worktree; elsewhere none, unless the `gitignore` option is set."""
         found = worktree_rules(self._root)
         self._in_worktree = found is not None
         if found is None or self._ignored or isinstance(found, EveryFile):
@@ -132,22 +132,22 @@ class FileSource:
             return []
 
     reach = ""
-    """Every file has its place."""
+    """Empty, because the place of a file does not depend on refs."""
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """As `plan`: whether a file has changed is for its unit's key to say."""
+        """Plan all files. The content key of each unit shows whether its files have changed."""
         return self._plan(remembered=True)
 
     def fresh(self) -> FileSource:
-        """Nothing is remembered of a plan."""
+        """This same source, since it caches nothing between plans."""
         return self
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Never: files are not covered."""
+        """Always False: only commits can be covered."""
         return False
 
     def fingerprint(self) -> bytes:
-        """Names, sizes and times of all files."""
+        """A digest of the names, sizes and times of all files."""
         digest = blake3()
         for item in self._plan(remembered=True):
             if isinstance(item, ScanUnit):
@@ -161,7 +161,7 @@ class FileSource:
         return DiskHead(self._root, folder=self._is_folder)
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """Names, sizes and times of the files: weak versions, for which nothing is read."""
+        """The names, sizes and times of the unit's files. No content is read."""
         assert isinstance(unit.payload, tuple)
         return b"\0\0".join(
             weak_version(os.path.join(self._root, path) if path else self._root, path) for path in unit.payload
@@ -177,7 +177,7 @@ class FileSource:
             yield from open_file(full, path)
 
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
-        """A file as it is now. A pipe has given what it had."""
+        """The current document at `path`. Yields nothing for a pipe, which cannot be read twice."""
         if self._is_folder:
             yield from open_file(os.path.join(self._root, path), path)
         elif os.path.isfile(self._root):
@@ -185,7 +185,7 @@ class FileSource:
 
 
 def _is_repository(prefix: bytes, entries: list[os.DirEntry[bytes]]) -> bool:
-    """Whether a folder is a repository's own."""
+    """Whether a folder is a Git directory."""
     return prefix.endswith(GIT_FOLDER + b"/") or {entry.name for entry in entries} >= GIT_PARTS
 
 
@@ -193,4 +193,4 @@ def _size(path: bytes) -> int:
     try:
         return os.stat(path).st_size
     except OSError:
-        return 0  # opening it will say what is wrong
+        return 0  # opening it will report the error

@@ -17,7 +17,7 @@ _PATH = b"-"
 
 
 class StdinSource:
-    """What is piped in. It can be read once, so a run that has it stays in one process."""
+    """The source for standard input. It can be read only once, so a run that includes it stays in one process."""
 
     connector = "stdin"
 

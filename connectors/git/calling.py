@@ -1,11 +1,11 @@
-"""Which repository is meant where Git has named one by variables, as it does for hooks, and where its index and objects
-are then.
+"""Finding the repository, index and objects that Git's environment variables name, as they do in hooks.
 
-What Git says of them: git(1), "Environment Variables": GIT_DIR names a repository's own folder and GIT_WORK_TREE the
-root of its worktree; without that and `core.worktree` it is the folder that one stands in. githooks(5): hooks start at
-that root, or in the repository's own folder. So what is relative is relative to that, wherever a hook has gone since.
-githooks(5) also asks hooks to clear the variables before they turn to another repository. Here nobody has to: they hold
-for the repository that they are about. GIT_COMMON_DIR says nothing that a linked worktree's own folder does not say.
+GIT_DIR names the Git directory and GIT_WORK_TREE the root of its worktree; without that or `core.worktree`, the root is
+the current folder (git(1), "Environment Variables"). Hooks start in that root or in the Git directory (githooks(5)), so
+relative paths are resolved from there, even if the hook has changed folder since.
+
+githooks(5) tells hooks to clear the variables before using another repository. That is unnecessary here: they apply
+only to the repository that they describe. GIT_COMMON_DIR is ignored, since a linked worktree's Git directory names it.
 """
 
 from __future__ import annotations
@@ -26,25 +26,25 @@ _PATHS = re.compile(QUOTED + b"|[^:]+")
 
 
 class Called(NamedTuple):
-    """A repository as it is meant. Paths are real ones."""
+    """A resolved repository. All paths are real paths."""
 
     folder: str
-    """Its own folder; a linked worktree has one of its own."""
+    """The Git directory. A linked worktree has one of its own."""
     root: str
-    """The root of the worktree; of a bare repository, its own folder."""
+    """The root of the worktree, or the Git directory of a bare repository."""
     location: str
-    """What is to be opened."""
+    """The path at which to open the repository."""
     around: Surroundings
 
     def shown(self, path: str) -> str:
-        """The root, spelled as somebody would who has spelled a path in it so."""
+        """The root for display, in the style of `path`: absolute if that is absolute, else relative."""
         if os.path.realpath(path) == self.root:
             return path
         return self.root if os.path.isabs(path) else os.path.relpath(self.root)
 
 
 def calling(environment: Mapping[str, str]) -> Called | None:
-    """The repository that Git runs something for, else the one that we stand in; None where there is none."""
+    """The repository for which Git started this process, else the one around the current folder, else None."""
     here = enclosing(os.curdir)
     folder = _named(environment, here)
     if here is not None and folder in (None, git_folder(here)):
@@ -52,7 +52,7 @@ def calling(environment: Mapping[str, str]) -> Called | None:
     if folder is None:
         return None
     root = _worktree(folder, environment)
-    # A linked worktree's own folder is no repository without the one that it belongs to.
+    # A linked worktree's Git directory cannot be opened as a repository on its own.
     if common_folder(Path(folder)) != Path(folder):
         return _called(folder, root, root, environment)
     found = _called(folder, root, folder, environment)
@@ -61,10 +61,10 @@ def calling(environment: Mapping[str, str]) -> Called | None:
 
 
 def meant(path: str, environment: Mapping[str, str]) -> Called | None:
-    """The repository that a path is or lies in; None where there is none."""
+    """The repository that contains `path` or is at `path`, or None."""
     own, caller = enclosing(path), calling(environment)
     if caller is not None and _within(os.path.realpath(path), caller.root) and _within(caller.root, own or os.sep):
-        return caller  # also where the path has a repository of its own at the same root: Git was told of this one
+        return caller  # even if another repository has the same root: the variables name this one
     if own is None:
         return None
     folder = git_folder(own)
@@ -74,14 +74,14 @@ def meant(path: str, environment: Mapping[str, str]) -> Called | None:
 
 
 def prefix(called: Called, environment: Mapping[str, str]) -> str:
-    """The folder in the worktree in which somebody stands who has run Git; empty at its root."""
+    """The worktree folder from which the user ran Git; empty at the root."""
     said = environment.get("GIT_PREFIX")
     found = os.path.relpath(os.curdir, called.root) if said is None else os.path.normpath(said)
     return "" if found == os.curdir or found.split(os.sep)[0] == os.pardir else found
 
 
 def _named(environment: Mapping[str, str], here: str | None) -> str | None:
-    """The real path of what GIT_DIR names, if that is a repository's own folder."""
+    """The real path that GIT_DIR names, or None if that is not a Git directory."""
     value = environment.get("GIT_DIR", "")
     for base in (os.curdir, here or os.curdir) if value else ():
         found = os.path.join(base, value)
@@ -92,7 +92,7 @@ def _named(environment: Mapping[str, str], here: str | None) -> str | None:
 
 
 def _worktree(folder: str, environment: Mapping[str, str]) -> str:
-    """The root of the worktree of a repository that is named by its own folder."""
+    """The root of the worktree that belongs to the Git directory `folder`."""
     if environment.get("GIT_WORK_TREE"):
         return os.path.realpath(environment["GIT_WORK_TREE"])
     linked = small_text(Path(folder, "gitdir"))  # what `git worktree add` writes
@@ -103,7 +103,7 @@ def _worktree(folder: str, environment: Mapping[str, str]) -> str:
 
 
 def _setting(folder: str, name: str) -> str:
-    """A setting of a repository itself; nothing where it has none."""
+    """A setting from the repository's own config file; empty if it is not set."""
     import pygit2
 
     try:
@@ -113,8 +113,9 @@ def _setting(folder: str, name: str) -> str:
 
 
 def _called(folder: str, root: str, location: str, environment: Mapping[str, str], *, alone: bool = True) -> Called:
-    """A repository with what the variables say of it. `alone`: it is the one that they are about; of another one they
-    can only name what lies in its own folder.
+    """A repository with the index and object folders that the variables name.
+
+    `alone` means that the variables describe this repository. Otherwise only paths inside its Git directory count.
     """
 
     def place(value: str, owner: str) -> str:
@@ -139,7 +140,7 @@ def _within(path: str, folder: str) -> bool:
 
 
 def split_paths(text: str) -> list[str]:
-    r"""The paths of a variable of Git's: with colons between them, and quoted where one has such.
+    r"""The paths in one of Git's colon-separated variables. A path that contains a colon is quoted.
 
     >>> split_paths('/a:"/b:c\\303\\244"')
     ['/a', '/b:c\xe4']

@@ -7,12 +7,12 @@ from pathlib import Path
 
 
 def is_repository(path: str) -> bool:
-    """Whether the path itself is a worktree's root or a bare repository; not whether it lies in one."""
+    """Whether the path is itself a worktree root or a bare repository, as opposed to lying inside one."""
     return os.path.exists(os.path.join(path, ".git")) or _is_whole(Path(path))
 
 
 def is_git_folder(path: str) -> bool:
-    """Whether a folder is a repository's own: a `.git`, a bare repository, or the one of a linked worktree."""
+    """Whether a folder is a Git directory: a `.git`, a bare repository, or that of a linked worktree."""
     folder = Path(path)
     return _is_whole(folder) or ((folder / "HEAD").is_file() and (folder / "commondir").is_file())
 
@@ -22,7 +22,7 @@ def _is_whole(folder: Path) -> bool:
 
 
 def git_folder(root: str) -> str:
-    """The real path of a repository's own folder: of a worktree, what the `.git` in its root is or names."""
+    """The real path of the Git directory of the repository at `root`, following a `.git` file."""
     beside = os.path.join(root, ".git")
     if os.path.isfile(beside):
         return os.path.realpath(os.path.join(root, small_text(Path(beside)).removeprefix("gitdir:").strip()))
@@ -30,11 +30,10 @@ def git_folder(root: str) -> str:
 
 
 def enclosing(path: str) -> str | None:
-    """The real path of the repository that a file or folder lies in: the worktree's root or the bare repository, which
-    may be the path itself; None where there is none.
+    """The real path of the worktree root or bare repository that is at or above `path`, or None.
 
-    As Git looks for it (git(1), "Environment Variables"): no further up than GIT_CEILING_DIRECTORIES, nor into another
-    file system unless GIT_DISCOVERY_ACROSS_FILESYSTEM is set; past a folder `.git` that is no repository.
+    The search follows Git's (git(1), "Environment Variables"): it stops at GIT_CEILING_DIRECTORIES, stays on one file
+    system unless GIT_DISCOVERY_ACROSS_FILESYSTEM is set, and passes over a `.git` folder that is not a repository.
     """
     ceilings = {
         os.path.realpath(each) for each in os.environ.get("GIT_CEILING_DIRECTORIES", "").split(os.pathsep) if each
@@ -58,7 +57,7 @@ def _device(path: str) -> int:
 
 
 def small_text(path: Path) -> str:
-    """What is in a file of Git's own; nothing where there is none."""
+    """The stripped text of one of Git's small files; empty if it cannot be read."""
     try:
         return os.fsdecode(path.read_bytes()).strip()
     except OSError:
@@ -66,6 +65,6 @@ def small_text(path: Path) -> str:
 
 
 def common_folder(gitdir: Path) -> Path:
-    """Where refs and objects are: a linked worktree's own folder only points there."""
+    """The folder that holds refs and objects. A linked worktree's Git directory only points to it."""
     common = small_text(gitdir / "commondir")
     return (gitdir / common).resolve() if common else gitdir

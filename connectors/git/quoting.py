@@ -1,4 +1,4 @@
-"""Texts as Git writes them where they hold odd bytes (`unquote_c_style` in its quote.c)."""
+"""Git's C-style quoting of names with unusual bytes (`unquote_c_style` in its quote.c)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _CONTROLS = dict(zip(b"abfnrtv", b"\a\b\f\n\r\t\v", strict=True))
 
 
 def unquoted(text: bytes) -> bytes:
-    """What a quoted text stands for; any other as it is."""
+    """The unquoted form of `text`. Text that is not quoted is returned unchanged."""
     return _ESCAPED.sub(_plain, text[1:-1]) if _QUOTED.fullmatch(text) else text
 
 

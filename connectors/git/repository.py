@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class Surroundings(NamedTuple):
-    """Where a Git command that runs a hook keeps what is not in its repository yet. Empty: where it usually is."""
+    """The locations that Git passes to a hook for content that is not in the repository yet. Empty means default."""
 
     index_file: str = ""
     """`git commit -a` and `git commit FILE` write an index of their own."""
@@ -37,16 +37,16 @@ class Surroundings(NamedTuple):
     borrowed: tuple[str, ...] = ()
     """Object folders beside `objects`."""
     root: str = ""
-    """Of the checkout, where the repository itself does not say it."""
+    """The root of the checkout, if the repository does not specify it."""
 
     @classmethod
     def of(cls, target: Target) -> Surroundings:
-        """Those in a target's options."""
+        """The surroundings stored in a target's options."""
         borrowed = tuple(filter(None, target.option("borrowed").split("\0")))
         return cls(target.option("index"), target.option("objects"), borrowed, target.option("root"))
 
     def options(self) -> dict[str, str]:
-        """As a target's options."""
+        """The surroundings as target options."""
         borrowed = "\0".join(self.borrowed)
         named = {"index": self.index_file, "objects": self.objects, "borrowed": borrowed, "root": self.root}
         return {name: value for name, value in named.items() if value}
@@ -67,7 +67,7 @@ class Repository:
     def __init__(
         self, location: str, name: str, selection: RefSelection | None = None, around: Surroundings | None = None
     ) -> None:
-        """`selection`: the refs that count. Raises MisuseError where there is no repository that can be read."""
+        """`selection` limits the refs. Raises MisuseError if there is no readable repository at `location`."""
         self.name = name
         self._around = around or Surroundings()
         self._selection = selection or RefSelection()
@@ -82,21 +82,21 @@ class Repository:
         return None if self._bare_by_name() else self.git.workdir
 
     def _bare_by_name(self) -> bool:
-        """Whether nothing says what the repository is, and it is no `.git`: libgit2 would take the folder around it."""
+        """Whether an unconfigured Git directory is not named `.git`. libgit2 would take its parent as the checkout."""
         if self._around.root:
             return False
         said = self.git.setting("core.bare") is not None or self.git.setting("core.worktree") is not None
         return not said and self.common == Path(self.git.path) and self.common.name != ".git"
 
     def store(self, *, verify: bool = False) -> ObjectStore:
-        """All objects of the repository, and those of the surroundings. `verify`: check all that is read from packs."""
+        """The objects of the repository and its surroundings. `verify` checks everything that is read from packs."""
         own = self.common / "objects"
         around = self._around
         objects = Path(around.objects) if around.objects else own
         return ObjectStore(objects, (*map(Path, around.borrowed), own), self.git.form, verify=verify)
 
     def identity(self) -> bytes:
-        """What names this repository wherever it is cloned: its origin without credentials; else its real path."""
+        """The name of this repository in every clone: its origin URL without credentials, else its real path."""
         url = self.git.setting("remote.origin.url")
         if not url:
             return os.fsencode(self.common.resolve())
@@ -112,16 +112,14 @@ class Repository:
         return Worktree(self.git, self.common, self.store, self._around.index_file)
 
     def tips(self) -> list[tuple[bytes, str]]:
-        """(object id, ref name) of every ref, HEAD, and the HEADs of linked worktrees, in name order; of the selected
-        ones, if some are.
-        """
+        """(object id, name) of the selected refs, in name order. By default all, with the HEAD of every worktree."""
         return self._tips
 
     @cached_property
     def _tips(self) -> list[tuple[bytes, str]]:
         names = sorted(self.refs.ids)
         found = [(self.refs.ids[name], display_path(name)) for name in names if self._selection.selects(name)]
-        if not self._selection.everything:  # else what symbolic refs name is among the others
+        if not self._selection.everything:  # otherwise the targets of symbolic refs are included already
             chosen = sorted(filter(self._selection.selects, self._symbolic))
             found.extend((self._symbolic[name], display_path(name)) for name in chosen)
         return found
@@ -163,7 +161,7 @@ class Repository:
         return files_of(trees, parse_commit(store.read(head)[1]).tree) if head else set()
 
     def staged(self, head: set[File]) -> list[File]:
-        """What the index adds to the files of HEAD or changes in them, in path order. Raises PermanentError."""
+        """The files of the index that are not in `head`, in path order. Raises PermanentError."""
         entries = self._worktree.index.entries
         files = ((entry.path, entry.blob) for entry in entries if not (entry.is_link or entry.intended))
         return [file for file in files if file not in head]
@@ -176,7 +174,7 @@ class Repository:
         """Files on disk that differ from HEAD's or are untracked (or ignored, if asked). Raises PermanentError."""
         changed = self._worktree.changed(ignored=ignored)
         staged = self.staged(head)
-        # On disk a filtered file holds what Git never will, so its blob is looked at.
+        # A filtered file differs on disk from the blob that Git stores, so the blob is scanned instead.
         apart = {each.path for each in changed}.union(path for path, _ in staged if self._worktree.filtered(path))
         paths = {each.path for each in changed if not each.gone}.union(path for path, _ in staged if path not in apart)
         return Checkout(sorted(paths), [file for file in staged if file[0] in apart])

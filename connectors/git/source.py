@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 class GitSource:
-    """One repository. See the module's text for its modes, chosen by the target's option `mode`."""
+    """The source for one repository. The target option `mode` selects one of the modes described above."""
 
     connector = "gitlocal"
 
@@ -64,7 +64,7 @@ class GitSource:
         self._observer = UNOBSERVED
 
     def observe(self, observer: Observer) -> None:
-        """Tell this observer when blobs are inflated."""
+        """Report the inflation of blobs to `observer`."""
         self._observer = observer
 
     @cached_property
@@ -96,17 +96,17 @@ class GitSource:
         yield plan.report(shallow=shallow)
 
     def before(self) -> Before:
-        """What the change started from that this source gives."""
+        """The state before the change that this source scans."""
         assert self._change is not None, "asked of changes alone"
         return self._change.before()
 
     @property
     def reach(self) -> str:
-        """Digest of what decides which blobs have a place; empty where all have one."""
+        """A digest of everything that decides which blobs are reachable; empty in modes where all are."""
         return self._history.reach if self._mode == "history" else ""
 
     def fingerprint(self) -> bytes:
-        """What the refs name, what is shallow, and names, sizes and times of files that no commit holds."""
+        """A digest of the refs, the shallow commits, and the names, sizes and times of uncommitted files."""
         files = self._history.checkout.paths if self._mode == "history" else self._tracked()[0]
         root = self._repository.workdir or b""
         return blake3(
@@ -114,8 +114,9 @@ class GitSource:
         ).digest()
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """As `plan`, less what covered tips lead to. Nothing is said to be reached while commits are shallow: their
-        parents may come later.
+        """Like `plan`, without what is reachable from the `covered` tips.
+
+        A shallow clone reports no tips as reached, because the missing parents may be fetched later.
         """
         plan = self._plan(covered, remembered=True)
         if self._mode != "history":
@@ -127,13 +128,14 @@ class GitSource:
             yield replace(item, reached=reached, reach=self.reach) if isinstance(item, PlanReport) else item
 
     def fresh(self) -> GitSource:
-        """This very source: a plan leaves nothing behind in it."""
+        """This same source, since a plan leaves no state in it."""
         return self
 
     def prepare(self, *, alone: bool = True) -> int:
-        """Open the packs and read the refs: processes that fork later see them as they are now, whatever Git does
-        meanwhile. Returns the number of packs. `alone`: all processes will work on this repository; else one of them
-        reads the headers of its packs while others do something else.
+        """Open the packs and read the refs, so that processes forked later share one view. Returns the pack count.
+
+        `alone` means that all processes will work on this repository, so its pack headers are read now too. Otherwise
+        one process reads them later while the others do other work.
         """
         self._repository.tips()
         if alone and self._mode == "history":
@@ -141,7 +143,7 @@ class GitSource:
         return len(self._store().packs.files)
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Whether what was covered has to be walked again to know what is missing in it."""
+        """Whether the covered commits must be walked again to update the list of missing objects."""
         return self._history.outdated(covered, missing)
 
     def head(self) -> RepositoryHead:
@@ -149,7 +151,7 @@ class GitSource:
         return RepositoryHead(self._repository, self._store())
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """Ids of the blobs; of files of the checkout, names, sizes and times."""
+        """The ids of the unit's blobs, or the names, sizes and times of its checkout files."""
         if unit.kind == "pack":
             assert isinstance(unit.payload, PackUnit)
             file = self._store().packs.at(Path(unit.payload.pack))
@@ -200,7 +202,7 @@ class GitSource:
             yield from open_file(os.path.join(self._repository.workdir, path), path)
 
     def ahead(self, history: HistoryUnit) -> HistoryUnit:
-        """A history unit that knows already what its commits introduce."""
+        """The history unit with the files that its commits introduce already worked out."""
         return replace(history, payload=introduce(self._walker, cast("History", history.payload)))
 
     def walk(self, unit: WalkUnit, path_wanted: Callable[[bytes], bool] | None) -> WalkResult:
@@ -212,11 +214,11 @@ class GitSource:
     def places_beyond(self, wanted: frozenset[bytes]) -> list[BlobPlace]:
         """Places of blobs that no ref leads to, in commits to which none leads either; else without a path."""
         if not self._selection.everything:
-            return []  # who chooses refs has said what is of interest
+            return []  # the user selected refs, so nothing else is of interest
         own = frozenset(filter(self._store().own, wanted))
         if self._repository.workdir is not None:
             with suppress(PermanentError):  # an index that cannot be read is a loss already
-                # What is staged was scanned as the file on disk, or has its place in the history's last.
+                # Staged blobs were scanned as files on disk, or are placed by the last history unit.
                 own -= {blob for _, blob in self._repository.staged(set())}
         if not own:
             return []

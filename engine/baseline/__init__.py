@@ -1,1 +1,1 @@
-"""Baselines: known secrets by hash, so that a scan leaves them out wherever they go: `docs/use/baseline.md`."""
+"""Baselines: hashes of known secrets, which scans leave out wherever they appear. See `docs/use/baseline.md`."""

@@ -1,11 +1,11 @@
-"""A baseline: which secrets are known. The text of it is for people and for Git.
+"""The baseline file: a list of known secrets, in a text format that people can read and Git can merge.
 
     # gossip baseline 1 key 8f0c...
     1b4e...	github-pat	src/upload.py	revoked in March
 
-After the header one line a secret: hash, rule, first place, reason, with tabs between. No line number, no secret, no
-date: what is the same stays the same text. Lines are sorted, but any order is read, and a line that is there twice
-counts once, so that Git's `merge=union` makes the union of two baselines.
+After the header comes one line per secret: hash, rule, first place and reason, separated by tabs. There are no line
+numbers, secrets or dates, so unchanged entries keep their text. Lines are written sorted, but any order is read and
+duplicates count once, so Git's `merge=union` gives the union of two baselines.
 """
 
 from __future__ import annotations
@@ -26,38 +26,38 @@ _REASON_CHARS_MAX = 1024
 
 
 class Known(NamedTuple):
-    """What a line is about: two lines of one Known are one entry."""
+    """The key of an entry. Lines with the same key are one entry."""
 
     secret_hash: str
-    """The finding's: keyed BLAKE3 under the tenant's key, 64 hex digits."""
+    """The finding's hash: BLAKE3 keyed with the tenant key, as 64 hex digits."""
     rule_id: str
-    """Which rule found it then, for people: the secret is known whichever finds it."""
+    """The rule that found the secret. Informational: the secret is known whichever rule finds it."""
 
 
 class Entry(NamedTuple):
-    """A line of a baseline. Texts are as `entry` makes them: one line each, without tabs."""
+    """A line of a baseline. Build it with `entry`, which keeps tabs and line breaks out of the fields."""
 
     known: Known
     place: str = ""
-    """Where the secret was found first, for people: its path. It decides nothing."""
+    """The path at which the secret was first found. Informational only."""
     reason: str = ""
 
     @property
     def shown(self) -> str:
-        """The entry in one line for people."""
+        """The entry as one line for display."""
         said = f": {self.reason}" if self.reason else ""
         return f"{self.known.secret_hash[:12]} {self.known.rule_id} {self.place or '-'}{said}"
 
 
 @dataclass
 class Baseline:
-    """Entries by what they are about. `key_id`: of the tenant key that made the hashes, 64 hex digits."""
+    """A set of entries by key. `key_id` identifies the tenant key of the hashes, as 64 hex digits."""
 
     key_id: str
     entries: dict[Known, Entry] = field(default_factory=dict)
 
     def add(self, entry: Entry) -> None:
-        """Take an entry; of two about one secret one stays, and it does not matter which came first."""
+        """Add an entry. Of two with the same key, the same one is kept whichever came first."""
         old = self.entries.get(entry.known)
         self.entries[entry.known] = entry if old is None else min(old, entry, key=_rank)
 
@@ -71,7 +71,7 @@ class Baseline:
 
 
 def entry(secret_hash: str, rule_id: str, place: str = "", reason: str = "") -> Entry:
-    """An entry of texts as they come: what would break a line is escaped, what is too long is cut."""
+    """An entry built from arbitrary text: unprintable characters are escaped, and long fields are truncated."""
     known = Known(secret_hash, _one_line(rule_id).strip())
     return Entry(known, _one_line(place)[:_PLACE_CHARS_MAX].strip(), _one_line(reason)[:_REASON_CHARS_MAX].strip())
 
@@ -96,10 +96,10 @@ def render(baseline: Baseline) -> str:
 
 
 def parse(text: str, where: str) -> Baseline:
-    """The baseline of a text. Raises MisuseError that names the line of `where` that is wrong, and never shows it."""
+    """Parse a baseline. Raises MisuseError with `where` and the line number, but never the line's content."""
     keys: set[str] = set()
     entries: list[Entry] = []
-    # Not splitlines: a place may hold what Python takes for the end of a line and Git does not.
+    # Not splitlines: a path may contain characters that end a line for Python but not for Git.
     for number, raw in enumerate(text.removeprefix("\ufeff").split("\n"), start=1):
         line = raw.removesuffix("\r")
         at = f"{where}:{number}"
@@ -120,12 +120,12 @@ def parse(text: str, where: str) -> Baseline:
 
 
 def place_key(date: float | None, path: str) -> tuple[bool, float, str]:
-    """Order of places: oldest first; those of which no date is known come last."""
+    """Sort key for places: oldest first, undated ones last."""
     return (date is None, date or 0.0, path)
 
 
 def _rank(one: Entry) -> tuple[bool, str, bool, str]:
-    """An entry with a reason is worth more than one without."""
+    """Sort key that prefers an entry with a reason, then one with a place."""
     return (not one.reason, one.reason, not one.place, one.place)
 
 
@@ -137,7 +137,7 @@ def _key_of(header: re.Match[str], at: str) -> str:
 
 
 def _parsed(line: str, at: str, *, other: bool) -> Entry:
-    """An entry; `other`: no header was there yet, so the file may be another scanner's."""
+    """Parse one entry. `other` means that no header has been seen, so the file may be another scanner's."""
     fields = [text.strip() for text in line.split("\t")]
     if len(fields) < 2 or not _HASH.fullmatch(fields[0]) or not fields[1]:
         instead = "; `gossip baseline import` takes over the files of other scanners" if other else ""
@@ -146,7 +146,7 @@ def _parsed(line: str, at: str, *, other: bool) -> Entry:
 
 
 def _one_line(text: Iterable[str]) -> str:
-    """Characters that no line of a text file holds, or that steer a terminal, as escapes. Twice is as once."""
+    """The text with unprintable characters, such as terminal controls, escaped. Idempotent."""
     return "".join(char if char.isprintable() else _escape(ord(char)) for char in text)
 
 

@@ -1,8 +1,8 @@
-"""Which findings lie on which labels.
+"""Matching the findings of any scanner against the labels of a corpus.
 
-A unit of findings is a place (path, first line): several rules there count once. A unit of truth is a distinct (path,
-lines). A place that touches lines of a credential is true; else one that touches only what the view sets aside counts
-nowhere; else it is false, be it on a row labelled so or on lines that nobody labelled.
+Findings are counted by place (path, first line), so several rules there count once. Credentials are counted by distinct
+(path, lines). A place that overlaps a credential is true. One that overlaps only categories that the view sets aside is
+not counted. Any other is false, whether it is labelled so or not labelled at all.
 """
 
 from __future__ import annotations
@@ -21,28 +21,28 @@ Verdict = Literal["true", "aside", "false", "placeholder", "unlabelled"]
 
 
 class Truth(NamedTuple):
-    """A credential of the corpus, and how surely it was found."""
+    """A credential of the corpus, and the confidence with which it was found."""
 
     path: str
     first: int
     last: int
     category: str
     confidence: float | None
-    """The highest of the places that touch it; None: missed."""
+    """The highest confidence of the places that overlap it; None if it was missed."""
 
 
 class Spot(NamedTuple):
-    """A place that a scanner named."""
+    """A place that a scanner reported."""
 
     path: str
     first: int
     last: int
     rules: tuple[str, ...]
-    """Sorted, the surest first and then by name."""
+    """Sorted by descending confidence, then by name."""
     confidence: float
     verdict: Verdict
     category: str
-    """Of the label that decided; empty for none."""
+    """The category of the label that decided the verdict; empty if there is none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,7 @@ class Comparison:
 
 
 def compare(labels: Iterable[Label], hits: Iterable[Hit], view: View = "core") -> Comparison:
-    """Lay findings beside labels. Paths must be relative to the same folder on both sides."""
+    """Match findings against labels. Paths must be relative to the same folder on both sides."""
     by_path: dict[str, list[Label]] = {}
     for label in labels:
         by_path.setdefault(label.path, []).append(label)
@@ -82,7 +82,7 @@ def _places(hits: Iterable[Hit]) -> list[Spot]:
 
 
 def _decided(place: Spot, labels: Iterable[Label], view: View) -> Spot:
-    """The place with the verdict of the strongest label that it touches, the first of those that are equal."""
+    """The place with the verdict of the strongest label that it overlaps. On a tie, the first label wins."""
     best: tuple[int, Verdict, str] = (5, "unlabelled", "")
     for label in labels:
         if label.first <= place.last and place.first <= label.last:

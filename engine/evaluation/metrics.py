@@ -41,11 +41,11 @@ class Interval(NamedTuple):
 
 
 Weighted = tuple[float, int, int, int]
-"""Confidence, then how many credentials it finds first, true places and false places."""
+"""(confidence, credentials first found at it, true places, false places)."""
 
 
 def score(comparison: Comparison, *, unlabelled: bool = True) -> Score:
-    """The figures. Without `unlabelled`, places on lines that nobody labelled count nowhere."""
+    """The score of a comparison. If `unlabelled` is False, places on unlabelled lines are not counted."""
     verdicts = Counter(spot.verdict for spot in comparison.spots)
     true = verdicts["true"]
     false = verdicts["false"] + verdicts["placeholder"] + (verdicts["unlabelled"] if unlabelled else 0)
@@ -56,7 +56,7 @@ def score(comparison: Comparison, *, unlabelled: bool = True) -> Score:
 
 
 def ratio(part: int, whole: int) -> float:
-    """0.0 for nothing of nothing."""
+    """`part / whole`, or 0.0 if `whole` is 0."""
     return part / whole if whole else 0.0
 
 
@@ -89,7 +89,7 @@ def _walk(rows: Iterable[Weighted], truths: int) -> list[tuple[float, float, flo
 
 
 def average_precision(points: Iterable[tuple[float, float, float]]) -> float:
-    """Step-wise: each precision weighted with the recall it adds. What is never found adds none."""
+    """The area under a `curve` as a step function: each precision weighted by the recall that it adds."""
     total = before = 0.0
     for _, precision, recall in points:
         total += (recall - before) * precision
@@ -98,9 +98,9 @@ def average_precision(points: Iterable[tuple[float, float, float]]) -> float:
 
 
 def bootstrap(comparison: Comparison, rounds: int) -> Interval:
-    """The interval of the average precision, from samples drawn within each repository, seeded: always the same.
+    """The bootstrap interval of the average precision, stratified by repository, with a fixed seed.
 
-    What is drawn are credentials, each with the places on it, and false places.
+    The sampled items are false places, and credentials together with the places on them.
     """
     rng = Random(_SEED)  # noqa: S311 - a sample must be the same every time
     strata = _strata(comparison)
@@ -112,7 +112,7 @@ def bootstrap(comparison: Comparison, rounds: int) -> Interval:
 
 
 _Unit = tuple[float | None, tuple[float, ...], float | None]
-"""How surely a credential is found, the confidences of the places on it; or the confidence of a false place."""
+"""A credential as (its confidence, those of its places, None), or a false place as (None, (), its confidence)."""
 
 
 def _strata(comparison: Comparison) -> list[tuple[list[_Unit], list[int]]]:

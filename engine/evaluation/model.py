@@ -1,11 +1,11 @@
-"""What is compared: labels that people made, and places that a scanner named."""
+"""The inputs of an evaluation: the labels of a corpus, and the places that a scanner reported."""
 
 from __future__ import annotations
 
 from typing import Literal, NamedTuple
 
 Truth = Literal["T", "F", "X"]
-"""A credential, not one, or a placeholder or test value, which counts as none."""
+"""A credential (T), not a credential (F), or a placeholder or test value (X), which does not count as one."""
 
 View = Literal["core", "all"]
 
@@ -21,12 +21,10 @@ SET_ASIDE = frozenset(
         "UUID",
     }
 )
-"""Categories of credentials that the core view leaves out: things that are public or no secrets, and rows that name
-several others together.
-"""
+"""Categories that the core view leaves out: values that are public or not secret, and rows that group other rows."""
 
 LEVELS = {"low": 2, "medium": 5, "high": 8}
-"""Confidence that stands for a level where a scanner gives only that: the middle of ours."""
+"""The confidence assumed for a scanner that reports only levels: the middle of each of our levels."""
 
 
 class Label(NamedTuple):
@@ -40,7 +38,7 @@ class Label(NamedTuple):
 
 
 class Hit(NamedTuple):
-    """One finding of any scanner: a place, never its text. Lines are 1-based and inclusive."""
+    """One finding of any scanner, by location and without its text. Lines are 1-based and inclusive."""
 
     path: str
     first: int

@@ -1,4 +1,4 @@
-"""A report as one HTML page that needs nothing else: figures, precision-recall curves, tables, the error book."""
+"""Renders an accuracy report as a self-contained HTML page: figures, precision-recall curves, tables and errors."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from html import escape
 from typing import Any
 
 _SIDE, _MARGIN = 360, 44
-"""Of the plot and around it, in pixels."""
+"""The side of the plot and the margin around it, in pixels."""
 _LEVELS = (0.5, 0.7, 0.8, 0.9)
-"""Of F1, drawn as lines of equal value."""
+"""The F1 values that are drawn as contour lines."""
 _STYLE = """
 :root { color-scheme: light dark; --ink: #1d2433; --paper: #fff; --faint: #8a93a5; --now: #0b62c4; --then: #c2570c }
 @media (prefers-color-scheme: dark) { :root { --ink: #e3e7ee; --paper: #151a23; --now: #6cb0ff; --then: #ffa25e } }
@@ -73,7 +73,7 @@ def _at(recall: float, precision: float) -> str:
 
 
 def _plot(curves: list[tuple[str, str, list[dict[str, float]]]]) -> str:
-    """Recall to the right, precision up; a point for each least confidence."""
+    """An SVG plot of precision over recall, with a point for each confidence threshold."""
     size = _SIDE + 2 * _MARGIN
     drawn = [f"<rect class=axis x={_MARGIN} y={_MARGIN} width={_SIDE} height={_SIDE} />"]
     for level in _LEVELS:
@@ -100,7 +100,7 @@ def _plot(curves: list[tuple[str, str, list[dict[str, float]]]]) -> str:
 
 
 def _errors(errors: dict[str, Any]) -> str:
-    """The error book: places, never what stands there."""
+    """The lists of false and missed places. They show locations, never content."""
     parts = []
     for title, key, name in (
         ("False places by rule", "false_by_rule", "rule"),

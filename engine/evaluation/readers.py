@@ -1,7 +1,4 @@
-"""Findings in the forms in which scanners write them. Text in, places out: no secret passes through here.
-
-Labels in the forms in which corpora have them. Text in, labels out.
-"""
+"""Parsers for the findings of scanners and the labels of corpora. They return locations, never secrets."""
 
 from __future__ import annotations
 
@@ -67,7 +64,7 @@ def _document(document: Any) -> Iterator[Hit]:
 
 
 def _each(records: Iterable[Any] | int) -> Iterator[Hit]:
-    # The last of kingfisher's lines says how many there were.
+    # In the last line of Kingfisher's output, `findings` is a count.
     for record in () if isinstance(records, int) else records:
         yield from _document(record)
 
@@ -103,7 +100,7 @@ def _gitleaks(record: dict[str, Any]) -> Iterator[Hit]:
 def _betterleaks(record: dict[str, Any]) -> Iterator[Hit]:
     found = record["finding"]
     place = found["location"]
-    first = int(place.get("start_line") or 1)  # what is found by its path has none
+    first = int(place.get("start_line") or 1)  # a finding by path has no line
     last = int(place.get("end_line") or first)
     yield Hit(place["path"], first, last, found["rule_id"], _confidence(found.get("confidence")))
 
@@ -122,7 +119,7 @@ def _credsweeper(record: dict[str, Any]) -> Iterator[Hit]:
 
 
 def _confidence(value: object) -> float:
-    """A scanner's word or number on our scale."""
+    """A scanner's confidence, given as a word or a number, on our scale."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         return float(value)
     return float(_WORDS.get(str(value).lower(), _MIDDLE))
@@ -137,7 +134,7 @@ _RECORDS: tuple[tuple[Callable[[dict[str, Any]], bool], Callable[[dict[str, Any]
     (lambda r: "finding" in r, _betterleaks),
 )
 _OTHER_LINES = frozenset({"audit", "scan", "summary"})
-"""What tells the lines of JSON Lines outputs that are no findings: their type, or their only key."""
+"""Marks of JSON Lines records that are not findings: their `type`, or their only key."""
 
 
 _SHORT = {"path": "path", "first": "line_start", "last": "line_end", "truth": "ground_truth", "category": "category"}
@@ -147,7 +144,7 @@ _MANIFEST: Mapping[str, Truth] = {"positive": "T", "negative": "F", "placeholder
 
 
 def read_creddata(text: str, where: str) -> list[Label]:
-    """Rows of a CSV with a heading, ours or that of CredData's `meta` files. Rows without lines (-1) are left out.
+    """The labels of a CSV with our header or that of CredData's `meta` files. Rows without lines (-1) are skipped.
 
     Raises MisuseError, which names `where` and the line.
     """
@@ -170,9 +167,9 @@ def read_creddata(text: str, where: str) -> list[Label]:
 
 
 def read_manifest(text: str, where: str) -> list[Label]:
-    """A JSON array of objects: path, line_start, line_end, label (positive, negative, placeholder), rule or category.
+    """The labels of a JSON array of objects. Raises MisuseError for the first malformed object.
 
-    Raises MisuseError for the first object that is not so.
+    The keys are path, line_start, line_end, label (positive, negative or placeholder), and rule or category.
     """
     try:
         rows = json.loads(text)
@@ -196,9 +193,9 @@ def read_manifest(text: str, where: str) -> list[Label]:
 
 
 def read_counts(text: str, where: str) -> dict[str, int]:
-    """Secrets a file should have, by path: lines of `path,risk,informative`, of which both count. `#` is a comment.
+    """The expected number of secrets by path, from lines of `path,risk,informative`. The two counts are added.
 
-    A path may hold commas. Raises MisuseError for a line of another form and for a path that comes twice.
+    `#` starts a comment, and a path may contain commas. Raises MisuseError for a malformed line or a repeated path.
     """
     expected: dict[str, int] = {}
     for number, line in enumerate(text.removeprefix("\ufeff").splitlines(), 1):

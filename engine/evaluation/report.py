@@ -1,7 +1,4 @@
-"""The report of an evaluation, its table, and what a change since an earlier report is worth.
-
-A report as text for people.
-"""
+"""The report of an evaluation: its figures, its comparison with an earlier report, and its text form."""
 
 from __future__ import annotations
 
@@ -20,25 +17,25 @@ if TYPE_CHECKING:
 Decision = Literal["pass", "warn", "block"]
 
 _WARN_DROP, _BLOCK_DROP = 0.005, 0.02
-"""Drops of average precision or of precision that are reported, and that fail."""
+"""The drops in average precision or precision at which a comparison warns and blocks."""
 _RECALLS = (0.80, 0.90, 0.95)
 _PRECISION = 0.95
 
 
 @dataclass(frozen=True, slots=True)
 class ReportOptions:
-    """How much is reported."""
+    """The size of a report's bootstrap and error lists."""
 
     rounds: int = 1000
-    """Of the bootstrap; 0 for no interval."""
+    """Bootstrap rounds; 0 for no interval."""
     errors_max: int = 20
-    """Rules in the error book."""
+    """Most rules, and most categories, in the lists of errors."""
     places_max: int = 10
-    """Places for each of them."""
+    """Most places listed for each of them."""
 
 
 def make_report(comparison: Comparison, about: Mapping[str, Any], options: ReportOptions) -> dict[str, Any]:
-    """All figures, ready for JSON. `about` says what was compared: it comes first, as it is."""
+    """All figures, ready for JSON. `about` describes what was compared, and is copied to the top."""
     points = curve(comparison)
     rounded = [(round(precision, 4), round(recall, 4)) for _, precision, recall in points]
     average = average_precision(points)
@@ -111,7 +108,7 @@ def _rules(comparison: Comparison) -> list[dict[str, Any]]:
 
 
 def _errors(comparison: Comparison, options: ReportOptions) -> dict[str, Any]:
-    """Where a scanner is wrong: places, never what stands there."""
+    """The false places by rule and the missed credentials by category, as locations without content."""
     false: dict[str, list[Spot]] = {}
     for spot in comparison.spots:
         if spot.verdict in FALSE_VERDICTS:
@@ -141,7 +138,7 @@ def _place(item: Spot | Truth) -> str:
 
 
 def count_report(expected: Mapping[str, int], actual: Mapping[str, int], about: Mapping[str, Any]) -> dict[str, Any]:
-    """For corpora that only say how many secrets each file has: as many of the findings as it has are true."""
+    """A report for corpora that give only a count per file. A file's findings are true up to that count."""
     true = false = missed = 0
     for path in expected.keys() | actual.keys():
         wanted, got = expected.get(path, 0), actual.get(path, 0)
@@ -161,11 +158,10 @@ def count_report(expected: Mapping[str, int], actual: Mapping[str, int], about: 
 
 
 def decide(report: Mapping[str, Any], baseline: Mapping[str, Any], *, interval_waives: bool = True) -> dict[str, Any]:
-    """Whether a report is as good as an earlier one, with the drops that say so.
+    """Compare a report with an earlier one. Raises MisuseError if `baseline` is not a report.
 
-    Below half a point of average precision and of precision it passes, from two points of either on it blocks, between
-    them it warns. With `interval_waives`, it passes too where the earlier average precision lies inside the interval of
-    the new one. Raises MisuseError for a baseline that is no report.
+    The larger drop of average precision and precision decides: pass below half a point, block from two points, else
+    warn. With `interval_waives`, it also passes if the earlier average precision lies inside the new interval.
     """
     try:
         before, precision = float(baseline["average_precision"]), float(baseline["score"]["precision"])

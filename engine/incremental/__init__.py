@@ -1,1 +1,1 @@
-"""What an incremental scan decides and records. Pure: the lake reads and writes, operators carry."""
+"""The decisions and records of incremental scans. Pure: the lake does the I/O, and operators move the data."""

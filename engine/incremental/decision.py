@@ -1,4 +1,4 @@
-"""Whether a unit has to be scanned: the one place that says why content was, or was not."""
+"""Decides whether a unit has to be scanned. No other module makes that decision."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ from gossip.schemas.summary import PARKED, Loss
 
 
 class Decision(Enum):
-    """What an incremental scan does with a unit."""
+    """The action that an incremental scan takes for a unit."""
 
     SCAN = auto()
     SCAN_SOME_RULES = auto()
-    """It was scanned under earlier rules: only those that have changed look at it."""
+    """The unit was scanned under earlier rules, so only the affected rules run."""
     DONE = auto()
     PARKED = auto()
-    """It failed too often, and waits for `gossip unpark`."""
+    """The unit failed too often, and waits for `gossip unpark`."""
     LOST = auto()
-    """It cannot be read in full, now or later."""
+    """The unit can never be read in full."""
 
 
 class Decided(NamedTuple):
-    """A decision, with the id under which the unit is recorded, and what is still lost in it."""
+    """A decision, with the id under which the unit is recorded and the losses that it still has."""
 
     decision: Decision
     unit_id: str
@@ -34,10 +34,9 @@ class Decided(NamedTuple):
 
 
 def decide(name: str, state: LedgerState, reach: str, covered_in: bytes | None = None) -> Decided:
-    """Decide on the unit with this id. `reach`: that of its source.
+    """The decision for the unit with the id `name`. `reach` is the reach of its source.
 
-    `covered_in`: the target's item id, if all of the unit's content was scanned under the earlier rules, in whichever
-    units.
+    `covered_in` is the target's item id if the earlier rules have scanned all of the unit's content, in any units.
     """
     recorded, base = _recorded(name, state, reach), state.base
     if recorded is not None or base is None:
@@ -47,13 +46,13 @@ def decide(name: str, state: LedgerState, reach: str, covered_in: bytes | None =
         return Decided(Decision.SCAN_SOME_RULES, name)
     if covered_in is None:
         return Decided(Decision.SCAN, name)
-    # An id of its own: that some rules looked at the unit says nothing of what may later lead to the same objects.
+    # Use a separate id: a scan with only some rules must not count for a later unit with the same objects.
     name = unit_id(covered_in, "again", name.encode()).hex()
     return _recorded(name, state, reach) or Decided(Decision.SCAN_SOME_RULES, name)
 
 
 def _recorded(name: str, state: LedgerState, reach: str) -> Decided | None:
-    """What the ledger settles about a unit under the present policy; None where it settles nothing."""
+    """The decision that follows from the ledger under the current policy, or None if it has none for the unit."""
     for each in (name, for_reach(name, reach)):
         failure = state.failed.get(each)
         if failure is not None and failure.permanent:
@@ -69,5 +68,5 @@ def _recorded(name: str, state: LedgerState, reach: str) -> Decided | None:
 
 
 def for_reach(name: str, reach: str) -> str:
-    """The id under which a unit is done for one reach only: it holds matches that nothing there leads to."""
+    """The id that marks a unit as done for one reach only. Used if the unit has matches that are unreachable there."""
     return f"{name}@{reach[:16]}" if reach else name

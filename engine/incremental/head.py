@@ -1,4 +1,4 @@
-"""A target's head: whether it is what it was, and which occurrences have come to it or left it."""
+"""Detects whether a target's head has changed, and which occurrences have appeared in it or left it."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from gossip.schemas.units import ScanUnit
 
 
 class HeadVersion:
-    """What a target was when it was planned: if it is the same again, nothing has come or gone."""
+    """The version of a target's head at planning time. If it is unchanged, no occurrence has come or gone."""
 
     def __init__(self, source: IncrementalSource) -> None:
         self._head: Head | None = None
-        with suppress(GossipError, OSError):  # a loss of the plan
+        with suppress(GossipError, OSError):  # the plan reports this as a loss
             self._head = source.head()
         self._files = blake3()
         self._any = False
         self._all = not source.reach
-        """Every unit is of what is there now; of a repository, only those of its checkout are."""
+        """Whether all units hold current content. In a repository, only the units of the checkout do."""
 
     def add(self, unit: ScanUnit) -> None:
-        """Take one of the target's units."""
+        """Include one of the target's units in the version."""
         if self._all or unit.kind == "files":
             self._any = True
             self._files.update(unit.id.encode())
@@ -36,27 +36,27 @@ class HeadVersion:
     def text(self) -> str:
         """The version of a `head` mark."""
         commit = "unknown" if self._head is None else self._head.commit
-        # A mark without this word may have been made when a server that gave no answer counted as "not there".
+        # Older marks lack this word, and may have counted an object as gone when its server did not answer.
         asked = "asked" if _is_asked(self._head) else ""
         return " ".join(filter(None, (commit, asked, self._files.hexdigest() if self._any else ""))) or "empty"
 
 
 def _is_asked(head: Head | None) -> bool:
-    """Whether a head is what a server says of single objects, which need not be what its listing said."""
+    """Whether the head queries a server for single objects. The answers may differ from the server's listing."""
     return bool(getattr(head, "asked", False))
 
 
 def unanswered(head: Head) -> list[Loss]:
-    """What a server has not said of the objects that it was asked for. No unit has these losses."""
+    """The losses for objects whose presence a server did not confirm or deny. They belong to no unit."""
     losses: list[Loss] = getattr(head, "losses", []) if _is_asked(head) else []
     return [replace(loss, detail=f"not known whether its secrets are still there: {loss.detail}") for loss in losses]
 
 
 def presence(head: Head, seen: Iterable[Seen]) -> tuple[list[Event], bool]:
-    """What has changed in a target's head, compared with what the lake says, and whether all of it could be read.
+    """The events for occurrences whose presence differs from the lake's, and whether the check was complete.
 
-    What could not stays as it was, and is there if nothing was said of it yet. What an `unsure` head says has gone is
-    looked for once more: if it is back by the next scan, the listing does not show that anything has happened.
+    An unreadable occurrence keeps its state, or counts as present if it has none yet. An absence that an `unsure` head
+    reports is checked again by the next scan, because the listing would not show that the object has come back.
     """
     events, whole = [], True
     for one in seen:

@@ -1,4 +1,4 @@
-"""What a target's rows in the ledger add up to."""
+"""Derives the state of a target from its ledger rows."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _FAILED = (Status.FAILED_RETRYABLE, Status.FAILED_PERMANENT)
 
 
 def ledger_state(rows: list[LedgerRow], stands: Standing, unparked: Mapping[str, int]) -> LedgerState:
-    """What is done, failed and covered where the target stands. `unparked`: attempts that are forgiven, by unit."""
+    """The done and failed units and covered tips under `stands`. `unparked` holds forgiven attempts by unit."""
     base = _under(rows, stands.inherited(stands.base), unparked) if stands.base and stands.again else None
     head = max((row for row in rows if row.kind == KIND_HEAD), default=None)
     end = last_end(rows, stands)
@@ -30,7 +30,7 @@ def ledger_state(rows: list[LedgerRow], stands: Standing, unparked: Mapping[str,
 
 
 def last_end(rows: list[LedgerRow], stands: Standing) -> LedgerRow | None:
-    """The mark that ended the last complete scan of a target, if its rules were not changed since."""
+    """The mark that ended the last complete scan of a target, or None if its rules have changed since."""
     last = max((row for row in rows if row.kind in (KIND_RULES, KIND_HEAD)), default=None)
     return last if last is not None and last.kind == KIND_HEAD and last.policy == stands.policy else None
 

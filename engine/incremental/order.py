@@ -1,4 +1,4 @@
-"""The order of a target's commits: what says that all was scanned waits for all, however results arrive."""
+"""Orders a target's results for commit, so that a mark of completion always follows the content that it covers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gossip.schemas.units import PlanReport
 
 
 def plan_results(plan: PlanReport, *, ends: bool) -> list[Result | Mark]:
-    """What a plan adds to the totals, and its marks; with `ends`, where no history follows, the target's end too."""
+    """A plan's result and marks. With `ends`, for a plan that no history follows, also the target's end."""
     return [
         PlanResult.of(plan),
         *(Mark(plan.target, record) for record in plan.opening),
@@ -21,35 +21,35 @@ def plan_results(plan: PlanReport, *, ends: bool) -> list[Result | Mark]:
 
 
 def ending(plan: PlanReport, *marks: UnitRecord) -> list[Result | Mark]:
-    """More marks that wait for all of a plan's content, and the target's end, which waits for them too."""
+    """The given marks, which wait for all of a plan's content, and the target's end, which waits for them too."""
     content, count = _content_records(plan), len(plan.opening) + len(plan.closing) + len(marks)
     end = TargetEnd(plan.target, content_records=content, marks=count)
     return [*(Mark(plan.target, record, content) for record in marks), end]
 
 
 def _content_records(plan: PlanReport) -> int:
-    """One for each unit, and one for the history."""
+    """The number of content records to expect: one for each unit, and one for the history."""
     return plan.units + (1 if plan.histories else 0)
 
 
 class TargetProgress:
-    """What has come to the commit step of one round of a target."""
+    """Tracks which results of one round of a target have reached the commit step, and holds back early ones."""
 
     def __init__(self) -> None:
         self.target_id = ""
         self.found = 0
-        """Occurrences that the shard took."""
+        """The number of occurrences that the shard accepted."""
         self.lost = False
-        """Something could not be read that another round may be able to read."""
+        """Whether there was a transient loss, which another round may not have."""
         self._unfinished = False
-        """A unit is to be tried again."""
+        """Whether a unit has to be retried."""
         self._planned = False
-        """The plan's result has come. It takes another way than the end, and alone has the losses of the plan."""
+        """Whether the plan's result, which alone has the plan's losses, has arrived. The end may overtake it."""
         self._content_records = self._marks = 0
         self._held: list[Result | Mark] = []
 
     def arrive(self, item: Result | Mark) -> Iterator[Result | Mark]:
-        """All that may go to the shard now that this has come, in order. Hand each on before asking for the next."""
+        """Take an item, and yield all that are now due, in order. Pass each on before requesting the next."""
         self._held.append(item)
         while (due := next(filter(self.is_due, self._held), None)) is not None:
             self._held.remove(due)
@@ -58,7 +58,7 @@ class TargetProgress:
                 yield due
 
     def is_due(self, item: Result | Mark) -> bool:
-        """Whether all has come that a result or a mark waits for."""
+        """Whether everything that a result or mark waits for has arrived."""
         if isinstance(item, TargetEnd):
             return self._planned and item.content_records <= self._content_records and item.marks <= self._marks
         return not isinstance(item, Mark) or item.content_records <= self._content_records
@@ -75,5 +75,5 @@ class TargetProgress:
             self.lost |= self._unfinished
 
     def _holds(self, mark: Mark) -> bool:
-        """Whether a mark is to be written: the end of a scan is not where a unit failed, or nothing is new."""
+        """Whether to write a mark. The final `head` mark is dropped if a unit must be retried, or nothing is new."""
         return mark.record.kind != KIND_HEAD or not (self._unfinished or (mark.if_found and not self.found))

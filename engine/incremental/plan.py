@@ -1,8 +1,7 @@
-"""The plan of an incremental scan: a target's units with their ids, less those that need no scan, between its marks.
+"""The plan of an incremental scan: the units of a target that still need a scan, with their ids, between its marks.
 
-Nothing is kept between runs but by the lake. A run plans every target anew, in the same order and with the same ids,
-drops what the ledger has, and scans the rest; so it does not matter when the last run ended, nor how, nor on how many
-processes.
+The lake is the only state between runs. Each run plans every target again, in the same order and with the same ids, and
+drops the units that the ledger has. So it does not matter when or how the last run ended, or on how many processes.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 def incremental_plan(
     source: IncrementalSource, records: Records, state: LedgerState
 ) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-    """The source's plan, given what the ledger says of its target. Raises what the source raises."""
+    """The source's plan, less the units that the ledger makes unnecessary. The source's errors propagate."""
     covered, known = _coverage(source, state)
     parked: list[Loss] = []
     version = HeadVersion(source)
@@ -40,7 +39,7 @@ def incremental_plan(
                 yield replace(item, id=name, policy=state.policy, again=again)
             elif decision is Decision.PARKED:
                 parked += losses
-            elif decision is Decision.LOST and not covered:  # else `_coverage` has named them
+            elif decision is Decision.LOST and not covered:  # otherwise `_coverage` has listed them
                 known += losses
         elif isinstance(item, PlanReport):
             report = replace(item, units=units, bytes=size, losses=(*item.losses, *parked), known=tuple(known))
@@ -50,9 +49,9 @@ def incremental_plan(
 
 
 def _coverage(source: IncrementalSource, state: LedgerState) -> tuple[frozenset[str], list[Loss]]:
-    """The tips whose history need not be planned, and what is lost in that history."""
+    """The tips whose history need not be planned, and the known losses in that history."""
     if not state.covered or (state.missing and source.outdated(state.covered, [name for name, _ in state.missing])):
-        return frozenset(), []  # what is missing, or has come back, is known by walking everything
+        return frozenset(), []  # only a full walk can show which objects are missing now
     missing = [Loss("missing-object", *lost) for lost in state.missing]
     permanent = (loss_of(text) for failure in state.failed.values() if failure.permanent for text in failure.losses)
     return state.covered, [*missing, *(loss for loss in permanent if loss.kind != "missing-object")]
@@ -61,7 +60,7 @@ def _coverage(source: IncrementalSource, state: LedgerState) -> tuple[frozenset[
 def _named(
     source: IncrementalSource, item_id: bytes, state: LedgerState, covered: frozenset[str]
 ) -> Iterator[tuple[ScanUnit | HistoryUnit | PlanReport, bool]]:
-    """The source's plan with the ids of its units; with each, whether the earlier rules have seen all its content."""
+    """The source's plan with unit ids, each item with whether the earlier rules have scanned all its content."""
 
     def named(unit: ScanUnit) -> ScanUnit:
         return replace(unit, id=unit_id(item_id, unit.kind, source.content_key(unit)).hex())
@@ -85,7 +84,7 @@ def _added(source: IncrementalSource, base: LedgerState | None) -> list[ScanUnit
 
 
 def _with_marks(plan: PlanReport, records: Records, state: LedgerState, version: str) -> PlanReport:
-    """The plan with the marks that come before its units, and those that come after them if nothing was lost."""
+    """The plan with its opening marks and, if it lost nothing but missing objects, its closing mark."""
     opening = () if state.opened else (records.mark(KIND_RULES, state.policy, ""),)
     whole = all(loss.kind == "missing-object" for loss in plan.losses)
     closing = (records.mark(KIND_HEAD, state.policy, state.head_unit, version),) if whole else ()

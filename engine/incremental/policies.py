@@ -1,15 +1,13 @@
-"""Under which policy a target stands, given what the ledger says of it and the rules of this run.
+"""Determines a target's policy from its ledger and this run's rules, and which rules must rescan known content.
 
-Each change of rules opens a policy that builds on the last one under which the target was scanned completely: what its
-unchanged rules had found then holds, and content that was done under it is looked at by the other rules only. Going
-back to rules under which the target was complete goes back to their policy. All of it follows from rows of kind `rules`
-and `head`, so every process of a run, and every run after a crash, comes to the same.
+Each change of rules opens a policy based on the last one under which the target was scanned completely. Findings of
+unchanged rules stay valid, and only the other rules rescan the content that was done. Returning to earlier rules
+returns to their policy, if the target was complete under it. All this follows from the ledger rows of kind `rules` and
+`head`, so every process, and every run after a crash, reaches the same result.
 
-What a change of rules asks for: which rules have to look at known content again, and whose findings stay.
-
-A result of one rule may depend on others: a generic rule gives way to whatever else matches there, a rule with parts
-needs their matches, and a rule whose regex holds no literal sees encoded text only where a literal of another rule
-gives it away. So a rule is run again if it, or anything that its result may depend on, is not what it was.
+A rule is rerun if it has changed, or if any rule that it may depend on has. A generic rule yields to other matches at
+the same place, a rule with components needs their matches, and a rule whose regex has no literal sees encoded text only
+where another rule's literal triggered the decoding.
 """
 
 from __future__ import annotations
@@ -36,15 +34,16 @@ _AGAIN = "!"
 
 @dataclass(frozen=True, slots=True)
 class Sheet:
-    """A rule set as a later run has to know it: `rules` maps the start of a rule's fingerprint to its part in the
-    results of others and the allowlists that are meant for it.
+    """The summary of a rule set that later runs compare against.
+
+    `rules` maps a shortened fingerprint to the rule's role in other rules' results, and a digest of its allowlists.
     """
 
     shared: str
     """Digest of the allowlists that hold for every rule."""
     rules: Mapping[str, str]
     again: frozenset[str] = frozenset()
-    """Those that were run again over what was known when this rule set came."""
+    """The rules that were rerun over known content when this rule set was introduced."""
 
     def text(self) -> str:
         """One line of text; `read_sheet` is the inverse."""
@@ -52,17 +51,17 @@ class Sheet:
         return " ".join((self.shared, *marks))
 
     def carries(self, fingerprint: str) -> bool:
-        """Whether what a rule, by its fingerprint in hex, had found under the rule set before holds under this one."""
+        """Whether a rule's findings under the base rule set stay valid under this one. `fingerprint` is hex."""
         name = fingerprint[:_SHORT]
         return name in self.rules and name not in self.again
 
     def has(self, fingerprint: str) -> bool:
-        """Whether the rule set has this very rule."""
+        """Whether the rule set has a rule with this fingerprint."""
         return fingerprint[:_SHORT] in self.rules
 
 
 def read_sheet(text: str) -> Sheet:
-    """The sheet that a text holds. Raises PermanentError for one that is none."""
+    """Parse the result of `Sheet.text`. Raises PermanentError if it is malformed."""
     shared, *entries = text.split(" ")
     rules: dict[str, str] = {}
     again = set()
@@ -110,9 +109,9 @@ def _digest(allowlists: Iterable[Allowlist]) -> str:
 
 
 def to_run_again(old: Sheet, new: Sheet, rule_set: RuleSet) -> frozenset[int] | None:
-    """The rules of `rule_set`, by index, that must look at content which was scanned under `old`. `new` is its sheet.
+    """The indexes of the rules that must rescan content scanned under `old`. `new` is the sheet of `rule_set`.
 
-    None: all of them, and nothing that was found before is known to hold.
+    None means all rules, and that no earlier finding is known to be valid.
     """
     if old.shared != new.shared:
         return None
@@ -137,7 +136,7 @@ def to_run_again(old: Sheet, new: Sheet, rule_set: RuleSet) -> frozenset[int] | 
 
 
 def names_of(rule_set: RuleSet, numbers: Iterable[int]) -> frozenset[str]:
-    """What a sheet calls rules."""
+    """The names that a sheet uses for the rules with these indexes."""
     return frozenset(_name(rule_set.rules[number]) for number in numbers)
 
 
@@ -151,11 +150,11 @@ class Running:
     rules: RuleSet
     sheet: Sheet
     options: str
-    """Digest of what else decides results. Results under other options are no base."""
+    """Digest of the other options that affect results. A policy with different options cannot be a base."""
 
 
 class LedgerRow(NamedTuple):
-    """What is read of a row. `moment` orders the rows of a target."""
+    """The columns of a ledger row that a scan reads. `moment` orders the rows of a target."""
 
     moment: tuple[int, int]
     policy: str
@@ -170,17 +169,17 @@ class LedgerRow(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Regime:
-    """A policy that a target has, or had: the version of its `rules` row."""
+    """A current or past policy of a target, as stored in the `version` column of its `rules` row."""
 
     plain: str
-    """Policy hash of its rules and options by themselves."""
+    """The policy hash of the rules and options alone, without the base."""
     options: str
     base: str
     """The policy that it builds on; empty for none."""
     sheet: Sheet
 
     def text(self) -> str:
-        """How it is written down."""
+        """The stored form."""
         return " ".join((self.plain, self.options, self.base or _NONE, self.sheet.text()))
 
 
@@ -192,17 +191,17 @@ def read_regime(text: str) -> Regime:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """Where a target stands in this run."""
+    """The policy of a target in this run, and its relation to earlier policies."""
 
     policy: str
     regimes: dict[str, Regime]
-    """By policy; this one's too."""
+    """All known policies by hash, including this one."""
     again: frozenset[int] = frozenset()
-    """Rules of the run that look at what was done under the base."""
+    """The indexes of the rules that rescan content done under the base."""
     opened: bool = True
-    """Whether the ledger says so already."""
+    """Whether the ledger already records this policy as the current one."""
     settled: bool = True
-    """Whether the target was complete under this policy once."""
+    """Whether the target has ever been scanned completely under this policy."""
     previous: str = ""
     """Id of the last unit of kind `rules`."""
 
@@ -213,7 +212,7 @@ class Standing:
         return regime.base if regime else ""
 
     def inherited(self, policy: str) -> Iterable[str]:
-        """The policies under which what is done is done under this one too: no rule had to look again."""
+        """`policy` and those of its bases whose done units still count, because no rule had to be rerun."""
         yield policy
         regime = self.regimes.get(policy)
         while regime is not None and regime.base and not regime.sheet.again:
@@ -221,7 +220,7 @@ class Standing:
             regime = self.regimes.get(regime.base)
 
     def holds(self, policy: str, fingerprint: str) -> bool:
-        """Whether what a rule found under a policy holds where the target stands now."""
+        """Whether a rule's findings under `policy` are still valid under the current policy."""
         at = self.policy
         while at != policy:
             regime = self.regimes.get(at)
@@ -237,8 +236,9 @@ class Standing:
 
 
 def standing(rows: Iterable[LedgerRow], context: ShardContext, running: Running | None) -> Standing:
-    """Where a target stands, given its rows of kinds `rules` and `head` in any order; `running` None: rules of other
-    policies are of no use. Raises PermanentError for rows that cannot be read.
+    """The standing of a target, from its `rules` and `head` rows. Raises PermanentError for malformed rows.
+
+    If `running` is None, results under other policies are not reused.
     """
     ordered = sorted(row for row in rows if row.kind in (KIND_RULES, KIND_HEAD))
     opened = [row for row in ordered if row.kind == KIND_RULES]
@@ -264,7 +264,7 @@ def standing(rows: Iterable[LedgerRow], context: ShardContext, running: Running 
 
 
 def _built(plain: str, running: Running, regimes: dict[str, Regime], complete: list[str]) -> tuple[str, Regime]:
-    """A policy on the last complete one of the same options, or one by itself."""
+    """A new policy, based on the last complete one with the same options if that is possible."""
     base = next((policy for policy in complete if regimes[policy].options == running.options), "")
     again = to_run_again(regimes[base].sheet, running.sheet, running.rules) if base else None
     if again is None:

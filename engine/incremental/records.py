@@ -1,4 +1,4 @@
-"""The rows that an incremental scan gives the ledger. Every record of a scan is made here."""
+"""Builds all the ledger records of an incremental scan."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit
 
 TRANSIENT_LOSSES = frozenset({"changed", "missing-object", "unreadable", "vanished"})
-"""What another run may be able to read. Every other loss is of the content itself, and content does not change."""
+"""Loss kinds that a later run may not have. All others are caused by the content itself, and are permanent."""
 _OBJECT_ID = re.compile("[0-9a-f]{40}|[0-9a-f]{64}")
 
 
@@ -29,7 +29,7 @@ class Records(NamedTuple):
     """Makes the records of one target."""
 
     name: str
-    """What the user called the target."""
+    """The target's name, as the user gave it."""
     item: bytes
     """Its item id."""
 
@@ -41,7 +41,7 @@ class Records(NamedTuple):
         return record
 
     def walk(self, plan: PlanReport, result: Result, missing: dict[str, str] | None) -> UnitRecord:
-        """The record of the target's history, as it is without the missing objects."""
+        """The record of the target's history walk. Its id depends on the reach and on the missing objects."""
         name = self._id(KIND_WALK, "".join((plan.reach, *sorted(missing or ()))))
         record = self._of_result(name, KIND_WALK, plan.policy, result)
         record.version = plan.reach
@@ -50,7 +50,7 @@ class Records(NamedTuple):
         return record
 
     def covered(self, plan: PlanReport, missing: dict[str, str]) -> UnitRecord:
-        """The mark that the plan's tips were scanned completely, but for what is missing."""
+        """The mark that the plan's tips were scanned completely, except for the missing objects."""
         still = {loss.where: loss.detail for loss in plan.known if loss.kind == "missing-object"}
         version = coverage_text(plan.reached, {**still, **missing}.items())
         return UnitRecord(
@@ -58,7 +58,7 @@ class Records(NamedTuple):
         )
 
     def mark(self, kind: str, policy: str, cause: str, version: str = "") -> UnitRecord:
-        """Any other mark. Its id follows from kind, policy and `cause`, so that a second attempt gives the same."""
+        """Any other mark. Its id derives from kind, policy and `cause`, so that a retry produces the same id."""
         return UnitRecord(self._id(kind, f"{policy} {cause}"), self.name, self.item.hex(), kind, version, policy=policy)
 
     def _id(self, kind: str, content: str) -> str:
@@ -82,10 +82,9 @@ class Records(NamedTuple):
 
 
 def missing_in(losses: Iterable[Loss]) -> dict[str, str] | None:
-    """Ids of missing objects, and where they belong; None if something else was lost.
+    """The path or referrer of each missing object, by id; None if there is any other loss.
 
-    A missing object does not keep a target from being complete: what is complete is what is there, and the object is
-    looked for in every run.
+    A missing object does not keep a target from being complete, but every run checks whether it has appeared.
     """
     found: dict[str, str] = {}
     for loss in losses:
@@ -96,10 +95,9 @@ def missing_in(losses: Iterable[Loss]) -> dict[str, str] | None:
 
 
 def placed_record(record: UnitRecord, result: UnitResult, reach: str, *, all_placed: bool) -> UnitRecord:
-    """A unit's record once its redacted matches have become the result's findings.
+    """A unit's record after its redacted matches have been placed and turned into the result's findings.
 
-    Where some have not, or only an unreachable place, a later history may lead to them: then the unit is done for this
-    history only.
+    If some have no reachable place, a later history may give them one, so the unit is done for this reach only.
     """
     name = record.unit_id if all_placed else for_reach(record.unit_id, reach)
     return replace(record, unit_id=name, findings=result.findings)

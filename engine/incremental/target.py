@@ -1,12 +1,8 @@
-"""What a shard knows of one target while it commits: a place of a secret has one row that holds, whichever unit came
-upon it first.
+"""The state that a shard keeps for one target while it commits.
 
-One content comes in two units where storage was arranged anew: a repository was packed, a file was touched, a blob came
-back at another path.
-
-Which of a target's findings are news: neither known already, by whichever rule, nor decided on.
-
-What a change of rules means for earlier findings: those of some rules are retracted, or restored.
+It gives each occurrence one valid row, owned by the unit that found it first; the same content can come in two units
+after a repack, a touched file or a blob at a new path. It also decides which findings are new (not yet known under any
+rule, and not triaged), and which earlier findings a change of rules retracts or restores.
 """
 
 from __future__ import annotations
@@ -26,11 +22,11 @@ from gossip.schemas.memory import News
 from gossip.schemas.tables import KIND_FOUND, KIND_RESTORED, KIND_RETRACTED
 
 COLUMNS = ("occurrence_id", "unit_id", "policy_hash", "rule_fingerprint", "kind")
-"""Of the rows that a target's news are told from."""
+"""The occurrence columns that are needed to tell which findings are new."""
 
 
 class StoredPlace(NamedTuple):
-    """Where a rule has found a secret: columns of the lake."""
+    """The lake's columns for the place at which a rule found a secret."""
 
     rule_fingerprint: str
     secret_hash: str
@@ -42,39 +38,37 @@ class StoredPlace(NamedTuple):
     former_id: str | None
 
     def holds(self, finding: Finding) -> bool:
-        """Whether most of a finding's secret lies here, if both are in the same content."""
+        """Whether at least half of a finding's span lies in this one. Both must be in the same content."""
         shared = min(self.end, finding.end) - max(self.start, finding.start)
         return 2 * shared >= finding.end - finding.start > 0 or (self.start, self.end) == (finding.start, finding.end)
 
 
 PLACE_COLUMNS = StoredPlace._fields[1:]
-"""More of them, where rules have changed."""
+"""Further columns, needed if the rules have changed."""
 
 
 class TargetNews:
-    """What is known of one target. Memory: 100 bytes for each occurrence; 600 where rules have changed."""
+    """Decides which findings of a target are new. Takes 100 bytes per occurrence, or 600 after a rule change."""
 
     def __init__(self, tenant: str, target_id: str) -> None:
         self._tenant, self._item = tenant_id(tenant.encode()), bytes.fromhex(target_id)
         self._told: set[bytes] = set()
-        """Occurrences that another policy had, or an earlier attempt at a unit."""
+        """Ids of occurrences already reported, under another policy or by an earlier attempt at a unit."""
         self._places: defaultdict[str, list[StoredPlace]] = defaultdict(list)
-        """By blob or path."""
+        """Stored places, by blob id or path."""
         self.decided: frozenset[str] = frozenset()
-        """Secrets on which somebody has decided."""
+        """The hashes of secrets that have a triage decision."""
         self._settled: set[str] = set()
-        """Those of them that were met."""
+        """Those among them that this scan has counted."""
 
     def know(self, occurrence: bytes, place: StoredPlace | None) -> None:
-        """Take a row of the lake that is no news. `place`: only where rules look again at what is known."""
+        """Register a stored occurrence as known. `place` is needed only if rules rescan known content."""
         self._told.add(occurrence)
         if place is not None:
             self._places[place.object_id or place.path].append(place)
 
     def named(self, findings: Iterable[Finding]) -> list[Finding]:
-        """A unit's findings, each with what stood there before if a rule took other bytes for the secret. What was
-        decided on that one holds.
-        """
+        """The findings, with `former_id` set if a rule captured other bytes there before. Triage carries over."""
         return [self._named(finding) for finding in findings]
 
     def _named(self, finding: Finding) -> Finding:
@@ -86,7 +80,7 @@ class TargetNews:
         return finding._replace(former_id=place.former_id or place.finding_id)
 
     def take(self, findings: Iterable[Finding]) -> News:
-        """What of a unit's findings is news. It is none from then on: two clones come to a unit twice."""
+        """The new ones among a unit's findings. They are known from then on, since two clones can yield one unit."""
         fresh = []
         for finding in findings:
             occurrence = bytes.fromhex(finding.occurrence_id)
@@ -99,7 +93,7 @@ class TargetNews:
         return News(told, len(settled))
 
     def _before(self, finding: Finding) -> StoredPlace | None:
-        """What another rule, or this one when it was another, has found in this very place: the same secret first."""
+        """The place that another rule, or an earlier version of this one, found here. Prefers the same secret."""
         version = bytes.fromhex(finding.version_id)
         found = None
         for place in self._places.get(finding.object_id or finding.path, ()):
@@ -110,7 +104,7 @@ class TargetNews:
         return found
 
     def _occurrence(self, place: StoredPlace, version: bytes) -> bytes:
-        """The id that a place has in a version of the content. It tells whether that is the one in which it was."""
+        """The occurrence id of a place in `version`. It is a known id only if the place was found in that version."""
         match = match_id(
             self._tenant, self._item, bytes.fromhex(place.rule_fingerprint), bytes.fromhex(place.secret_hash)
         )
@@ -119,7 +113,7 @@ class TargetNews:
 
 Moment = tuple[int, int]
 Events = list[tuple[str, Event]]
-"""Each with the policy that it is about."""
+"""Events, each with the policy whose findings it concerns."""
 RULE_COLUMNS = ("policy_hash", "rule_fingerprint", "rule_id", "kind", "seq", "ordinal")
 
 
@@ -146,7 +140,7 @@ def change_marks(
 def rule_events(rows: Iterable[tuple[Any, ...]], stands: Standing) -> tuple[Events, Events]:
     """Events that retract or restore findings of other policies: (write now, write when the scan is complete)."""
     found: dict[tuple[str, str], tuple[str, Moment, Moment]] = {}
-    """The rule, and when it found something first and last."""
+    """By policy and fingerprint: the rule id, and the moments of its first and last finding."""
     last_event: dict[tuple[str, str], tuple[Moment, bool]] = {}
     for policy, mark, rule, kind, *when in rows:
         moment = when[0], when[1]
@@ -161,21 +155,21 @@ def rule_events(rows: Iterable[tuple[Any, ...]], stands: Standing) -> tuple[Even
     for (policy, mark), (rule, first, last) in sorted(found.items()):
         moment, gone = last_event.get((policy, mark), (first, False))
         holds = stands.holds(policy, mark)
-        # A retraction is about what had been found until then.
+        # A retraction applies only to findings that precede it.
         if (gone and first < moment) if holds else (not gone or last > moment):
             event = Event("restored" if holds else "retracted", rule_id=rule, rule_fingerprint=mark)
-            # What is looked for again holds until it was.
+            # Findings of a rule that is being rerun stay valid until the rescan is complete.
             at_once = holds or stands.settled or not stands.knows(mark)
             (now if at_once else later).append((policy, event))
     return now, later
 
 
 Occurrences = Callable[[tuple[str, ...]], Iterable[tuple[Any, ...]]]
-"""Gives some columns of a target's occurrences and events, of all policies, in no order."""
+"""Returns the given columns of a target's occurrences and events, for all policies, in any order."""
 
 
 class TargetMemory:
-    """Made of a target's rows when its first record comes, not when it is planned: others may have written since."""
+    """The state of one target. Loaded at its first record, not at planning, since others may write in between."""
 
     def __init__(
         self, tenant: str, records: Records, stands: Standing, rows: list[LedgerRow], occurrences: Occurrences
@@ -183,27 +177,27 @@ class TargetMemory:
         self.policy = stands.policy
         self.news = TargetNews(tenant, records.item.hex())
         self.owners: dict[bytes, str] = {}
-        """By occurrence that holds: the unit that has it."""
+        """The unit that owns each valid occurrence."""
         self._learn(stands, {(row.policy, row.unit) for row in rows}, occurrences)
         self._opening, self._closing = (
             ([], []) if last_end(rows, stands) else change_marks(records, stands, occurrences(RULE_COLUMNS))
         )
 
     def marks_before(self, record: UnitRecord) -> list[UnitRecord]:
-        """The marks of a change of rules that must be written before this record; each is given once."""
+        """The rule-change marks that must be written before this record. Each is returned only once."""
         marks, self._opening = self._opening, []
         if record.kind == KIND_HEAD:
             marks, self._closing = marks + self._closing, []
         return marks
 
     def claim(self, record: UnitRecord) -> list[Finding]:
-        """The findings of a record that no other unit has. They are its own from now on."""
+        """The findings of a record that no other unit owns. The record's unit owns them from now on."""
         unit, owners = record.unit_id, self.owners
         return [one for one in record.findings if owners.setdefault(bytes.fromhex(one.occurrence_id), unit) == unit]
 
     def _learn(self, stands: Standing, recorded: set[tuple[str, str]], occurrences: Occurrences) -> None:
-        units: dict[str, str] = {}  # one text for all occurrences of a unit
-        # Only other rules find something else in what is known.
+        units: dict[str, str] = {}  # interns the unit ids
+        # Places are needed only after a rule change, when known content can yield different matches.
         columns = COLUMNS if stands.settled else COLUMNS + PLACE_COLUMNS
         for occurrence, unit, policy, fingerprint, kind, *place in occurrences(columns):
             if kind != KIND_FOUND:

@@ -1,7 +1,7 @@
-"""The runs and shards that one owner keeps: a shard in its state, or a simulation.
+"""An in-memory store of runs and shards, on top of the pure transitions in `run.py` and `shard.py`.
 
-The transitions are pure; the book finds the records for them, keeps limits, checks what they made against the
-invariants, and stores all of it or nothing. It has no clock and no lock: one thread uses it, and hands it the time.
+The book looks up records, enforces limits, checks each result against the invariants, and stores it atomically. It has
+no clock and no lock: one thread uses it, and passes in the time.
 """
 
 from __future__ import annotations
@@ -40,16 +40,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class BookLimits:
-    """What a book accepts."""
+    """The limits that a book enforces."""
 
     shards_per_tenant_max: int = SHARDS_PER_TENANT_MAX
     shards_max: int = SHARDS_TOTAL_MAX
     claim_cooldown: int = 0
-    """How long a worker waits between two claims that it was given, in the units of the caller's clock."""
+    """The least time between two successful claims of one worker, in the units of the caller's clock."""
 
 
 class Listing(Enum):
-    """Which shards of a run to list."""
+    """A filter for listing the shards of a run."""
 
     ALL = "all"
     ACTIVE = "active"
@@ -59,15 +59,15 @@ class Listing(Enum):
 
 
 class Capacity(NamedTuple):
-    """What else could be claimed in the run. A hint: it is old as soon as it is given."""
+    """The number of shards of a run that could still be claimed. Only a hint: it may be out of date at once."""
 
     available: int
     deadline: int | None
-    """When the next lease ends, if it is not renewed."""
+    """The time at which the next lease expires unless it is renewed."""
 
 
 class Grant(NamedTuple):
-    """A lease, and what is needed to begin or go on."""
+    """A lease, with the shard's record and the run's remaining capacity."""
 
     lease: Lease
     shard: Shard
@@ -75,7 +75,7 @@ class Grant(NamedTuple):
 
 
 class Snapshot(NamedTuple):
-    """All records of a book, to be kept and restored. Later changes of the book do not change it."""
+    """An immutable copy of all records of a book, from which it can be restored."""
 
     runs: tuple[Run, ...]
     shards: tuple[Shard, ...]
@@ -109,13 +109,13 @@ class _Entry:
 
 
 class Book:
-    """Operations by tenant, run and shard. A record of another tenant is as good as none: the answer is `not found`.
+    """Runs and shards, addressed by tenant, run and shard. Another tenant's record is reported as not found.
 
-    Every operation raises what the transition of its name raises, RunNotFoundError or ShardNotFoundError, and
-    InvariantBrokenError; if it raises, the book is unchanged.
+    Every operation can raise the errors of the transition of the same name, RunNotFoundError or ShardNotFoundError, and
+    InvariantBrokenError. If it raises, the book is unchanged.
 
-    An ended run grants, renews and splits nothing any more (ShardTerminalError). Who holds a lease may still
-    checkpoint, complete or park under it, so that what was done is not done again.
+    An ended run no longer grants, renews or splits (ShardTerminalError). The holder of a lease may still checkpoint,
+    complete or park, so that finished work is not repeated.
     """
 
     def __init__(self, limits: BookLimits | None = None) -> None:
@@ -126,7 +126,7 @@ class Book:
 
     @classmethod
     def restored(cls, snapshot: Snapshot, limits: BookLimits | None = None) -> Book:
-        """A book with the records of a snapshot. InvariantBrokenError if they cannot be those of any book."""
+        """A book with the records of a snapshot. Raises InvariantBrokenError if they are inconsistent."""
         book = cls(limits)
         for run in snapshot.runs:
             book._runs[run.tenant, run.id] = _Entry(run)
@@ -162,7 +162,7 @@ class Book:
         return outcome
 
     def register_shards(self, tenant: bytes, run: int, now: int, op: int, manifest: Sequence[ShardInit]) -> RunOutcome:
-        """Give a run its shards. ShardLimitError if there would be too many of the tenant's, or in the book."""
+        """Give a run its shards. Raises ShardLimitError if the tenant or the book would have too many."""
         entry = self._entry(tenant, run)
         outcome = runs.register(entry.run, tenant, now, op, manifest)
         self._check_room(tenant, len(outcome.shards))
@@ -172,8 +172,9 @@ class Book:
         return self._store_run(entry, outcome)
 
     def start_run(self, config: RunConfig, manifest: Sequence[ShardInit], call: StartCall) -> RunOutcome:
-        """Create and register in one, as often as needed: the second time is a replay. RunConfigMismatchError if the
-        run was created with other settings. A manifest that is refused leaves no run behind.
+        """Create a run and register its shards. A repeated call is a replay, and a rejected manifest leaves no run.
+
+        Raises RunConfigMismatchError if the run was created with other settings.
         """
         tenant, run, now, op = call
         known = self._runs.get((tenant, run))
@@ -204,8 +205,9 @@ class Book:
         return self._store_run(entry, runs.cancel(entry.run, tenant, now, op))
 
     def forget_run(self, tenant: bytes, run: int) -> None:
-        """Drop an ended run with its shards, so that a book that lives for years does not grow. RunStatusError if it
-        has not ended. Nothing of it is replayed any more: create no other run with its id.
+        """Delete an ended run and its shards, to bound the book's size. Raises RunStatusError if it has not ended.
+
+        Its operations can no longer be replayed, so its id must not be used again.
         """
         entry = self._entry(tenant, run)
         if not entry.run.terminal:
@@ -214,7 +216,7 @@ class Book:
         self._counts[tenant] = self._counts.get(tenant, 0) - len(entry.shards)
 
     def progress(self, tenant: bytes, run: int, now: int) -> Progress:
-        """How far a run is."""
+        """The progress of a run."""
         return runs.progress(self._entry(tenant, run).shards.values(), now)
 
     # Shards
@@ -236,11 +238,11 @@ class Book:
         return tuple(filter(wanted[listing], entry.shards.values()))
 
     def capacity(self, tenant: bytes, run: int, now: int) -> Capacity:
-        """What could be claimed."""
+        """The number of shards that can be claimed now, and the time at which the next lease expires."""
         return self._entry(tenant, run).capacity(now)
 
     def acquire(self, tenant: bytes, run: int, shard: int, worker: int, now: int) -> Grant:
-        """One certain shard for a worker."""
+        """Lease one specific shard to a worker."""
         entry, record = self._find(tenant, run, shard)
         _check_open(entry, shard)
         outcome, lease = transitions.acquire(record, tenant, worker, now, entry.run.config.lease_time)
@@ -248,8 +250,9 @@ class Book:
         return Grant(lease, outcome.shard, entry.capacity(now))
 
     def claim(self, tenant: bytes, run: int, worker: int, now: int) -> Grant:
-        """Any shard for a worker, the oldest first. Raises RunTerminalError; ThrottledError inside the worker's
-        cooldown; NoneAvailableError with the time at which the next lease ends.
+        """Lease the oldest available shard to a worker.
+
+        Raises RunTerminalError, ThrottledError during the cooldown, or NoneAvailableError with the next lease expiry.
         """
         entry = self._entry(tenant, run)
         if entry.run.terminal:
@@ -259,7 +262,7 @@ class Book:
         if claimed is not None and now < claimed + cooldown:
             raise ThrottledError(f"worker {worker} claimed at {claimed}, it is {now}", claimed + cooldown)
         for shard in list(entry.active):
-            # A claim is for more work: what the worker itself holds is no more available to it than to others.
+            # A claim asks for more work, so shards that this worker already holds are skipped too.
             if entry.shards[shard].leased(now):
                 continue
             try:
@@ -273,7 +276,7 @@ class Book:
         raise NoneAvailableError(f"no shard of run {run} is free", entry.capacity(now).deadline)
 
     def renew(self, lease: Lease, now: int) -> Grant:
-        """More time for a lease that still holds."""
+        """Extend a lease that is still valid."""
         entry, record = self._find(lease.tenant, lease.run, lease.shard)
         _check_open(entry, lease.shard)
         outcome, renewed = transitions.renew(record, lease, now, entry.run.config.lease_time)
@@ -291,22 +294,22 @@ class Book:
         return self._store(entry, record, transitions.checkpoint(record, lease, now, op, cursor))
 
     def complete(self, lease: Lease, now: int, op: int, cursor: Cursor | None = None) -> Outcome:
-        """Nothing of the shard is left."""
+        """Mark a shard as done."""
         entry, record = self._find(lease.tenant, lease.run, lease.shard)
         return self._store(entry, record, transitions.complete(record, lease, now, op, cursor))
 
     def park(self, lease: Lease, now: int, op: int, reason: ParkReason) -> Outcome:
-        """Set a shard aside for a person."""
+        """Park a shard until it is unparked by hand."""
         entry, record = self._find(lease.tenant, lease.run, lease.shard)
         return self._store(entry, record, transitions.park(record, lease, now, op, reason))
 
     def fail(self, lease: Lease, now: int, op: int) -> Outcome:
-        """One more failure; too many in a row park the shard."""
+        """Record a failure. Too many in a row park the shard."""
         entry, record = self._find(lease.tenant, lease.run, lease.shard)
         return self._store(entry, record, transitions.fail(record, lease, now, op))
 
     def unpark(self, tenant: bytes, run: int, shard: int, now: int, op: int) -> Outcome:
-        """By hand: let a parked shard go on. RunTerminalError if its run has ended."""
+        """Make a parked shard active again. Raises RunTerminalError if its run has ended."""
         entry, record = self._find(tenant, run, shard)
         outcome = transitions.unpark(record, tenant, now, op)
         if entry.run.terminal and not outcome.replayed:
@@ -323,7 +326,7 @@ class Book:
         entry, record = self._find(lease.tenant, lease.run, lease.shard)
         return self._store(entry, record, transitions.split_residual(record, lease, now, op, parts))
 
-    # Inside
+    # Internals
 
     def _entry(self, tenant: bytes, run: int) -> _Entry:
         entry = self._runs.get((tenant, run))
@@ -381,7 +384,7 @@ class Book:
 
 
 class StartCall(NamedTuple):
-    """Who starts which run, when, and by which operation."""
+    """The tenant, run id, time and operation id of a call to `Book.start_run`."""
 
     tenant: bytes
     run: int

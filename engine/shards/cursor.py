@@ -1,7 +1,7 @@
-"""How far a shard got, and the rules by which that moves.
+"""The cursor that records a shard's progress, and the rules for advancing it.
 
-The key is the only thing that a resume needs; the token saves the connector a search and may be dropped at any time.
-A cursor never stands on its range's end: that nothing follows is said by completing the shard, not by a key.
+Only the key is needed to resume; the token saves the connector a search and may be dropped at any time. A cursor never
+equals the end of its range: the shard is completed instead.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class CursorSemantics(IntEnum):
-    """What a run promises by moving a cursor. The rules are the same for both."""
+    """The guarantee that a run gives when it advances a cursor. The rules are the same for both values."""
 
     COMPLETED = 0
     """All work up to the key is done, and its results are durable."""
@@ -35,8 +35,9 @@ class CursorSemantics(IntEnum):
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Cursor:
-    """Everything up to `key`, included, is behind; None: nothing is. ValueError for an empty key or token, or a token
-    without a key. Its text shows no byte of either.
+    """The last key that was handled, or None at the start, and an optional resume token. The repr hides both.
+
+    Raises ValueError for an empty key or token, or a token without a key.
     """
 
     key: bytes | None = None
@@ -53,7 +54,7 @@ class Cursor:
         return f"Cursor({', '.join(parts) or 'initial'})"
 
     def canonical(self) -> bytes:
-        """For fingerprints of operations: key, then token, each behind a byte that says whether there is one."""
+        """The encoding for operation fingerprints: key, then token, each after a presence byte."""
         return b"".join(b"\0" if part is None else b"\1" + var(part) for part in (self.key, self.token))
 
 

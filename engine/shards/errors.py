@@ -1,9 +1,8 @@
-"""What coordination refuses, one class per condition. The base class says what the caller does next.
+"""Coordination errors, one class per condition. The base class tells the caller what to do.
 
-Retry later: RetryableError, with the time to come back in `at`. Abandon the shard: StopShardError. Tell a person, for
-state or routing is wrong: EscalateError. Correct the caller: MisuseError. Stop the process before anything is stored:
-InvariantBrokenError. Messages hold ids, counts and lengths; never another tenant, a lease's owner, a payload's hash or
-a byte of a key.
+RetryableError: retry at the time `at`. StopShardError: abandon the shard. EscalateError: alert an operator, since state
+or routing is wrong. MisuseError: fix the caller. InvariantBrokenError: stop the process before anything is stored.
+Messages hold ids, counts and lengths, but never another tenant, a lease's owner, a payload's hash or a byte of a key.
 """
 
 from __future__ import annotations
@@ -12,29 +11,29 @@ from gossip.schemas.errors import GossipError, MisuseError, PermanentError, Retr
 
 
 class StopShardError(PermanentError):
-    """The work on this shard is no longer the caller's: stop at once, write nothing more for it."""
+    """The caller no longer owns this shard, and must stop at once without writing anything more for it."""
 
 
 class EscalateError(PermanentError):
-    """Nothing that a correct caller of a sound book can meet: a logic error or damaged state."""
+    """A logic error or damaged state, which a correct caller of a consistent book never sees."""
 
 
 class InvariantBrokenError(GossipError):
-    """A record that must not exist was about to be stored. Nothing was: end the process."""
+    """An invalid record was about to be stored. Nothing was stored, and the process must end."""
 
 
 class _TimedError(RetryableError):
     def __init__(self, message: str, at: int | None = None) -> None:
         super().__init__(message, at)
         self.at = at
-        """Logical time at which another try can succeed; None where nobody knows."""
+        """The logical time at which a retry can succeed, or None if that is unknown."""
 
     def __str__(self) -> str:
         return str(self.args[0])
 
 
 class AlreadyLeasedError(_TimedError):
-    """Somebody works on the shard until `at`."""
+    """Another worker holds the shard until `at`."""
 
 
 class LeaseExpiredError(_TimedError):
@@ -50,11 +49,11 @@ class NoneAvailableError(_TimedError):
 
 
 class ThrottledError(_TimedError):
-    """This worker claimed too short a time ago: not before `at`."""
+    """The worker's last claim was too recent. It may claim again at `at`."""
 
 
 class StaleFenceError(StopShardError):
-    """The shard was given to somebody since, or by another lease of the same worker."""
+    """The lease was superseded by a newer one, of another worker or of the same."""
 
 
 class ShardTerminalError(StopShardError):
@@ -74,15 +73,15 @@ class RunNotFoundError(EscalateError):
 
 
 class OpIdConflictError(MisuseError):
-    """The operation id was used before, for something else."""
+    """The operation id was already used with other arguments."""
 
 
 class ClockError(MisuseError):
-    """A time that no working clock gives: zero or less."""
+    """The logical time is zero or negative."""
 
 
 class CheckpointMissingKeyError(MisuseError):
-    """A checkpoint says how far the work got; without a key it says nothing."""
+    """A checkpoint has a cursor without a key."""
 
 
 class CursorRegressionError(MisuseError):
@@ -106,19 +105,19 @@ class SplitInvalidError(MisuseError):
 
 
 class RangeInvalidError(MisuseError):
-    """Not a range of keys: its bounds are equal, swapped or too long."""
+    """The bounds of a key range are equal, swapped or too long."""
 
 
 class HintInvalidError(MisuseError):
-    """Not a hint, or not one of this range."""
+    """A hint is malformed, or does not fit its range."""
 
 
 class ManifestInvalidError(MisuseError):
-    """The shards that a run was to be registered with cannot be its shards."""
+    """The list of a run's initial shards is invalid."""
 
 
 class RunConfigError(MisuseError):
-    """A run's settings make no sense."""
+    """A run's settings are invalid."""
 
 
 class RunExistsError(MisuseError):
@@ -134,7 +133,7 @@ class RunTerminalError(StopShardError):
 
 
 class RunStatusError(MisuseError):
-    """The run is not in the state that this needs."""
+    """The run's status does not allow this operation."""
 
 
 class NotParkedError(MisuseError):

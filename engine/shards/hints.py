@@ -1,7 +1,7 @@
-"""What a shard's range means to its connector, and how that is stored.
+"""Hints, which tell a connector what a shard's range means, and their stored form.
 
-A hint is a tag byte and its fields; big-endian, so that it reads like the keys it speaks of. Metadata is the hint
-behind its length (u32), then bytes that are the connector's own. Empty metadata is a RangeHint and nothing more.
+A hint is a tag byte followed by its fields, big-endian like the keys. Metadata is the hint's length (u32), the hint,
+and then the connector's own bytes. Empty metadata stands for a RangeHint alone.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _LENGTH_BYTES = 4
 
 @dataclass(frozen=True, slots=True)
 class RangeHint:
-    """The keys are any; the range alone says which."""
+    """The hint for arbitrary keys, which the range alone describes."""
 
     def encode(self) -> bytes:
         """Tag 0."""
@@ -38,7 +38,7 @@ class RangeHint:
         return EVERYTHING
 
     def narrow(self, part: KeyRange) -> Hint:
-        """A part of any range is any range."""
+        """This same hint, which fits any part of a range."""
         return self
 
 
@@ -60,11 +60,11 @@ class PrefixHint:
         return bytes([_PREFIX]) + len(self.prefix).to_bytes(_LENGTH_BYTES, "big") + self.prefix
 
     def covering(self) -> KeyRange:
-        """From the prefix to what follows all that begin with it."""
+        """The range of all keys that begin with the prefix."""
         return KeyRange(self.prefix, prefix_successor(self.prefix) or b"")
 
     def narrow(self, part: KeyRange) -> Hint:
-        """A part of a prefix is no prefix any more. HintInvalidError if it is not inside."""
+        """A RangeHint, since a part of a prefix is not a prefix. Raises HintInvalidError if it lies outside."""
         if not self.covering().covers(part):
             raise HintInvalidError(f"{part!r} is not inside {self!r}")
         return RangeHint()
@@ -87,7 +87,7 @@ class ManifestHint:
         return bytes([_MANIFEST]) + b"".join(n.to_bytes(8, "big") for n in (self.manifest, self.start, self.end))
 
     def covering(self) -> KeyRange:
-        """From the key of the first row to that of the first row behind."""
+        """The range from the key of row `start` to the key of row `end`."""
         return KeyRange(manifest_key(self.manifest, self.start), manifest_key(self.manifest, self.end))
 
     def narrow(self, part: KeyRange) -> Hint:
@@ -122,9 +122,9 @@ def decode_hint(data: bytes) -> Hint:
 
 @dataclass(frozen=True, slots=True)
 class ShardSpec:
-    """What a shard covers. `extra` is the connector's own and comes back as it was given.
+    """The keys that a shard covers. `extra` belongs to the connector, and is returned unchanged.
 
-    HintInvalidError if the range is not inside what the hint covers, or both together are too long to store.
+    Raises HintInvalidError if the range is not inside the hint's, or if hint and extra are too long to store.
     """
 
     range: KeyRange
@@ -146,7 +146,7 @@ class ShardSpec:
         return len(hint).to_bytes(_LENGTH_BYTES, "big") + hint + self.extra
 
     def canonical(self) -> bytes:
-        """For fingerprints of operations: start, end and metadata, each behind its length."""
+        """The encoding for operation fingerprints: start, end and metadata, each after its length."""
         return var(self.range.start) + var(self.range.end) + var(self.metadata())
 
     def part(self, part: KeyRange) -> ShardSpec:
@@ -155,7 +155,7 @@ class ShardSpec:
 
 
 def decode_spec(span: KeyRange, metadata: bytes) -> ShardSpec:
-    """The ShardSpec that was stored as a range and metadata. HintInvalidError if it is none."""
+    """The ShardSpec that was stored as a range and metadata. Raises HintInvalidError if that is malformed."""
     if not metadata:
         return ShardSpec(span)
     size = int.from_bytes(metadata[:_LENGTH_BYTES], "big")

@@ -1,7 +1,7 @@
-"""What must hold of every record that is stored, and of every change of one. Checked before it is stored.
+"""The invariants of records and of their changes, checked before anything is stored.
 
-A breach is an error of ours. InvariantBrokenError ends the process with nothing written: state that is late is
-repaired by a restart, state that is wrong by nobody.
+A violation is a bug in Gossip. InvariantBrokenError ends the process with nothing written, because a restart can repair
+stale state but not wrong state.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def check_shard(shard: Shard) -> None:
-    """Raise InvariantBrokenError unless the record has a shape that a shard can have."""
+    """Raise InvariantBrokenError unless the record is a valid shard."""
     key, ops = shard.cursor.key, shard.ops
     _hold(
         shard.id,
@@ -72,8 +72,9 @@ def check_change(old: Shard, new: Shard) -> None:
 
 
 def check_split(old: Shard, new: Shard, children: Sequence[Shard]) -> None:
-    """Raise InvariantBrokenError unless what a change spawned, with what the shard keeps, covers its old range exactly.
-    Of a change that spawned nothing, the range must be the same.
+    """Raise InvariantBrokenError unless the spawned shards and the kept range cover the old range exactly.
+
+    If nothing was spawned, the range must be unchanged.
     """
     kept = [] if new.status is ShardStatus.SPLIT else [new.spec.range]
     _hold(

@@ -1,9 +1,7 @@
-"""Half-open ranges of keys, in the order of their bytes. An empty bound is no bound.
+"""Keys, and half-open ranges of them. An empty bound means unbounded.
 
-Keys: non-empty byte strings, ordered as bytes, at most KEY_BYTES_MAX long.
-
-An encoding of keys is sound if it keeps the order of what it encodes, gives equal things equal bytes, and gives the
-same bytes every time. A cursor that is a key then means "everything up to here", whoever reads it.
+Keys are non-empty byte strings of at most KEY_BYTES_MAX, in byte order. A key encoding must be deterministic, preserve
+order and give equal values equal bytes, so that a cursor means "everything up to here" to every reader.
 """
 
 from __future__ import annotations
@@ -23,8 +21,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class KeyRange:
-    """The keys from `start`, included, to `end`, excluded. RangeInvalidError if it could hold none, or a bound is
-    longer than a key. Its text shows no byte of a bound.
+    """The keys from `start`, included, to `end`, excluded. The repr hides both bounds.
+
+    Raises RangeInvalidError if the range is empty, or a bound is longer than a key.
     """
 
     start: bytes = b""
@@ -53,9 +52,7 @@ class KeyRange:
         return (not other.end or self.start < other.end) and (not self.end or other.start < self.end)
 
     def cut(self, keys: Iterable[bytes]) -> tuple[KeyRange, ...]:
-        """The pieces between ascending keys, which must all lie strictly inside: a piece without keys is refused with
-        RangeInvalidError.
-        """
+        """The pieces between ascending keys. Raises RangeInvalidError unless all lie strictly inside the range."""
         bounds = [self.start, *keys, self.end]
         inner = bounds[1:-1]
         if not all(key > self.start and key in self for key in inner):
@@ -92,7 +89,7 @@ U64_MAX = (1 << 64) - 1
 
 
 def check_key(key: bytes) -> bytes:
-    """The key itself. ValueError unless it is one."""
+    """Return the key unchanged. Raises ValueError if it is empty or too long."""
     if not key:
         raise ValueError("a key has at least one byte")
     if len(key) > KEY_BYTES_MAX:
@@ -101,16 +98,15 @@ def check_key(key: bytes) -> bytes:
 
 
 def path_key(path: bytes) -> bytes:
-    """Key of a path: its bytes as they are. Nothing is normalised, folded or joined, for two files may differ in just
-    that; nor need it be UTF-8. ValueError if it is empty or too long.
+    """The key of a path: its raw bytes, which need not be UTF-8. Raises ValueError if it is empty or too long.
+
+    Nothing is normalised or case-folded, because two files may differ in just that.
     """
     return check_key(path)
 
 
 def manifest_key(manifest: int, row: int) -> bytes:
-    """Key of a row of a manifest: both numbers as u64, big-endian, so that rows sort as numbers do. ValueError for a
-    number that does not fit.
-    """
+    """The key of a manifest row: both numbers as big-endian u64, which sort numerically. ValueError on overflow."""
     if not (0 <= manifest <= U64_MAX and 0 <= row <= U64_MAX):
         raise ValueError(f"manifest {manifest}, row {row}: give numbers from 0 to {U64_MAX}")
     return manifest.to_bytes(8, "big") + row.to_bytes(8, "big")
@@ -135,15 +131,15 @@ def key_successor(key: bytes) -> bytes | None:
     """The least key above `key`, which may be empty; None if there is none, or it is too long itself."""
     if len(key) < KEY_BYTES_MAX:
         return key + b"\0"
-    # No key is longer than this one, so those that begin with it end here.
+    # The key has the maximum length, so no longer key begins with it.
     return prefix_successor(key)
 
 
 def midpoint(low: bytes, high: bytes) -> bytes | None:
-    """A key strictly between two others, about half way; None only if there is none.
+    """A key strictly between two others, about halfway; None only if no such key exists.
 
-    Halving the two as numbers of one width fails where they differ by less than 2 in it; one byte more, then the
-    least key above `low`, find what is left.
+    Averaging them as numbers of equal width fails if they differ by less than 2. Then one more byte is tried, and
+    finally the successor of `low`.
     """
     if not low < high:
         return None

@@ -13,7 +13,7 @@ from gossip.engine.shards.hints import ShardSpec
 
 
 class ShardStatus(IntEnum):
-    """Active, or one of three ends. Only unpark leads back from one."""
+    """Active, or one of three terminal states. Only a parked shard can become active again."""
 
     ACTIVE = 0
     DONE = 1
@@ -22,19 +22,19 @@ class ShardStatus(IntEnum):
 
 
 class ParkReason(IntEnum):
-    """Why a shard waits for a person."""
+    """The reason why a shard was parked."""
 
     PERMISSION_DENIED = 0
     NOT_FOUND = 1
     POISONED = 2
-    """Its connector broke a rule, or its own record did."""
+    """The connector broke a rule, or the shard's own record is invalid."""
     TOO_MANY_ERRORS = 3
     """Likely to work later: the one reason for which an automatic retry makes sense."""
     OTHER = 4
 
 
 class EventKind(Enum):
-    """What happened, for logs and counters. Nothing decides by events."""
+    """The kinds of events, for logs and counters. No decision depends on events."""
 
     RUN_CREATED = "run-created"
     RUN_ACTIVATED = "run-activated"
@@ -70,7 +70,7 @@ class Event:
 class Lease:
     """The right to work on a shard until `deadline`, excluded. Only `acquire` makes one.
 
-    A copy may be older than the record: after a renewal, the record's deadline counts.
+    After a renewal, old copies are out of date: the deadline in the shard's record counts.
     """
 
     tenant: bytes
@@ -87,7 +87,7 @@ class Lease:
 
 @dataclass(frozen=True, slots=True)
 class Hold:
-    """Who has a shard, and until when. One value, so that there is never one without the other."""
+    """The owner of a shard and the lease deadline, in one value so that neither exists without the other."""
 
     owner: int
     deadline: int
@@ -95,7 +95,7 @@ class Hold:
 
 @dataclass(frozen=True, slots=True)
 class OpRecord:
-    """An operation that was done, so that asking again gives the same answer."""
+    """A completed operation, kept so that a retry gets the same result."""
 
     op: int
     name: str
@@ -107,7 +107,7 @@ class OpRecord:
 
 @dataclass(frozen=True, slots=True)
 class Shard:
-    """Everything that is known of a shard. It does not need its run's record to be worked on."""
+    """The complete state of a shard. Transitions do not need the record of its run."""
 
     tenant: bytes
     run: int
@@ -118,23 +118,23 @@ class Shard:
     park_reason: ParkReason | None = None
     hold: Hold | None = None
     fence: int = 1
-    """Counts leases and unparkings; what carries a lower one is stale."""
+    """The fencing token, incremented by each lease and unparking. A lease with a lower one is stale."""
     parent: int | None = None
     spawned: tuple[int, ...] = ()
     """Children and residuals, in the order in which they were made."""
     ops: tuple[OpRecord, ...] = field(default=(), repr=False)
     semantics: CursorSemantics = CursorSemantics.COMPLETED
     failures: int = 0
-    """Consecutive ones. Kept here and not by the worker: a worker that dies of them would start to count anew."""
+    """Consecutive failures. Stored here because a worker that crashes would lose its own count."""
     failures_max: int = FAILURES_BEFORE_PARK
 
     @property
     def terminal(self) -> bool:
-        """Whether no worker has anything to do here any more."""
+        """Whether the shard is done, split or parked."""
         return self.status is not ShardStatus.ACTIVE
 
     def leased(self, now: int) -> bool:
-        """Whether a live lease is out."""
+        """Whether the shard has an unexpired lease."""
         return self.hold is not None and now < self.hold.deadline
 
     def available(self, now: int) -> bool:
@@ -144,13 +144,13 @@ class Shard:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What an operation made of a shard. Parent and children are stored together or not at all."""
+    """The result of an operation on a shard. Parent and children must be stored atomically."""
 
     shard: Shard
     children: tuple[Shard, ...] = ()
     events: tuple[Event, ...] = ()
     replayed: bool = False
-    """The operation was done before: nothing changed, `result` is what it was then."""
+    """Whether this was a retry: nothing changed, and `result` is the original one."""
     result: tuple[int, ...] = ()
     """Ids of the shards that it made."""
 
@@ -161,7 +161,7 @@ def is_derived(shard: int) -> bool:
 
 
 def check_time(now: int) -> None:
-    """Raise ClockError for a time that is not after 0, the start of time."""
+    """Raise ClockError unless the logical time is positive."""
     if now <= 0:
         raise ClockError(f"logical time {now}: a clock that works is past 0")
 

@@ -1,6 +1,6 @@
-"""What can happen to a run: made, given its shards, and ended. Admin operations: no lease, but operation ids.
+"""The transitions of a run: create, register shards, end. They take operation ids but need no lease.
 
-Like a shard's, each function takes a record and a time and gives the next record, or raises.
+As with shards, each function takes a record and a time, and returns the next record or raises.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 class RunStatus(IntEnum):
-    """A run begins without shards, works on them, and ends in one of three ways, for good."""
+    """The states of a run: without shards, active, or one of three final states."""
 
     INITIALIZING = 0
     ACTIVE = 1
@@ -71,8 +71,9 @@ class RunConfig:
 
 @dataclass(frozen=True, slots=True)
 class ShardInit:
-    """A shard to begin a run with. `cursor` is where an earlier run left off. ManifestInvalidError for an id that is
-    not from 0 to 2**63 - 1 (others are given by splits), or a cursor outside of the range.
+    """An initial shard of a run. `cursor` is where an earlier run left off.
+
+    Raises ManifestInvalidError if the id is not in 0 to 2**63 - 1 (splits use the others), or the cursor is invalid.
     """
 
     id: int
@@ -90,7 +91,7 @@ class ShardInit:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """Everything that is known of a run but its shards."""
+    """The state of a run, without its shards."""
 
     tenant: bytes
     id: int
@@ -108,7 +109,7 @@ class Run:
 
 @dataclass(frozen=True, slots=True)
 class RunOutcome:
-    """What an operation made of a run. The run and its new shards are stored together or not at all."""
+    """The result of an operation on a run. The run and its new shards must be stored atomically."""
 
     run: Run
     shards: tuple[Shard, ...] = ()
@@ -120,16 +121,16 @@ class RunOutcome:
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far a run is."""
+    """The progress of a run: shard counts by status, and a watermark."""
 
     active: int
     done: int
     split: int
     parked: int
     leased: int
-    """Those of the active ones that somebody works on."""
+    """The number of active shards with an unexpired lease."""
     watermark: bytes
-    """Every key of the run's shards below this one was handled. Empty: none, or see `covered`."""
+    """Every key below this one was handled. Empty if no key was, or if `covered`."""
     covered: bool
     """Every key of every shard was handled: there is no watermark to give."""
 
@@ -140,7 +141,7 @@ class Progress:
 
 
 def create(tenant: bytes, run: int, config: RunConfig, now: int) -> RunOutcome:
-    """A run that waits for its shards. ValueError for a tenant that is no id."""
+    """A new run without shards. Raises ValueError for an invalid tenant id."""
     check_time(now)
     check_tenant(tenant)
     new = Run(tenant, run, config, now)
@@ -148,9 +149,7 @@ def create(tenant: bytes, run: int, config: RunConfig, now: int) -> RunOutcome:
 
 
 def check_manifest(manifest: Sequence[ShardInit]) -> None:
-    """Raise unless these can be a run's shards: ShardLimitError for too many; ManifestInvalidError for none at all, ids
-    that are repeated, ranges that overlap.
-    """
+    """Raise ShardLimitError for too many shards, ManifestInvalidError for none, repeated ids or overlaps."""
     if len(manifest) > SHARDS_PER_RUN_MAX:
         raise ShardLimitError(f"{len(manifest)} shards for one run: at most {SHARDS_PER_RUN_MAX}", "run")
     if not manifest:
@@ -216,22 +215,18 @@ def fail(run: Run, tenant: bytes, now: int, op: int) -> RunOutcome:
 
 
 def cancel(run: Run, tenant: bytes, now: int, op: int) -> RunOutcome:
-    """End a run that somebody does not want any more, begun or not. Raises TenantMismatchError, OpIdConflictError,
-    RunTerminalError.
-    """
+    """Cancel a run, begun or not. Raises TenantMismatchError, OpIdConflictError, RunTerminalError."""
     if done := _begin(run, tenant, now, (op, "cancel_run", op_payload("cancel_run"))):
         return done
     return _end(run, now, op, "cancel_run", RunStatus.CANCELLED)
 
 
 def progress(shards: Iterable[Shard], now: int) -> Progress:
-    """Counts, and how far everything is handled without a hole. Keys between shards belong to no shard and hold nothing
-    up; a parked shard does.
-    """
+    """The progress of some shards. Gaps between shards do not hold back the watermark, but a parked shard does."""
     everything = list(shards)
     counts = {status: sum(shard.status is status for shard in everything) for status in ShardStatus}
     watermark, covered = b"", True
-    # What replaced a split shard covers it.
+    # Split shards are skipped, since their children cover them.
     for shard in sorted(everything, key=lambda one: one.spec.range.start):
         if shard.status is ShardStatus.SPLIT:
             continue

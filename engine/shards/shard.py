@@ -1,8 +1,7 @@
-"""What can happen to a shard. Each function takes a record and a time and gives the next record, or raises.
+"""The transitions of a shard. Each function takes a record and a time, and returns the next record or raises.
 
-An operation is checked in this order: tenant, whether it was done before, then whether the shard still is the
-caller's, then its own arguments. Asking again comes before the lease, so that a lost reply can be had after the lease
-ran out or the shard ended; the tenant comes before all, so that no answer is given to another one.
+Checks run in this order: tenant, replay, lease, arguments. The tenant comes first so that no other tenant learns
+anything. Replay comes before the lease so that a lost reply can be fetched after the lease or the shard has ended.
 """
 
 from __future__ import annotations
@@ -47,10 +46,10 @@ LEASE_TIME_MIN = 1
 
 
 def acquire(shard: Shard, tenant: bytes, worker: int, now: int, duration: int) -> tuple[Outcome, Lease]:
-    """Give the shard to a worker for `duration`, with a new fence. Not idempotent: each lease has its own.
+    """Lease the shard to a worker for `duration`. Not idempotent: each lease gets a new fence.
 
-    A worker may take again what it holds already: it lost its lease's handle, and the old one is stale from now on.
-    Raises TenantMismatchError, ShardTerminalError, AlreadyLeasedError.
+    A worker that has lost its lease object may acquire the shard again, which makes the old lease stale. Raises
+    TenantMismatchError, ShardTerminalError, AlreadyLeasedError.
     """
     check_time(now)
     _check_tenant(shard, tenant)
@@ -89,9 +88,7 @@ def release(shard: Shard, lease: Lease, now: int) -> Outcome:
 
 
 def checkpoint(shard: Shard, lease: Lease, now: int, op: int, cursor: Cursor) -> Outcome:
-    """Store how far the work got, and forget earlier failures. Raises what `check_advance` does, OpIdConflictError, and
-    what `renew` does.
-    """
+    """Store a cursor and reset the failures. Raises OpIdConflictError, and as `check_advance` and `renew` do."""
     payload = op_payload("checkpoint", [cursor.canonical()])
     if done := _begin(shard, lease, now, (op, "checkpoint", payload)):
         return done
@@ -102,9 +99,7 @@ def checkpoint(shard: Shard, lease: Lease, now: int, op: int, cursor: Cursor) ->
 
 
 def complete(shard: Shard, lease: Lease, now: int, op: int, cursor: Cursor | None = None) -> Outcome:
-    """Nothing of the range is left: done, at a last cursor. None keeps the stored one; an empty shard has none to give.
-    Raises what `checkpoint` does.
-    """
+    """Mark the shard as done, with a final cursor or, if None, the stored one. Raises as `checkpoint` does."""
     payload = op_payload("complete", [] if cursor is None else [cursor.canonical()])
     if done := _begin(shard, lease, now, (op, "complete", payload)):
         return done
@@ -117,7 +112,7 @@ def complete(shard: Shard, lease: Lease, now: int, op: int, cursor: Cursor | Non
 
 
 def park(shard: Shard, lease: Lease, now: int, op: int, reason: ParkReason) -> Outcome:
-    """Set the shard aside for a person. The cursor stays. Raises OpIdConflictError and what `renew` does."""
+    """Park the shard, keeping its cursor. Raises OpIdConflictError, and as `renew` does."""
     payload = op_payload("park", [bytes([reason])])
     if done := _begin(shard, lease, now, (op, "park", payload)):
         return done
@@ -128,8 +123,9 @@ def park(shard: Shard, lease: Lease, now: int, op: int, reason: ParkReason) -> O
 
 
 def fail(shard: Shard, lease: Lease, now: int, op: int) -> Outcome:
-    """One more failure that a retry may get past. The lease stays, unless there were `failures_max` in a row: then the
-    shard is parked with TOO_MANY_ERRORS. Raises OpIdConflictError and what `renew` does.
+    """Record a transient failure. The lease stays, unless `failures_max` in a row park the shard (TOO_MANY_ERRORS).
+
+    Raises OpIdConflictError, and as `renew` does.
     """
     payload = op_payload("fail")
     if done := _begin(shard, lease, now, (op, "fail", payload)):
@@ -146,8 +142,9 @@ def fail(shard: Shard, lease: Lease, now: int, op: int) -> Outcome:
 
 
 def unpark(shard: Shard, tenant: bytes, now: int, op: int) -> Outcome:
-    """By hand, without a lease: a parked shard goes on from its cursor, with a new fence and no failures. Raises
-    TenantMismatchError, OpIdConflictError, NotParkedError.
+    """Reactivate a parked shard at its cursor, with a new fence and no failures. Needs no lease.
+
+    Raises TenantMismatchError, OpIdConflictError, NotParkedError.
     """
     check_time(now)
     _check_tenant(shard, tenant)
@@ -185,7 +182,7 @@ def split_residual(shard: Shard, lease: Lease, now: int, op: int, parts: tuple[S
     payload = op_payload("split_residual", [part.canonical() for part in parts])
     if done := _begin(shard, lease, now, (op, "split_residual", payload)):
         return done
-    # The log may have forgotten it. The ids that it made have not gone, and say who made them.
+    # The log may have dropped this operation, but the derived ids of the spawned shards still identify it.
     if made := _made_by(shard, op, SplitKind.RESIDUAL):
         return Outcome(shard, replayed=True, result=made)
     _check_lease(shard, lease, now)
@@ -219,9 +216,7 @@ def _check_active(shard: Shard) -> None:
 
 
 def _check_lease(shard: Shard, lease: Lease, now: int) -> Hold:
-    """The hold that the lease stands for. A right fence that nobody holds, or somebody else, is as stale as a wrong
-    one.
-    """
+    """The hold that the lease stands for. A lease with the right fence but no or another holder is stale too."""
     if (lease.run, lease.shard) != (shard.run, shard.id):
         raise StaleFenceError(f"a lease of shard {lease.shard} of run {lease.run}, used for shard {shard.id}")
     _check_active(shard)

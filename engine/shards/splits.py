@@ -1,6 +1,6 @@
-"""Where to cut a shard, and what its parts are.
+"""Planning and checking the splits of shards.
 
-A split happens beyond the cursor: what was done stays with one part, which goes on from there, and no key is listed
+A split happens beyond the cursor: finished work stays with one part, which continues from there, so no key is listed
 twice. A plan is only a proposal; the shard's transition checks it again.
 """
 
@@ -21,10 +21,9 @@ if TYPE_CHECKING:
 
 
 def plan_replace(spec: ShardSpec, cuts: Sequence[bytes]) -> tuple[ShardSpec, ...]:
-    """The children of a shard cut at ascending keys, each key being the first of the child behind it.
+    """The children of a shard cut at ascending keys. Each key is the first of the child that follows it.
 
-    SplitInvalidError for cuts that are not inside the range or out of order; HintInvalidError where the shard's hint
-    does not allow a bound.
+    Raises SplitInvalidError for cuts outside the range or out of order, HintInvalidError if the hint forbids a bound.
     """
     try:
         spans = spec.range.cut(cuts)
@@ -34,7 +33,7 @@ def plan_replace(spec: ShardSpec, cuts: Sequence[bytes]) -> tuple[ShardSpec, ...
 
 
 def plan_residual(spec: ShardSpec, cut: bytes) -> tuple[ShardSpec, ShardSpec]:
-    """(what a shard keeps, what it gives away) when cut at the first key of what it gives away. Errors as above."""
+    """(kept part, residual) of a shard whose residual begins at `cut`. Raises as `plan_replace` does."""
     kept, residual = plan_replace(spec, [cut])
     return kept, residual
 
@@ -56,13 +55,14 @@ def check_replace(spec: ShardSpec, cursor: Cursor, children: Sequence[ShardSpec]
 
 
 def first_cursor(cursor: Cursor) -> Cursor:
-    """The cursor that the first child goes on from. Without the token, which may know of the old range."""
+    """The cursor from which the first child continues. The token is dropped, since it may refer to the old range."""
     return INITIAL if cursor.key is None else Cursor(cursor.key)
 
 
 def weighted_cut(span: KeyRange, cursor: Cursor, items: Sequence[tuple[bytes, int]]) -> bytes | None:
-    """The key of a sample at which a shard is best cut: its (key, bytes) pairs, by ascending key, are halved by bytes,
-    or by count where all bytes are 0. None where no key of the sample leaves both sides something.
+    """The key that best halves a sample of ascending (key, bytes) pairs, by bytes or, if all are 0, by count.
+
+    None if no key of the sample leaves something on both sides.
     """
     ahead = [(key, weight) for key, weight in items if key in span and (cursor.key is None or key > cursor.key)]
     if not any(weight for _, weight in ahead):
@@ -80,8 +80,6 @@ def weighted_cut(span: KeyRange, cursor: Cursor, items: Sequence[tuple[bytes, in
 
 
 def midpoint_cut(span: KeyRange, cursor: Cursor) -> bytes | None:
-    """The key half way between the cursor and the end, as numbers. None where there is none, or the range has no end:
-    half way to nowhere is a guess, which a sample makes better.
-    """
+    """The key halfway between the cursor and the end; None if there is no such key or the range is unbounded."""
     low = span.start if cursor.key is None else key_successor(cursor.key)
     return None if low is None or not span.end else midpoint(low, span.end)

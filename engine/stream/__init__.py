@@ -1,1 +1,1 @@
-"""What messages need beside a scan: the text in a field, pairs across messages, and redaction."""
+"""Message handling for streams: text in JSON fields, multi-part rules across messages, and redaction."""

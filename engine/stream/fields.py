@@ -1,4 +1,4 @@
-"""The text that a JSON message holds in one of its fields, and where its bytes lie in the message as it was sent."""
+"""Extracts the text of a JSON message's field, and maps positions in it back to the raw message."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ _PART = re.compile(
 
 
 def field_text(data: bytes, path: tuple[str, ...]) -> bytes | None:
-    """The text at a path, as UTF-8; None where the message has none there. Numbers in a path go into lists.
+    """The string at a path as UTF-8, or None if there is no string. Numbers in the path index lists.
 
-    Raises ValueError for what is not JSON in UTF-8.
+    Raises ValueError unless the data is JSON in UTF-8.
 
     >>> field_text(b'{"a": [{"b": "text"}]}', ("a", "0", "b"))
     b'text'
@@ -45,7 +45,7 @@ class _Level:
 
 
 def text_span(data: bytes, path: tuple[str, ...]) -> tuple[int, int] | None:
-    """Where the string at a path lies in valid JSON, without its quotes: what `field_text` decoded.
+    """The span in valid JSON of the string that `field_text` decodes, without its quotes.
 
     >>> text_span(b'{"a": "text"}', ("a",))
     (7, 11)
@@ -65,12 +65,12 @@ def text_span(data: bytes, path: tuple[str, ...]) -> tuple[int, int] | None:
         elif top is not None and top.at_key:
             top.at, top.at_key = json.loads(text), False
         elif text[:1] == b'"' and tuple(level.at for level in levels) == path:
-            found = token.start() + 1, token.end() - 1  # of repeated keys the last one counts, as it does for readers
+            found = token.start() + 1, token.end() - 1  # as in JSON parsers, the last of repeated keys wins
     return found
 
 
 def places(raw: bytes) -> list[int]:
-    """For each byte of what a JSON string decodes to, and for its end: where its character begins in the raw string.
+    """The raw offset of the character of each decoded byte of a JSON string, followed by the raw length.
 
     >>> places(rb"a\\nb")
     [0, 1, 3, 4]

@@ -13,7 +13,7 @@ _TOKEN = re.compile(rb'"(?:[^"\\]|\\.)*"|[^\s{}\[\],:"]+', re.DOTALL)
 
 
 class Span(NamedTuple):
-    """Bytes that must not stay, half-open, and the hash of the secret in hex."""
+    """A half-open range of bytes to redact, and the hash of its secret in hex."""
 
     start: int
     end: int
@@ -21,7 +21,7 @@ class Span(NamedTuple):
 
 
 def stand_in(secret_hash: str) -> bytes:
-    """What a secret is replaced by: no character of it means anything to JSON.
+    """The replacement for a secret. It needs no escaping in JSON.
 
     >>> stand_in("00ff")
     b'gossip:00ff'

@@ -1,10 +1,8 @@
 """Multi-part rules across messages: a key id now, its secret three messages later.
 
-What counts as near is said in lines and bytes for one document; across messages it is the same message key within a
-stretch of time, by the timestamps of the messages. Messages without a key are paired with none. Memory is bounded: the
-oldest parts go first, and are counted.
-
-What is kept can be found again: the state after a message is that after reading on from `rewind` on.
+Within a document, parts are near by lines and bytes. Across messages they need the same message key and timestamps
+within a time window; messages without a key are never paired. Memory is bounded: the oldest parts are dropped first,
+and counted. The state need not be stored, since reading again from the offset `rewind` rebuilds it.
 """
 
 from __future__ import annotations
@@ -22,22 +20,22 @@ if TYPE_CHECKING:
 PAIR_SECONDS = 60.0
 PARTS_PER_KEY_MAX = 64
 PARTS_MAX = 10_000
-"""Of all keys of one partition."""
+"""Most parts kept for one partition, over all keys."""
 
 
 class MessageText(NamedTuple):
-    """A message, as far as its matches need it later."""
+    """The fields of a message that are needed to pair its matches later."""
 
     offset: int
     time_ms: int
     key: bytes | None
     source: Any
-    """Handed back with what was found in it."""
+    """An opaque value that is returned with the message's matches."""
 
 
 @dataclass(slots=True)
 class _Part:
-    """A match that may be a component, or one that waits for its own."""
+    """A match that may serve as a component, or (with `lone`) one that waits for its components."""
 
     seen: MessageText
     match: Match
@@ -45,7 +43,7 @@ class _Part:
 
 
 class PairWindow:
-    """The parts of one partition's messages that may still find each other. Feed it messages in their order."""
+    """Pairs the parts of rules across the messages of one partition. Messages must be added in order."""
 
     def __init__(
         self,
@@ -56,23 +54,23 @@ class PairWindow:
         total: int = PARTS_MAX,
     ) -> None:
         self.suppressed: Counter[str] = Counter()
-        """What was given up: `component-missing` (its time passed), `pair-window-full`, `shadowed`."""
+        """Dropped matches by reason: `component-missing` (expired), `pair-window-full`, `shadowed`."""
         self._joiner = joiner
         self._reach_ms = seconds * 1000
         self._per_key = per_key
         self._total = total
         self._parts: OrderedDict[int, _Part] = OrderedDict()
-        """By a number that ascends."""
+        """The parts that are kept, by ascending serial number."""
         self._by_key: dict[bytes, list[int]] = {}
         self._next = 0
         self._found: deque[tuple[MessageText, int]] = deque(maxlen=total)
-        """What became whole with an earlier message, and the offset of that: who reads on from between the two would
-        wait for it again, and find it twice.
+        """Messages completed by an earlier one, with that one's offset. A restart between the two would wait for the
+        component again, and report the match twice.
         """
 
     @property
     def rewind(self) -> int | None:
-        """Offset of the oldest message that still counts; None where none does."""
+        """The offset from which to read again to rebuild the window; None if the window is empty."""
         if not self._parts:
             return None
         oldest = next(iter(self._parts.values())).seen.offset
@@ -82,7 +80,7 @@ class PairWindow:
         return oldest
 
     def pass_time(self, time_ms: int) -> None:
-        """Let go of what is too far from a time. To be called before a message's matches are added."""
+        """Drop everything outside the time window around `time_ms`. Call it before adding a message's matches."""
         while self._found and abs(time_ms - self._found[0][0].time_ms) > self._reach_ms:
             self._found.popleft()
         while self._parts:
@@ -92,7 +90,7 @@ class PairWindow:
             self._drop(number, "component-missing")
 
     def add(self, seen: MessageText, matches: Sequence[Match]) -> list[tuple[Match, MessageText]]:
-        """What is found with a message: its own matches, and earlier ones that waited for a component in it."""
+        """The complete matches of a message, and the earlier ones that a component in this message completes."""
         joined, alone = self._joiner.split(matches)
         found = [(match, seen) for match in self._joiner.unshadowed(joined)]
         if len(found) < len(joined):
@@ -114,7 +112,7 @@ class PairWindow:
         return found
 
     def _awaited(self, seen: MessageText) -> list[tuple[Match, MessageText]]:
-        """Earlier matches of the same key that are whole now."""
+        """The earlier matches of the same key that are complete now."""
         found = []
         for number in tuple(self._by_key.get(seen.key or b"", ())):
             part = self._parts[number]
@@ -127,7 +125,7 @@ class PairWindow:
         return found
 
     def _completed(self, seen: MessageText, lone: Lone) -> Match | None:
-        """The match with components of other messages where its own lacks them: the nearest, the earlier of two."""
+        """The match completed from other messages (the nearest; on a tie the earlier), or None if still incomplete."""
         parts = list(lone.parts)
         held = [self._parts[number] for number in self._by_key.get(seen.key or b"", ())]
         others = [p for p in held if p.lone is None and p.seen.offset != seen.offset]

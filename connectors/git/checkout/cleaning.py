@@ -1,12 +1,10 @@
-"""Whether a file on disk is what the index holds, however Git converted one into the other.
+"""Compares a file on disk with its index entry, allowing for the conversions that `.gitattributes` asks for.
 
-Git asks its filters, which are programs that the repository's settings name, and Gossip runs none of them. Most can be
-told without: built-in conversions are undone here; a pointer of Git LFS holds the hash of the file; git-crypt marks its
-output with a keyed hash of it. Of any other filter, the length that Git saw last has to do.
+Git runs clean filters, which are programs named in the repository's settings. Gossip never runs them, and rarely needs
+to: built-in conversions are reproduced here, a Git LFS pointer holds the hash of its file, and git-crypt marks its
+output with a keyed hash. For any other filter, only the size that Git last recorded is compared.
 
-What `.gitattributes` files say of a path (https://git-scm.com/docs/gitattributes).
-
-They are strangers' patterns: RE2 matches them, for whose time there is a bound.
+Attribute patterns (https://git-scm.com/docs/gitattributes) are untrusted, so RE2 matches them in linear time.
 """
 
 from __future__ import annotations
@@ -36,11 +34,11 @@ if TYPE_CHECKING:
 _LINE = re.compile(rb"\s*+(" + QUOTED + rb"|[^\s#]\S*+)\s++(.*)")
 _MACRO = b"[attr]"
 _FILE_BYTES_MAX = 100 << 20
-"""As in Git."""
+"""Git's own size limit for an attributes file."""
 _ANYWHERE = rb"(?:.*/)?"
 
 Value = bytes | bool | None
-"""`-name` is False, `!name` None, as if nobody had said anything."""
+"""The value of an attribute: False for `-name`, and None (unspecified) for `!name`."""
 
 
 class _Pattern(Protocol):
@@ -53,19 +51,17 @@ class _Rule(NamedTuple):
 
 
 _Words = tuple[tuple[bytes, Value], ...]
-"""What a line says, the last word first: it counts."""
+"""The attributes of one line in reverse order, because the last one wins."""
 
 
 class Attributes:
-    """Those of a checkout."""
+    """The Git attributes of a checkout."""
 
     def __init__(self, root: bytes, general: Iterable[bytes], special: bytes) -> None:
-        """`root`: of the checkout. `general`: files of the machine and the user, the weakest first. `special`: the file
-        that no other one overrides.
-        """
+        """`general` lists the system and user files, lowest priority first. `special` overrides all other files."""
         self._root = root
         self._macros: dict[bytes, _Words] = {}
-        """What a word of its own stands for."""
+        """The expansion of each attribute macro."""
         self._general = [rule for path in general for rule in self._rules(path, b"")]
         self._folders = {b"": self._rules(os.path.join(root, b".gitattributes"), b"")}
         self._special = self._rules(special, b"")
@@ -79,7 +75,7 @@ class Attributes:
         return found
 
     def _say(self, words: _Words, found: dict[bytes, Value]) -> None:
-        """Add what nobody has said yet (fill_one in Git's attr.c)."""
+        """Add the attributes that are not yet set, expanding macros (fill_one in Git's attr.c)."""
         for name, value in words:
             if name not in found:
                 found[name] = value
@@ -98,7 +94,7 @@ class Attributes:
             at = path.find(b"/", at + 1)
 
     def _rules(self, path: bytes, folder: bytes) -> list[_Rule]:
-        """Those of a file, for paths below a folder. A pattern that Git cannot read matches nothing there either."""
+        """The rules of one file, which apply below `folder`. Malformed patterns match nothing, as in Git."""
         try:
             if not os.path.isfile(path):
                 return []
@@ -133,17 +129,17 @@ def _read(text: bytes) -> _Words:
 FILTER, _ENCODING, _IDENT = b"filter", b"working-tree-encoding", b"ident"
 
 _CONVERTED_BYTES_MAX = 64 << 20
-"""Larger files are compared as they are: they are hardly text."""
+"""Larger files are unlikely to be text, and are compared without conversion."""
 _CRYPT_HEAD_BYTES, _NONCE = 22, slice(10, 22)
 _CRYPT_KEY = re.compile(rb"(?s)\0\0\0\x05\0\0\0\x40(.{64})")
-"""The field of a key file that hashes are made with (key.cpp and `clean` in commands.cpp of git-crypt)."""
+"""The HMAC key field of a git-crypt key file (see its key.cpp, and `clean` in commands.cpp)."""
 _EXPANDED = re.compile(rb"\$Id:[^$\n]*\$")
 
 _File = BufferedReader | BytesIO
 
 
 class Cleaning:
-    """What Git would make of the files of a checkout."""
+    """Decides whether a file would give the blob of its index entry if Git added it."""
 
     def __init__(
         self,
@@ -154,8 +150,8 @@ class Cleaning:
         keys: Iterable[Path],
         has_program: Callable[[str], bool],
     ) -> None:
-        """`blob` reads one. `keys` are folders where git-crypt may have its own. `has_program` says of a filter's name
-        whether anything is set up for it.
+        """`blob` reads a blob by id. `keys` lists the folders that may hold git-crypt keys. `has_program` tells whether
+        a command is configured for a filter name.
         """
         self._root = root
         self._form = form
@@ -165,11 +161,11 @@ class Cleaning:
         self._has_program = has_program
 
     def filtered(self, path: bytes) -> bool:
-        """Whether a filter of the repository's own has a say about a file."""
+        """Whether a clean filter applies to a file."""
         return isinstance(self._attributes.of(path).get(FILTER), bytes)
 
     def same(self, entry: Entry, status: os.stat_result) -> bool:
-        """Whether a file or link has the content of its entry in the index. What cannot be read has not."""
+        """Whether a file or symlink has the content of its index entry. False if it cannot be read."""
         if stat.S_IFMT(entry.mode) != stat.S_IFMT(status.st_mode):
             return False
         full = os.path.join(self._root, entry.path)
@@ -182,7 +178,7 @@ class Cleaning:
             return False
 
     def _same_file(self, file: _File, entry: Entry, size: int) -> bool:
-        """The same of an open file. Raises OSError, PermanentError."""
+        """Whether an open file has the content of its entry. Raises OSError, PermanentError."""
         if self._id_of(file, size) == entry.blob:
             return True
         said = self._attributes.of(entry.path)
@@ -199,7 +195,7 @@ class Cleaning:
         return _hashed(file, lambda: self._form.new(b"blob %d\0" % size, usedforsecurity=False))
 
     def _same_filtered(self, file: _File, entry: Entry, size: int, name: str) -> bool:
-        """The same of a file that has a filter of this name."""
+        """Whether a file with the filter `name` has the content of its entry."""
         held = self._blob(entry.blob)
         pointer = LFS_POINTER.fullmatch(held)
         if pointer and not pointer[1]:
@@ -208,7 +204,7 @@ class Cleaning:
         if keys:
             hashes = (_hashed(file, partial(hmac.new, key, None, "sha1")) for key in keys)
             return size == len(held) - _CRYPT_HEAD_BYTES and any(each.startswith(held[_NONCE]) for each in hashes)
-        # Without a program, and with the length of the blob, it was never converted: it is another one.
+        # If no program is configured and the blob has the file's size, no filter ran, so the content differs.
         return 0 < entry.size == size & 0xFFFF_FFFF and (entry.size != len(held) or self._has_program(name))
 
     def _crypt_keys(self, name: str) -> list[bytes]:
@@ -224,9 +220,9 @@ def _hashed(file: _File, start: Callable[[], Any]) -> bytes:
 
 
 def _converted(data: bytes, said: dict[bytes, bytes | bool | None]) -> Iterator[bytes]:
-    """What Git may hold of a file that no filter changes: in UTF-8, with its own ends of lines, without ids of blobs.
+    """Yield the forms in which Git may store an unfiltered file: as UTF-8, with LF endings, with `$Id$` collapsed.
 
-    Which ends of lines a file has on disk is not asked: secrets do not depend on them.
+    The line-ending settings are not consulted, since secrets do not depend on line endings.
     """
     encoding = said.get(_ENCODING)
     if isinstance(encoding, bytes):

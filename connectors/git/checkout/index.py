@@ -1,7 +1,6 @@
-"""The index in every form that Git writes (https://git-scm.com/docs/index-format): versions 2 to 4, split into two
-files, with whole folders in the place of what a sparse checkout leaves out.
+"""A reader for Git's index (https://git-scm.com/docs/index-format): versions 2 to 4, split and sparse indexes.
 
-libgit2 refuses the last two, and lists the others in twice the time.
+libgit2 rejects split and sparse indexes, and takes twice as long to list the others.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ File = tuple[bytes, bytes]
 
 
 class Changed(NamedTuple):
-    """A file that is not on disk as the index has it."""
+    """A file on disk that differs from the index."""
 
     path: bytes
     gone: bool
@@ -47,19 +46,19 @@ class Entry(NamedTuple):
     blob: bytes
     mode: int
     times: bytes = b""
-    """As `times_of` has them, of the file on disk when Git looked at it last."""
+    """The file's times when Git last checked it, in the format of `times_of`."""
     size: int = 0
-    """Its length then, of which 32 bits are kept; 0 where Git has not looked."""
+    """The low 32 bits of the file's size at that time; 0 if Git has not checked it."""
     flags: int = 0
 
     @property
     def is_link(self) -> bool:
-        """Whether it is a submodule."""
+        """Whether the entry is a submodule."""
         return self.mode == _LINK
 
     @property
     def in_conflict(self) -> bool:
-        """Whether it is one of several versions in a merge."""
+        """Whether the entry is one side of a merge conflict."""
         return bool(self.flags & _STAGE)
 
     @property
@@ -69,17 +68,17 @@ class Entry(NamedTuple):
 
     @property
     def skipped(self) -> bool:
-        """Whether the file need not be in the checkout."""
+        """Whether the entry is marked skip-worktree, so that the file need not be in the checkout."""
         return bool(self.flags & _SKIPPED)
 
     @property
     def trusted(self) -> bool:
-        """Whether Git was told never to look at the file."""
+        """Whether the entry is marked assume-unchanged, so that Git never checks the file."""
         return bool(self.flags & _TRUSTED)
 
 
 class Index(NamedTuple):
-    """What an index file says."""
+    """The content of an index file."""
 
     entries: tuple[Entry, ...] = ()
     """In path order."""
@@ -88,9 +87,9 @@ class Index(NamedTuple):
 
 
 def read_index(path: Path, form: ObjectFormat, folder: Path, below: Callable[[bytes], Iterable[File]]) -> Index:
-    """The index of a file; an empty one where there is no such file. Raises PermanentError.
+    """Read the index at `path`, which is empty if the file does not exist. Raises PermanentError.
 
-    `folder` has the other half of a split one, and `below` lists the files of a tree.
+    `folder` holds the shared part of a split index, and `below` lists the files of a tree.
     """
     try:
         entries, extensions = _read(path, form)
@@ -119,7 +118,7 @@ def _read(path: Path, form: ObjectFormat) -> tuple[list[Entry], dict[bytes, byte
             raise ValueError("it is no file")
         data = file.read()
     body, checksum = data[: -form.size], data[-form.size :]
-    if any(checksum) and form.digest(body) != checksum:  # a setting leaves it out
+    if any(checksum) and form.digest(body) != checksum:  # `index.skipHash` leaves it zero
         raise ValueError("its checksum does not fit its content")
     signature, version, count = _HEADER.unpack_from(body)
     if signature != b"DIRC" or version not in (2, 3, 4):
@@ -166,13 +165,13 @@ def _entries(data: bytes, version: int, count: int, size: int) -> tuple[list[Ent
 
 
 def times_of(status: os.stat_result) -> bytes:
-    """When a file was changed and when it was written last, as an index has it."""
+    """The ctime and mtime of a file, packed as in the index."""
     times = (*divmod(status.st_ctime_ns, 10**9), *divmod(status.st_mtime_ns, 10**9))
     return _TIMES.pack(*(part & 0xFFFF_FFFF for part in times))
 
 
 def _joined(own: list[Entry], link: bytes, path: Path, form: ObjectFormat, folder: Path) -> list[Entry]:
-    """The entries of a split index: those of the shared file, less some, with others in their place or beside them."""
+    """The entries of a split index: the shared entries, with deletions, replacements and additions applied."""
     name = f"sharedindex.{link[: form.size].hex()}"
     shared, _ = _read(folder / name if (folder / name).exists() else path.with_name(name), form)
     deleted, rest = _bitmap(link[form.size :], len(shared))
@@ -188,7 +187,7 @@ def _joined(own: list[Entry], link: bytes, path: Path, form: ObjectFormat, folde
 
 
 def _bitmap(data: bytes, count: int) -> tuple[list[int], bytes]:
-    """The places that a compressed bitmap marks among `count`, ascending, and what follows it."""
+    """The set bits of an EWAH bitmap over `count` entries in ascending order, and the bytes after the bitmap."""
     from dulwich.bitmap import EWAHBitmap
 
     if not data:
@@ -201,7 +200,7 @@ def _bitmap(data: bytes, count: int) -> tuple[list[int], bytes]:
 
 
 def _opened(entries: list[Entry], below: Callable[[bytes], Iterable[File]]) -> Iterator[Entry]:
-    """The same, with the files of a folder in its place."""
+    """The entries, with each sparse directory entry replaced by its files."""
     for entry in entries:
         if entry.mode != _FOLDER:
             yield entry

@@ -1,6 +1,6 @@
-"""What libgit2 is asked for: settings, revisions, and what differs in the checkout.
+"""Settings, revisions and checkout status through libgit2.
 
-It never reads an object itself: version 1.9 does not return from a loose one that was cut short.
+libgit2 is never allowed to read objects itself, because version 1.9 hangs on a truncated loose object.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ EXTENSIONS = frozenset(
     {"compatobjectformat", "noop", "noop-v1", "objectformat", "partialclone", "preciousobjects", "refstorage"}
     | {"relativeworktrees", "submodulepathconfig", "worktreeconfig"}
 )
-"""Those that Git knows (https://git-scm.com/docs/git-config). All that changes what is read here are ids and refs."""
+"""The extensions that Git knows (git-config(1)). Only the formats of ids and refs affect how Gossip reads."""
 
 _UNKNOWN = ("unknown object format", "unsupported extension name extensions.refstorage")
-"""What libgit2 says of ids and refs that it cannot read."""
+"""libgit2's error messages for id and ref formats that it does not support."""
 
 
 class UnknownFormatError(Exception):
@@ -42,15 +42,15 @@ class LibGit2:
     tables = False
     """Whether refs are in reftable files."""
     refs_folder = None
-    """The folder that has them, if it is not that of the objects."""
+    """The folder that holds the refs, if it is not the common Git directory."""
 
     def __init__(self, location: str, name: str, root: str = "") -> None:
-        """`root`: of the checkout, if the repository does not say it. Raises MisuseError, and UnknownFormatError."""
+        """`root` overrides the checkout's location. Raises MisuseError, UnknownFormatError."""
         self._name = name
         self._users = _use_settings_of(os.environ)
-        # Scanning runs nothing from a repository, so whose it is does not matter.
+        # Scanning runs nothing from a repository, so its owner does not matter.
         pygit2.option(Option.SET_OWNER_VALIDATION, False)
-        # It need not understand what it is not asked for: how objects are stored, and what a partial clone lacks.
+        # libgit2 may accept extensions that it never has to interpret, such as those for object storage.
         pygit2.settings.set_extensions(sorted(EXTENSIONS - {"objectformat", "refstorage"}))
         try:
             self._git = pygit2.Repository(location)
@@ -60,10 +60,10 @@ class LibGit2:
                 raise UnknownFormatError from err
             raise MisuseError(f"{name}: cannot open the Git repository: {reason}") from err
         if (self.setting("extensions.objectformat") or "sha1").lower() != "sha1":
-            raise UnknownFormatError  # of a repository of version 0, libgit2 does not look at it
+            raise UnknownFormatError  # libgit2 ignores this setting in a version 0 repository
         self._git.set_odb(pygit2.Odb())
         self.path: str = self._git.path
-        """Its own folder: of a linked worktree, not the one where refs and objects are."""
+        """The Git directory. For a linked worktree, this is not where refs and objects are."""
         known = None if self._git.is_bare else os.path.realpath(self._git.workdir)
         found = root or self._linked_root(location) or known
         self.workdir: bytes | None = None if found is None else os.fsencode(os.path.join(found, ""))
@@ -71,14 +71,15 @@ class LibGit2:
         """Whether libgit2 would look for the checkout at another place."""
 
     def _linked_root(self, location: str) -> str | None:
-        """The root of a linked worktree that is opened by it, None for others. libgit2 believes what Git wrote down
-        when it made the worktree, which may have been moved, copied or mounted elsewhere since.
+        """The root of a linked worktree that was opened by its root, else None.
+
+        libgit2 trusts the path recorded at creation, but the worktree may have been moved, copied or mounted since.
         """
         linked = os.path.isfile(os.path.join(self.path, "commondir"))
         return os.path.realpath(location) if linked and os.path.isfile(os.path.join(location, ".git")) else None
 
     def setting(self, key: str) -> str | None:
-        """A setting of Git, from whatever file."""
+        """The value of a Git setting from any config file, or None."""
         for config in (self._git.config, self._users):
             with suppress(KeyError, ValueError, pygit2.GitError):
                 return config[key]
@@ -92,7 +93,7 @@ class LibGit2:
             return False
 
     def hooks_path(self) -> tuple[str, bool]:
-        """The setting `core.hooksPath`, and whether it is one of the user or the machine."""
+        """The value of `core.hooksPath`, and whether it comes from the user or system config."""
         named, level = "", 0
         with suppress(KeyError, pygit2.GitError):
             named = self._users["core.hookspath"] or ""
@@ -115,9 +116,7 @@ class LibGit2:
         return bytes.fromhex(str(commit.id))
 
     def changed(self, *, ignored: bool) -> list[Changed]:
-        """Files on disk that are not as the index has them: untracked ones too, and ignored ones if asked. Raises
-        PermanentError.
-        """
+        """Files that differ from the index, with untracked and optionally ignored ones. Raises PermanentError."""
         if self._elsewhere:
             raise PermanentError("libgit2 does not know where the checkout is")
         flags = DiffOption.INCLUDE_UNTRACKED | DiffOption.RECURSE_UNTRACKED_DIRS | DiffOption.INCLUDE_TYPECHANGE
@@ -135,9 +134,9 @@ class LibGit2:
 
 
 def _use_settings_of(environment: Mapping[str, str]) -> pygit2.Config:
-    """Let libgit2 read the settings that Git reads: it does not know the variables that name them
-    (https://git-scm.com/docs/git-config, "ENVIRONMENT"). It wants a folder, whose file has the usual name. Those of a
-    file with another name are returned.
+    """Point libgit2 at the config files that Git's environment variables name (git-config(1), "ENVIRONMENT").
+
+    libgit2 accepts only a folder with a file of the usual name. Settings from a file with another name are returned.
     """
     search = pygit2.settings.search_path
     if environment.get("GIT_CONFIG_NOSYSTEM", "0").lower() not in ("", "0", "false", "no", "off"):
@@ -153,7 +152,7 @@ def _use_settings_of(environment: Mapping[str, str]) -> pygit2.Config:
 
 
 class _Objects(pygit2.OdbBackend):
-    """Our own store as libgit2's. Only for calls that hold the interpreter's lock, as `revparse_single` does."""
+    """Our object store as a libgit2 backend. Safe only in calls that hold the GIL, as `revparse_single` does."""
 
     def __init__(self, store: ObjectStore) -> None:
         super().__init__()
@@ -174,7 +173,7 @@ class _Objects(pygit2.OdbBackend):
 
 @contextmanager
 def _asked() -> Iterator[None]:
-    """What libgit2 cannot do becomes an error of ours."""
+    """Turn libgit2's errors into PermanentError."""
     try:
         yield
     except (pygit2.GitError, KeyError, ValueError) as err:

@@ -1,6 +1,6 @@
-"""A repository as `git init` and `git clone` leave it, opened without libgit2, which takes longer to load than a hook
-takes to scan. Whatever is not plain to see is left to libgit2: other repositories at once, other questions when they
-are asked.
+"""Opens an ordinary repository without libgit2, which takes longer to load than a hook takes to scan.
+
+A repository is plain if it looks as `git init` or `git clone` leave it. Harder queries load libgit2 on demand.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Plain:
     refs_folder = None
 
     def __init__(self, location: str, name: str, folder: str, own: dict[str, str]) -> None:
-        """`folder`: its own one. `own`: the settings in there."""
+        """`folder` is the Git directory, and `own` the settings of its config file."""
         self._location, self._name, self._own = os.path.realpath(location), name, own
         self.path = os.path.join(folder, "")
         self.workdir = None if own["core.bare"] == "true" else os.fsencode(os.path.join(self._location, ""))
@@ -48,7 +48,7 @@ class Plain:
         return LibGit2(self._location, self._name)
 
     def setting(self, key: str) -> str | None:
-        """A setting of Git, from whatever file."""
+        """The value of a Git setting from any config file, or None."""
         if key in self._own:
             return self._own[key]
         return self._git.setting(key) if _may_be_shared(key) else None
@@ -58,7 +58,7 @@ class Plain:
         return self._git.flag(key)
 
     def hooks_path(self) -> tuple[str, bool]:
-        """The setting `core.hooksPath`, and whether it is one of the user or the machine."""
+        """The value of `core.hooksPath`, and whether it comes from the user or system config."""
         return self._git.hooks_path()
 
     def commit_id(self, revision: str, store: ObjectStore) -> bytes | None:
@@ -66,7 +66,7 @@ class Plain:
         return self._git.commit_id(revision, store)
 
     def changed(self, *, ignored: bool) -> list[Changed]:
-        """Files on disk that are not as the index has them. Raises PermanentError."""
+        """Files on disk that differ from the index. Raises PermanentError."""
         return self._git.changed(ignored=ignored)
 
 
@@ -105,7 +105,7 @@ def _settings(text: bytes) -> dict[str, str]:
 
 
 def _may_be_shared(key: str) -> bool:
-    """Whether a file of the user or the machine has the words of a key, or includes another one."""
+    """Whether a user or system config file may set `key`: it contains all its words, or has an include."""
     home = os.environ.get("HOME", "")
     usual = os.environ.get("XDG_CONFIG_HOME") or f"{home}/.config"
     named = os.environ.get("GIT_CONFIG_GLOBAL") or os.devnull

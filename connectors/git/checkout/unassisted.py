@@ -1,12 +1,9 @@
-"""What libgit2 is asked for, of repositories that it cannot open: those whose object ids are SHA-256, or whose refs are
-not in the usual files.
+"""Settings and revisions for repositories that libgit2 cannot open: SHA-256 ids, or another ref storage.
 
-Dulwich reads the settings. Its own status is not asked: it runs the filters that a repository's settings name.
+Dulwich reads the settings. Its status function is not used, because it runs the repository's filters.
 
-Revisions as `git rev-parse` reads them, for repositories that libgit2 cannot open.
-
-A ref, an id or the beginning of one, and the way from there: `main~2`, `v1.0^{commit}`, `HEAD^2~1`. What Git looks up
-in its log of refs (`main@{1}`) or among messages (`:/word`) is no revision here.
+A revision is a ref, an id or an id prefix, followed by steps as in `git rev-parse`: `main~2`, `v1.0^{commit}`,
+`HEAD^2~1`. Reflog entries (`main@{1}`) and message searches (`:/word`) are not supported.
 """
 
 from __future__ import annotations
@@ -33,7 +30,7 @@ if TYPE_CHECKING:
 _REVISION = re.compile(r"([^~^]+)((?:~[0-9]*|\^\{(?:commit)?\}|\^[0-9]*)*)")
 _STEP = re.compile(r"(~|\^)(\{\w*\}|[0-9]*)")
 _SHORT = re.compile(r"(?:.*-g)?([0-9a-f]{4,63})")
-"""An id that was shortened, also in the words of `git describe`."""
+"""An abbreviated id, alone or in the output of `git describe`."""
 _PLACES = ("{}", "refs/{}", "refs/tags/{}", "refs/heads/{}", "refs/remotes/{}", "refs/remotes/{}/HEAD")
 
 
@@ -75,9 +72,9 @@ def _start(name: str, store: ObjectStore, refs: Refs, worktree: bytes) -> bytes 
 
 
 _VERSION_MAX = 1
-"""Of the layout of repositories; extensions count from 1 on."""
+"""The highest known `core.repositoryformatversion`. Extensions apply from version 1 on."""
 
-# It would write what it cannot read to standard error.
+# Otherwise Dulwich logs what it cannot parse to standard error.
 logging.getLogger("dulwich").addHandler(logging.NullHandler())
 
 
@@ -85,14 +82,14 @@ class Unassisted:
     """One repository, with the methods of `LibGit2`."""
 
     def __init__(self, location: str, name: str, checkout: str = "") -> None:
-        """`checkout`: its root, if the repository does not say it. Raises MisuseError."""
+        """`checkout` overrides the checkout's location. Raises MisuseError."""
         self._name = name
         root = Path(location)
         beside = root / ".git"
         gitdir = root / small_text(beside).removeprefix("gitdir: ") if beside.is_file() else beside
         gitdir = Path(os.path.realpath(gitdir if beside.exists() else root))
         self.path = str(gitdir)
-        """Its own folder: of a linked worktree, not the one where refs and objects are."""
+        """The Git directory. For a linked worktree, this is not where refs and objects are."""
         self._common = common_folder(gitdir)
         try:
             self._own = self._settings(gitdir)
@@ -107,7 +104,7 @@ class Unassisted:
         self.workdir = None if found is None else os.fsencode(os.path.realpath(found))
 
     def _settings(self, gitdir: Path) -> list[ConfigFile]:
-        """The repository's own. The first file decides."""
+        """The repository's own config files, highest priority first."""
         path = self._common / "config"
         shared = ConfigFile.from_path(path) if path.exists() else ConfigFile()
         own = gitdir / "config.worktree"
@@ -129,8 +126,9 @@ class Unassisted:
         raise self._refused(f"object format {wanted!r} is not supported, only sha1 and sha256")
 
     def _refs(self) -> tuple[bool, Path]:
-        """Whether refs are in reftable files, and the folder that has them: `files`, `reftable`, or either with a path
-        behind (refs_compute_filesystem_location in Git's refs.c).
+        """Whether refs are in reftable files, and the folder that holds them.
+
+        The setting is `files` or `reftable`, optionally with a path (refs_compute_filesystem_location in Git's refs.c).
         """
         wanted = self.setting("extensions.refstorage") or "files"
         kind, _, path = wanted.partition("://")
@@ -142,7 +140,7 @@ class Unassisted:
         return MisuseError(f"{self._name}: cannot open the Git repository: {why}")
 
     def _workdir(self, root: Path | None, gitdir: Path) -> Path | None:
-        """`root`: the folder that has a `.git`."""
+        """The root of the checkout, or None if bare. `root` is the folder that contains `.git`, if any."""
         if gitdir != self._common:  # a linked worktree
             return root or (gitdir / small_text(gitdir / "gitdir")).parent
         named = self.setting("core.worktree")
@@ -151,7 +149,7 @@ class Unassisted:
         return None if self._config.get_boolean((b"core",), b"bare", False) else root or gitdir.parent
 
     def setting(self, key: str) -> str | None:
-        """A setting of Git, from whatever file."""
+        """The value of a Git setting from any config file, or None."""
         section, _, rest = os.fsencode(key).partition(b".")
         *below, name = rest.rsplit(b".", 1)
         try:
@@ -165,7 +163,7 @@ class Unassisted:
         return bool(self._config.get_boolean((section.encode(),), name.encode(), False))
 
     def hooks_path(self) -> tuple[str, bool]:
-        """The setting `core.hooksPath`, and whether it is one of the user or the machine."""
+        """The value of `core.hooksPath`, and whether it comes from the user or system config."""
         named = self.setting("core.hookspath") or ""
         return named, bool(named) and not any(_has(each, b"core", b"hookspath") for each in self._own)
 

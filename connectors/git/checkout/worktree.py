@@ -1,7 +1,7 @@
-"""The index of a repository, and which files of its checkout are not as the index has them.
+"""The index of a repository, and the files of its checkout that differ from the index.
 
-libgit2 compares them where it can read the index, and fast; else it is done here. Whether a file really has another
-content is for `cleaning.py` to say, whoever found it.
+libgit2 is faster and finds the candidates if it can read the index; otherwise this module does. In both cases
+`cleaning.py` decides whether the content really differs.
 """
 
 from __future__ import annotations
@@ -35,12 +35,12 @@ _SYSTEM_ATTRIBUTES = "/etc/gitattributes"
 
 
 class Worktree:
-    """That of one repository; of a linked worktree, its own."""
+    """The index and checkout of one repository or linked worktree."""
 
     def __init__(
         self, git: Plain | LibGit2 | Unassisted, common: Path, store: Callable[[], ObjectStore], index_file: str
     ) -> None:
-        """`common`: where refs and objects are. `index_file`: one that is used in the place of the repository's own."""
+        """`common` holds the refs and objects. `index_file`, if not empty, replaces the repository's own index."""
         self._git = git
         self._common = common
         self._opened = store
@@ -54,40 +54,38 @@ class Worktree:
 
     @cached_property
     def index(self) -> Index:
-        """All files of it. Raises PermanentError."""
+        """The parsed index. Raises PermanentError."""
         return read_index(self._index_file, self._git.form, self._folder, self._below)
 
     def _below(self, tree: bytes) -> Iterator[File]:
-        """The files of a folder in the index. What is missing there is missing in HEAD, too, and counted."""
+        """The files of a sparse directory entry. Missing trees are missing in HEAD too, and are counted there."""
         return introduced(TreeReader(self._store), tree, ())
 
     def changed(self, *, ignored: bool) -> list[Changed]:
-        """Files on disk that have not the content of the index: untracked ones too, and ignored ones if asked. Raises
-        PermanentError.
-        """
+        """Files that differ from the index, with untracked and optionally ignored ones. Raises PermanentError."""
         known = {entry.path: None if entry.in_conflict else entry for entry in self.index.entries}
         found = self._fast(ignored=ignored)
         if found is None:
             try:
                 found = list(self._compared(known, ignored=ignored))
-            except (OSError, ValueError) as err:  # settings of no sense
+            except (OSError, ValueError) as err:  # invalid settings
                 raise PermanentError(f"the checkout cannot be compared with the index: {err}") from err
         return [each for each in found if each.gone or not self._same(known.get(each.path))]
 
     def _fast(self, *, ignored: bool) -> list[Changed] | None:
-        """What libgit2 says of it; None where it cannot, or would not look at all files."""
+        """The changed files according to libgit2, or None if it fails or would miss files."""
         if hasattr(self._git, "changed") and self.index.plain and not (self._apart or self._sparse):
             with suppress(PermanentError):
                 return self._git.changed(ignored=ignored)
         return None
 
     def filtered(self, path: bytes) -> bool:
-        """Whether Git asks a program what to hold of a file."""
+        """Whether a clean filter applies to a file."""
         return self._cleaning.filtered(path)
 
     @cached_property
     def _sparse(self) -> bool:
-        """Whether rules leave files out of the checkout. libgit2 passes over one that is there all the same."""
+        """Whether the checkout is sparse. libgit2 then overlooks excluded files even if they exist."""
         return self._git.flag("core.sparsecheckout") and any(entry.skipped for entry in self.index.entries)
 
     def _same(self, entry: Entry | None) -> bool:
@@ -110,12 +108,12 @@ class Worktree:
         return Cleaning(self._root, self._git.form, attributes, self._blob, folders, self._runs)
 
     def _users_own(self, setting: str, name: str) -> str:
-        """The path of a file of the user's: where a setting says, else where Git looks for it."""
+        """The path of a per-user Git file: the value of `setting`, else Git's default location."""
         folder = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
         return os.path.expanduser(self._git.setting(setting) or os.path.join(folder, "git", name))
 
     def _blob(self, name: bytes) -> bytes:
-        """A blob; nothing where a partial clone lacks it."""
+        """The content of a blob; empty if a partial clone lacks it."""
         try:
             return self._store.read(name)[1]
         except MissingObjectError:
@@ -126,7 +124,7 @@ class Worktree:
         return any(self._git.setting(f"filter.{name}.{how}") for how in ("clean", "process"))
 
     def _compared(self, known: dict[bytes, Entry | None], *, ignored: bool) -> Iterator[Changed]:
-        """Files that are not as Git saw them last, and those that the index lacks."""
+        """Files whose status differs from their index entry, and files that the index lacks."""
         left = {
             path
             for path, entry in known.items()
@@ -141,9 +139,9 @@ class Worktree:
             yield Changed(path, gone=True)
 
     def _untouched(self, entry: Entry, status: os.stat_result) -> bool:
-        """Whether Git has seen a file as it is now. One that is as young as the index may have been changed since."""
+        """Whether size and times match the entry. A file as new as the index may have changed unnoticed."""
         if entry.skipped and not self._sparse:
-            return True  # somebody said so of this very file
+            return True  # the user marked this file skip-worktree
         seen = entry.times == times_of(status) and entry.size == status.st_size & 0xFFFF_FFFF
         return seen and status.st_mtime_ns < self._indexed_at and not entry.intended
 
@@ -173,7 +171,7 @@ class Worktree:
                     yield path, status
 
     def _ignored(self, path: bytes) -> bool:
-        """Whether a file, or all of a folder, is ignored; not where the patterns may not be read."""
+        """Whether a file or a whole folder is ignored. False if the patterns cannot be read."""
         asked = self._patterns.may_prune_directory if path.endswith(b"/") else self._patterns.is_ignored
         try:
             return bool(asked(os.fsdecode(path)))
@@ -186,7 +184,7 @@ class Worktree:
 
         from dulwich.ignore import IgnoreFilter, IgnoreFilterManager
 
-        # It would write patterns that it cannot read to standard error.
+        # Otherwise Dulwich logs malformed patterns to standard error.
         if not (logger := logging.getLogger("dulwich")).handlers:
             logger.addHandler(logging.NullHandler())
         apart = self._git.flag("core.ignorecase")
@@ -198,7 +196,7 @@ class Worktree:
 
 
 def _listed(root: bytes, folder: bytes) -> Iterator[tuple[bytes, os.stat_result]]:
-    """Folders, files and links of a folder; itself if it may not be read, which whoever opens it will say."""
+    """The folders, files and links in a folder. An unreadable folder yields itself, so that opening it is a loss."""
     try:
         entries = list(os.scandir(os.path.join(root, folder)))
     except FileNotFoundError:

@@ -1,9 +1,8 @@
-"""The commit-graph file: what Git wrote down of commits, so that nobody needs to read them.
+"""A reader for Git's commit-graph files, which give the tree, parents and time of commits without reading them.
 
-https://git-scm.com/docs/commit-graph-format, version 1: one file, or a chain of files, each on top of the
-one before. It is a cache: a file that is damaged, cut short or of another kind is as good as none, and commits that it
-lacks are read from the object store. Its own checksum is verified, so what it says is what Git wrote. Nothing of it is
-held but the map of the file: a commit is looked up when it is asked for.
+The format is https://git-scm.com/docs/commit-graph-format, version 1: one file, or a chain of layered files. It is only
+a cache: a damaged, truncated or unknown file is ignored, and commits that it lacks come from the object store.
+Checksums are verified. Files are memory-mapped, and commits are looked up on demand.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ _FANOUT_BYTES = 1024
 _SIGNATURE, _VERSION = b"CGPH", 1
 _NO_PARENT = 0x70000000
 _MORE = 0x80000000
-"""In the place of the second parent: the others are in the list of extra edges. There: the last one of a commit."""
+"""Flag. In the second parent field it refers to the list of extra edges; in that list it marks the last parent."""
 _TIME_MASK = (1 << 34) - 1
 
 
@@ -40,18 +39,18 @@ class GraphCommit(NamedTuple):
     tree: bytes
     parents: tuple[bytes, ...]
     time: int
-    """Committer time in seconds, of which the file has 34 bits: no time before 1970 or after 2514 is right."""
+    """Committer time in seconds. The file has 34 bits for it, so times before 1970 or after 2514 are wrong."""
 
 
 class _DamageError(Exception):
-    """The file does not hold what it says."""
+    """The file is inconsistent."""
 
 
 class _File:
     """One file of a chain. Positions are those of its own commits, in name order."""
 
     def __init__(self, path: Path, form: ObjectFormat, bases: bytes = b"", checksum: bytes | None = None) -> None:
-        """`bases`: the checksums of the files that it stands on; `checksum`: what it must have, if that is known.
+        """`bases` holds the checksums of the lower files, and `checksum` the expected one of this file, if known.
 
         Raises _DamageError and OSError.
         """
@@ -121,13 +120,13 @@ class _File:
 
 
 class CommitGraph:
-    """Commits of all sound files of some object folders."""
+    """The commits of all valid commit-graph files in some object folders."""
 
     def __init__(self, chains: list[list[_File]]) -> None:
         self._chains = chains
 
     def get(self, name: bytes) -> GraphCommit | None:
-        """A commit, None for one that the files lack or do not describe soundly."""
+        """The commit with this id, or None if it is absent or its entry is damaged."""
         for files in self._chains:
             for file in files:
                 position = file.find(name)
@@ -155,7 +154,7 @@ def _name_at(files: list[_File], position: int) -> bytes:
 
 
 def read_commit_graph(folders: list[Path], form: ObjectFormat = SHA1) -> CommitGraph:
-    """The commit-graph files of object folders: of each its one file, and its chain as far as it is sound."""
+    """The commit graph of object folders: for each, its single file and the valid part of its chain."""
     return CommitGraph(
         [files for folder in folders for files in (_single(folder, form), _chain(folder, folders, form)) if files]
     )
@@ -169,9 +168,7 @@ def _single(folder: Path, form: ObjectFormat) -> list[_File]:
 
 
 def _chain(folder: Path, folders: list[Path], form: ObjectFormat) -> list[_File]:
-    """The files of a chain from its base on, up to the first one that is not sound. The lower ones may be files of an
-    alternate object folder.
-    """
+    """The files of a chain, from its base up to the first invalid one. Lower files may be in an alternate."""
     try:
         names = (folder / "info" / "commit-graphs" / "commit-graph-chain").read_text("ascii", "replace").split()
     except OSError:
@@ -192,7 +189,7 @@ def _chain(folder: Path, folders: list[Path], form: ObjectFormat) -> list[_File]
 
 
 def _chunks(data: mmap.mmap, count: int, name_bytes: int) -> dict[bytes, tuple[int, int]]:
-    """Where each part begins and ends. Raises _DamageError."""
+    """The start and end offset of each chunk, by name. Raises _DamageError."""
     if len(data) < _HEADER.size + (count + 1) * _CHUNK.size + name_bytes:
         raise _DamageError
     marks = [_CHUNK.unpack_from(data, _HEADER.size + number * _CHUNK.size) for number in range(count + 1)]

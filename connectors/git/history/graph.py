@@ -1,8 +1,7 @@
-"""The commit graph of a repository, read once: which commits, in which order, with which trees.
+"""Reading the commits of a repository into a graph, and ordering them.
 
-Order: ancestors first; among commits whose parents are all placed, the oldest committer time first, then the smallest
-id.
-So "the first commit that introduced a blob" does not depend on how the repository is packed.
+Ancestors come first; ties go to the oldest committer time, then to the smallest id. The first commit that introduced a
+blob therefore does not depend on how the repository is packed.
 """
 
 from __future__ import annotations
@@ -28,21 +27,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 _COMMITTER = re.compile(rb"^committer .*? (-?\d{1,18})(?: [+-]\d{4})?$", re.MULTILINE)
-"""A time without a zone, as some tools wrote it, is one of UTC."""
+"""Some tools wrote a time without a zone, which is read as UTC."""
 _AUTHOR = re.compile(rb"^author (.*?) ?<([^>\n]*)>(.*)$", re.MULTILINE)
 _ENCODING = re.compile(rb"^encoding (\S{1,40})$", re.MULTILINE)
 _NO_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "undefined", "unicode-escape", "utf-7"}
-"""Codecs of Python that nobody writes names in: some take for ever, or make what is no text."""
+"""Python codecs that are not character sets. Some are extremely slow, and some produce invalid text."""
 _DATE = re.compile(rb" (-?\d{1,18})(?: ([+-])(\d\d)(\d\d))?")
 _TAG_DEPTH_MAX = 10
 COMMITS_PER_STOP = 1024
 WALK_ON_MAX = 64
-"""Commits that a walk of new commits looks at past the last that seems new: clocks may be wrong."""
+"""Commits that the walk visits beyond the last one that seems new, to allow for clock skew."""
 
 
 @dataclass(slots=True)
 class Commit:
-    """What the walk needs of a commit."""
+    """The fields of a commit that the walk needs."""
 
     tree: bytes
     parents: tuple[bytes, ...]
@@ -51,17 +50,17 @@ class Commit:
 
 @dataclass(slots=True)
 class Graph:
-    """Commits by id, and what hangs on refs without a commit."""
+    """Commits by id, and the trees and blobs that refs name directly."""
 
     commits: dict[bytes, Commit] = field(default_factory=dict)
     trees: list[bytes] = field(default_factory=list)
-    """Trees that a tag or ref names directly; so `blobs`."""
+    """Trees that a tag or ref names directly. `blobs` is the same for blobs."""
     blobs: list[bytes] = field(default_factory=list)
     losses: list[Loss] = field(default_factory=list)
 
     @property
     def empty(self) -> bool:
-        """Whether there is nothing in it."""
+        """Whether the graph has no commits, trees or blobs."""
         return not (self.commits or self.trees or self.blobs)
 
     def outside(self) -> set[bytes]:
@@ -114,7 +113,7 @@ def reading(
     hidden: Iterable[bytes],
     graph: Graph,
 ) -> Iterator[None]:
-    """Read into a graph, with a stop now and then: whoever reads may have something else to do."""
+    """Fill `graph` as `read_graph` does, yielding regularly so that the caller can do other work in between."""
     written = _Written(store)
     stack: list[tuple[bytes, str]] = []
     for name, where in tips:
@@ -138,14 +137,14 @@ def reading(
 
 
 class _Written:
-    """What Git wrote down of commits. It is believed of commits that are there: Git may still know of others."""
+    """The commit-graph files, trusted only for commits that still exist: the files may list pruned ones."""
 
     def __init__(self, store: ObjectStore) -> None:
         self._store = store
         self._known = read_commit_graph(store.folders, store.form)
 
     def get(self, name: bytes) -> Commit | None:
-        """None for a commit that has to be read: without a time, too, for Git writes 0 for all that it cannot."""
+        """The cached commit, or None if it must be read: also for time 0, which Git writes for any bad time."""
         known = self._known.get(name)
         if known is None or not known.time or not self._store.has(name):
             return None
@@ -168,7 +167,7 @@ def _ancestors(store: ObjectStore, tips: Iterable[bytes], shallow: frozenset[byt
 
 
 def commits_at(store: ObjectStore, tips: Iterable[bytes]) -> tuple[bytes, ...]:
-    """The commits that tips name, by way of tags too; those that are not here any more are left out."""
+    """The commits that `tips` name, following tags. Those that no longer exist are left out."""
     scratch = Graph()
     return tuple(commit for tip in tips for commit, _ in _peeled(store, tip, "", scratch))
 
@@ -222,10 +221,10 @@ def _read_commit(store: ObjectStore, name: bytes, where: str, graph: Graph) -> C
 
 
 class _Paint:
-    """One walk from both ends at once, newest commits first: what tips lead to, less what hidden commits lead to.
+    """A walk, newest commit first, that finds the commits reachable from the tips but not from hidden commits.
 
-    It ends once it is past the last commit that is wanted, so that it costs what is new and not what there is. A hidden
-    commit may be dated wrongly and be met late: its ancestors are then taken back, and the walk goes on a little.
+    It stops soon after the last wanted commit, so its cost depends only on what is new. A misdated hidden commit may be
+    reached late; its ancestors are then removed from the result, and the walk continues a little further.
     """
 
     def __init__(self, store: ObjectStore, shallow: frozenset[bytes], graph: Graph) -> None:
@@ -234,13 +233,13 @@ class _Paint:
         self._known: dict[bytes, Commit | None] = {}
         self._queue: list[tuple[int, bytes]] = []
         self._wanted: set[bytes] = set()
-        """Queued and not hidden, as far as is known."""
+        """Queued commits that are not known to be hidden."""
         self._hidden: set[bytes] = set()
         self._lost: dict[bytes, list[Loss]] = {}
-        """What could not be read, until it is known whether it is hidden."""
+        """Losses by commit, held back until it is known whether the commit is hidden."""
 
     def add(self, name: bytes, where: str, *, hidden: bool) -> None:
-        """A commit that was met. Of hidden ones nothing is said: what is missing there is not needed."""
+        """Queue a commit. An unreadable hidden commit is not a loss, since it is not needed."""
         if hidden:
             self._hide(name)
         if name in self._known:
@@ -272,7 +271,7 @@ class _Paint:
                 stack.extend(parent for parent in commit.parents if parent in self._known)
 
     def run(self) -> None:
-        """Walk until nothing wanted is left, and so far past it that clocks may be wrong."""
+        """Walk until no wanted commit is left, then WALK_ON_MAX commits further."""
         oldest, slop = 0, WALK_ON_MAX
         while self._queue and (self._wanted or slop):
             negative, name = heapq.heappop(self._queue)
@@ -294,8 +293,9 @@ class _Paint:
 def read_frontier(
     store: ObjectStore, tips: Iterable[tuple[bytes, str]], shallow: frozenset[bytes], hidden: Iterable[bytes]
 ) -> Graph:
-    """As `read_graph`, at the cost of what is new. Where commits are dated before their parents it may hold commits
-    that hidden ones lead to; it never lacks one that they do not.
+    """Like `read_graph`, but the cost depends only on the new commits.
+
+    If commits are dated before their parents, the result may include hidden commits. It never lacks a new one.
     """
     graph = Graph()
     paint = _Paint(store, shallow, graph)
@@ -309,7 +309,7 @@ def read_frontier(
 
 
 def parse_commit(data: bytes) -> Commit:
-    """Tree, parents and committer time of a commit object. Raises PermanentError if it has no sound tree line."""
+    """Tree, parents and committer time of a commit object. Raises PermanentError without a valid tree line."""
     fields = commit_fields(data)
     if fields is None:
         raise PermanentError("commit without a tree")
@@ -318,7 +318,7 @@ def parse_commit(data: bytes) -> Commit:
 
 @in_c
 def commit_fields(data: bytes) -> tuple[bytes, tuple[bytes, ...], int] | None:
-    """What a Commit holds; None without a sound tree line."""
+    """The fields of a `Commit`, or None without a valid tree line."""
     head = data.partition(b"\n\n")[0]
     lines = head.split(b"\n")
     tree = _id_after(b"tree ", lines[0])
@@ -354,7 +354,7 @@ def author_of(data: bytes) -> tuple[str, str, str]:
 
 
 def _charset(name: str) -> str:
-    """The codec of an encoding that a commit names; that of UTF-8 where it is none that headers can be written in."""
+    """The codec for a commit's `encoding` header; UTF-8 if it is unknown or cannot encode headers."""
     with contextlib.suppress(LookupError, ValueError):
         if codecs.lookup(name).name not in _NO_CHARSETS and b"<>".decode(name) == "<>":
             return name

@@ -1,11 +1,11 @@
-"""What commits introduce: entries of a commit's tree that none of its parents has at the same path.
+"""Tree diffs. A commit introduces the entries of its tree that no parent has at the same path.
 
-The first commit, in history order, that holds a blob cannot have a parent that holds it. So to place a blob it is
-enough to look, for every commit, at the entries that differ from every parent's; identical subtrees are never opened.
-Each run of consecutive commits can be walked on its own, and the earliest place over all runs is the answer.
+The first commit that holds a blob cannot have a parent that holds it. To place a blob it is therefore enough to check
+the entries that each commit introduces; identical subtrees are never opened. Each run of consecutive commits can be
+walked on its own, and the earliest place over all runs wins.
 
-Two versions of a tree are told apart by the deltas between them where all trees were read (`packs/versions.py`). Others
-are compared as bytes: only what lies between their common beginning and their common end is parsed.
+If all trees were read in advance, two versions are compared through their pack deltas (`packs/versions.py`). Otherwise
+they are compared as bytes, and only the part between their common prefix and suffix is parsed.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class TreeEntry(NamedTuple):
 
 
 def tree_entry(raw: bytes) -> TreeEntry:
-    """Take apart one raw entry."""
+    """Parse one raw entry."""
     head, _, name = raw.partition(b"\0")
     mode_text, _, path = head.partition(b" ")
     kind = int(mode_text, 8) & _TYPE_MASK
@@ -70,7 +70,7 @@ def _common_prefix(a: bytes, b: bytes) -> int:
 
 
 def _common_suffix(a: bytes, b: bytes, most: int) -> int:
-    """Length of the common end, at most `most`."""
+    """The length of the common suffix, at most `most`."""
     size_a, size_b = len(a), len(b)
     if a[size_a - most :] == b[size_b - most :]:
         return most
@@ -132,7 +132,7 @@ class TreeReader:
             self.losses.append(Loss(kind, name.hex(), detail))
 
     def taken(self) -> tuple[Loss, ...]:
-        """The losses so far, which are then forgotten: met again, they are counted again."""
+        """Return and clear the losses so far. An object that is encountered again is then counted again."""
         losses = tuple(self.losses)
         self.losses.clear()
         self._lost.clear()
@@ -143,7 +143,7 @@ class TreeReader:
         return sorted((tree_entry(raw), before) for raw, before in self.added(tree, parents, where).items())
 
     def added(self, tree: bytes, parents: Sequence[bytes], where: bytes) -> Added:
-        """What `tree` has and no parent has. `where` is its path, for a loss."""
+        """The entries of `tree` that no parent has. `where` is its path, for a loss."""
         found = self.versions.added(tree, parents)
         if found is not None:
             return found
@@ -157,8 +157,10 @@ class TreeReader:
 
 
 def _added(ours: Tree, theirs: list[Tree]) -> Added:
-    """Of large trees, only the parent that is most alike is compared entry by entry: of a merge, one side is often far
-    away. The few entries that are left are then looked up in the others. Raises PermanentError.
+    """The entries of `ours` that none of `theirs` has. Raises PermanentError.
+
+    Only the most similar parent is compared entry by entry, since one side of a merge is often very different. The few
+    remaining entries are looked up in the other parents.
     """
     if not theirs:
         return {raw: [] for raw in ours.entries}
@@ -173,12 +175,12 @@ def _added(ours: Tree, theirs: list[Tree]) -> Added:
 
 
 def _differing(ours: Tree, theirs: Tree, start: int, rest: int) -> tuple[list[bytes], list[bytes]]:
-    """As `differing`, for trees with a common beginning and end of these sizes."""
+    """`differing` for trees whose common prefix and suffix have the lengths `start` and `rest`."""
     return differing(ours, theirs, ((0, 0, start), (len(ours.data) - rest, len(theirs.data) - rest, rest)))
 
 
 def _nearest(data: bytes, others: list[bytes]) -> tuple[int, int, int]:
-    """(number, common beginning, common end) of the content that differs least from `data`."""
+    """(index, common prefix length, common suffix length) of the item in `others` that is closest to `data`."""
     best = (0, 0, 0)
     least: int | None = None
     for number, other in enumerate(others):
@@ -209,8 +211,8 @@ def introduced(
 ) -> Iterator[tuple[bytes, bytes]]:
     """(path, blob id) of every file entry of `tree` that no tree of `parents` has at that path, in Git's order.
 
-    `seen` remembers the directories that were opened, by path: branches that were rebased or cherry-picked introduce
-    the same ones again. With it, what an earlier call with the same set has reported or passed over is left out.
+    `seen` records the directories that were opened, by id and path, since rebased and cherry-picked branches introduce
+    the same ones again. Directories that an earlier call with the same set has handled are skipped.
     """
     if tree in parents:
         return
@@ -235,7 +237,7 @@ def introduced(
 
 
 def files_of(trees: TreeReader, tree: bytes) -> set[tuple[bytes, bytes]]:
-    """(path, blob id) of every file entry of `tree`: as `introduced` without parents, in a third of the time."""
+    """(path, blob id) of every file in `tree`. Equal to `introduced` without parents, but three times as fast."""
     found: set[tuple[bytes, bytes]] = set()
     size = len(tree)
     waiting = [(b"", tree, 1)]

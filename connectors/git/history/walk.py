@@ -1,7 +1,7 @@
-"""Placing blobs: one history unit's commits are walked, and every place of a wanted blob is noted.
+"""Placing blobs: walks the commits of one history unit and records every place of a wanted blob.
 
-What commits introduce does not depend on what is wanted, so it can be found out while content is still scanned; then
-what is left to do in the end is to look for the wanted blobs in it.
+The files that commits introduce do not depend on which blobs are wanted, so they can be listed while content is still
+being scanned. Only the lookup of the wanted blobs is left for the end.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ if TYPE_CHECKING:
 
 COMMITS_PER_UNIT = 512
 OBJECTS_PER_COMMIT, OBJECTS_MAX = 24, 500_000
-"""In a repository with more, in all or for each commit that is walked, trees are read one by one as they are met. Each
-that is read ahead costs half a KiB of memory.
+"""Limits on packed objects, per walked commit and in total, for reading all trees in advance. Each such tree costs half
+a KiB of memory; above the limits, trees are read on demand.
 """
 PLACES_PER_BLOB_MAX = 4096
 """Distinct paths of one blob that a unit reports, earliest first: path allowlists may reject the first ones."""
 
 
 class PlannedCommit(NamedTuple):
-    """What a walk needs of a commit."""
+    """The fields of a commit that a walk needs."""
 
     name: bytes
     """Raw id; empty for a tree that a tag names directly."""
@@ -48,31 +48,29 @@ class History(NamedTuple):
     """A run of commits."""
 
     first: int
-    """Order of the first one."""
+    """The position of the first commit in history order."""
     commits: tuple[tuple[bytes, bytes, tuple[bytes, ...]], ...]
-    """What a PlannedCommit holds, in plain tuples: these go to another process in a third of the time."""
+    """The fields of each PlannedCommit as plain tuples, which reach another process three times as fast."""
     files: tuple[tuple[bytes, bytes], ...] = ()
-    """(path, blob id) of what no commit needs to hold: files of the index, and blobs that a ref names directly, whose
-    path is empty.
-    """
+    """(path, blob id) of files that may be in no commit: index entries, and (without a path) blobs named by a ref."""
     many: bool = False
-    """It belongs to so many that most trees of the repository will be looked at."""
+    """Whether the whole history is long enough that most trees of the repository will be visited."""
 
 
 class Introduced(NamedTuple):
-    """The same, once it is known what the commits introduce."""
+    """A run of commits, with the files that each one introduces."""
 
     first: int
     commits: tuple[bytes, ...]
     """Their ids."""
     added: tuple[bytes, ...]
-    """By commit: blob id, path and a NUL for every file."""
+    """For each commit, its files concatenated as blob id, path and NUL."""
     files: tuple[tuple[bytes, bytes], ...]
     losses: tuple[Loss, ...]
 
 
 _ADDED = {20: re.compile(rb"(?s)(.{20})([^\0]*)\0"), 32: re.compile(rb"(?s)(.{32})([^\0]*)\0")}
-"""By the size of an id."""
+"""Patterns that split `Introduced.added`, by the size of an id."""
 
 
 def planned_commits(store: ObjectStore, graph: Graph) -> Iterator[PlannedCommit]:
@@ -109,7 +107,7 @@ def histories(store: ObjectStore, graph: Graph, files: tuple[tuple[bytes, bytes]
 
 
 def tree_of(store: ObjectStore, commit: bytes) -> bytes | None:
-    """The tree of a commit, None where that is not here: its loss is counted already."""
+    """The tree of a commit, or None if the commit is unreadable. That loss has been counted already."""
     try:
         return parse_commit(store.read(commit)[1]).tree
     except PermanentError:
@@ -117,7 +115,7 @@ def tree_of(store: ObjectStore, commit: bytes) -> bytes | None:
 
 
 class Walker:
-    """What the walks of one process share: trees that were read, and blobs that are known to be there."""
+    """State shared by the walks of one process: cached trees, and blobs that are known to exist."""
 
     def __init__(self, store: ObjectStore) -> None:
         self.store = store
@@ -136,7 +134,7 @@ class Walker:
                     self.trees.versions.trees.update(read_versions(file, names))
 
     def has(self, blob: bytes) -> bool:
-        """Whether an object is there. Asked for every blob of every commit: most answers are known."""
+        """Whether an object exists. Cached, because it is called for every blob of every commit."""
         if blob in self.present:
             return True
         if not self.store.has(blob):
@@ -145,14 +143,14 @@ class Walker:
         return True
 
     def check(self, files: list[tuple[bytes, bytes]]) -> None:
-        """Count as lost those of some (path, blob id) that are not there."""
+        """Record a loss for each (path, blob id) whose blob is missing."""
         for path, blob in files:
             if blob not in self.present and not self.has(blob):
                 self.trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace"))
 
 
 def introduce(walker: Walker, history: History, wanted: Container[bytes] | None = None) -> Introduced:
-    """What commits introduce; blobs that are not wanted may be left out. Each is checked for presence on the way."""
+    """The files that a run of commits introduces, each checked for presence. Unwanted blobs may be left out."""
     added = _by_shortcut(walker, history)
     if added is None:
         if history.many:
@@ -167,7 +165,7 @@ def introduce(walker: Walker, history: History, wanted: Container[bytes] | None 
 
 
 def _by_shortcut(walker: Walker, history: History) -> tuple[bytes, ...] | None:
-    """What each commit introduces; None unless there is a shortcut and all trees are as they should be."""
+    """The files of each commit from the C implementation; None if it is unavailable or meets an irregular tree."""
     store = walker.store
     try:
         found = None if store.shortcut is None else store.shortcut.introduce(history.commits, store.read)
@@ -189,7 +187,7 @@ def walk_commits(
     place_of: Callable[[bytes, bytes], Place],
     path_wanted: Callable[[bytes], bool] | None,
 ) -> WalkResult:
-    """Places in ascending order; those at a path that a rule wants, too."""
+    """The places of the wanted blobs in ascending order, and the places whose path a rule matches."""
     if isinstance(history, History):
         history = introduce(walker, history, wanted if path_wanted is None else None)
     places: dict[tuple[bytes, bytes], BlobPlace] = {}
@@ -234,10 +232,7 @@ class _Walk:
         return b"" if tree in parents else b"".join([blob + path + b"\0" for path, blob in self.hits(tree, parents)])
 
     def hits(self, tree: bytes, parents: Sequence[bytes]) -> list[tuple[bytes, bytes]]:
-        """(path, blob id) of what a commit introduces and somebody asks for, in Git's order: that of whole paths.
-
-        The same as `introduced` says of it.
-        """
+        """(path, blob id) of the wanted files that a commit introduces, sorted by path. Agrees with `introduced`."""
         known, seen = self._trees.versions.added, self._seen
         files: list[tuple[bytes, bytes]] = []
         name_bytes = len(tree)

@@ -1,1 +1,1 @@
-"""What each mode of a Git scan plans and opens: a history, a change, a push."""
+"""Planning and opening units for each mode of a Git scan: a history, a change, a push."""

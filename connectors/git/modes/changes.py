@@ -1,6 +1,6 @@
-"""The changes that a scan may be about: what the index adds to HEAD, and what commits since a revision bring.
+"""Scans of a change: the staged files, or the commits since a revision.
 
-What a change started from, and what it made of that: enough to tell a new secret from one that was there already.
+Each change also describes the state before it (`Before`), which tells new secrets from those that were already there.
 """
 
 from __future__ import annotations
@@ -32,17 +32,15 @@ if TYPE_CHECKING:
     from gossip.connectors.git.repository import Repository
 
 PAIRS_MAX = 1024
-"""Of a beginning and an end that are compared: between more, a move from one file to another is not recognised."""
+"""Most (start, end) pairs of trees that are compared. Beyond that, a secret moved between files may count as new."""
 REFS_ASKED_MAX = 1024
-"""Trees beside those that a change started from, in which its paths are looked up."""
+"""Most trees in which the paths of a change are looked up: its base trees first, then those of other refs."""
 
 
 def change_of_trees(
     trees: TreeReader, starts: Collection[bytes], ends: Collection[bytes], others: Iterable[bytes] = ()
 ) -> Before:
-    """Of commits: the trees that the first of them stand on, and those that the last ones have. `others`: what is known
-    beside that.
-    """
+    """The state before a range of commits, from its base trees, its final trees, and `others` that are known too."""
     came = [frozenset(introduced(trees, end, tuple(starts))) for end in ends]
     pairs = islice(product(starts, zip(ends, came, strict=True)), PAIRS_MAX)
     gone = {file for start, (end, new) in pairs for file in _unmoved(introduced(trees, start, (end,)), new)}
@@ -50,7 +48,7 @@ def change_of_trees(
 
 
 def change_of_index(trees: TreeReader, starts: Collection[bytes], files: Iterable[File]) -> Before:
-    """Of a commit in the making: the trees of its parents, and the files of the index."""
+    """The state before the next commit, from the trees of its parents and the files of the index."""
     held: set[File] = set().union(*(files_of(trees, start) for start in starts))
     staged = frozenset(files)
     new = staged - held
@@ -64,7 +62,7 @@ def _unmoved(gone: Iterable[File], came: Iterable[File]) -> Iterator[File]:
 
 
 def trees_of(store: ObjectStore, commits: Iterable[bytes]) -> list[bytes]:
-    """The trees of commits that are here, each once."""
+    """The distinct trees of the readable ones among `commits`."""
     found = (tree_of(store, name) for name in commits)
     return list(dict.fromkeys(tree for tree in found if tree is not None))
 
@@ -99,25 +97,25 @@ def blob_at(trees: TreeReader, tree: bytes, path: bytes) -> bytes | None:
 
 
 INDEX = ".git/index"
-"""Where a loss of the index is, whatever folder the worktree keeps it in."""
+"""The location reported for a loss of the index, wherever the worktree really keeps it."""
 
 _MERGED = ("MERGE_HEAD", "CHERRY_PICK_HEAD", "REBASE_HEAD")
-"""Where Git names them, as long as there is something to resolve (gitrevisions(7))."""
+"""Files that name the commits of an unfinished merge, cherry-pick or rebase (gitrevisions(7))."""
 
 BlobAt = tuple[bytes, bytes, bytes]
 """Blob id, path, commit id (empty: none)."""
 
 
 class StagedChange:
-    """What the index adds to the commits that the next one will have as parents."""
+    """The files that the index adds to the parents of the next commit."""
 
     def __init__(self, repository: Repository, store: ObjectStore) -> None:
         self._repository, self._store = repository, store
         self.losses: list[Loss] = []
-        """What could not be read, once `blobs` has ended."""
+        """The losses, complete once `blobs` is exhausted."""
 
     def blobs(self) -> Iterator[BlobAt]:
-        """The files that no parent has, at whatever path."""
+        """The staged files whose blob no parent has at any path."""
         trees, self.losses = TreeReader(self._store), []
         known: set[File] = set()
         try:
@@ -126,7 +124,7 @@ class StagedChange:
                 known.update(files_of(trees, tree))
         except PermanentError as err:
             self.losses.append(Loss("unreadable", "HEAD", f"{err}; all of the index was scanned"))
-        old = {blob for _, blob in known}  # of files that are only moved or copied
+        old = {blob for _, blob in known}  # to skip files that were only moved or copied
         try:
             for path, blob in self._repository.staged(known):
                 if blob not in old:
@@ -136,33 +134,33 @@ class StagedChange:
         self.losses.extend(trees.losses)
 
     def before(self) -> Before:
-        """What the change starts from."""
+        """The state before the change."""
         head = self._repository.head()
         parents = trees_of(self._store, [*([head] if head else []), *self._merged()])
         return change_of_index(TreeReader(self._store), parents, self._repository.staged(set()))
 
     def _merged(self) -> list[bytes]:
-        """The commits that are being merged into HEAD's branch, or made anew on top of it."""
+        """The commits that are being merged, cherry-picked or rebased onto HEAD."""
         folder = Path(self._repository.git.path)
         names = (name for file in _MERGED for name in small_text(folder / file).split())
         return [bytes.fromhex(name) for name in names if is_hex_id(name)]
 
 
 class CommittedChange:
-    """What commits bring that a revision does not lead to: those of HEAD, of chosen refs, or of all."""
+    """The files added by the commits since a revision, on HEAD, on selected refs, or on all refs."""
 
     def __init__(self, repository: Repository, store: ObjectStore, since: str, *, every_ref: bool) -> None:
-        """Raises MisuseError where `since` is no commit."""
+        """Raises MisuseError if `since` names no commit."""
         self._repository, self._store = repository, store
         self._since = repository.commit_id(since, store)
         self._every_ref = every_ref
         self.losses: list[Loss] = []
-        """What could not be read, once `blobs` has ended."""
+        """The losses, complete once `blobs` is exhausted."""
 
     def blobs(self) -> Iterator[BlobAt]:
         """Every new blob once, at its first place."""
         trees = TreeReader(self._store)
-        # A file that was only moved or copied since is not new: what the trees at the range's lower end hold is known.
+        # A file that was only moved or copied is not new, so the blobs of the base trees count as seen.
         seen = {blob for tree in self._starts() for _, blob in files_of(trees, tree)}
         for commit in planned_commits(self._store, self._graph):
             for path, blob in introduced(trees, commit.tree, commit.parents):
@@ -172,20 +170,20 @@ class CommittedChange:
         self.losses.extend((*self._repository.refs.losses, *self._graph.losses, *trees.losses))
 
     def before(self) -> Before:
-        """What the change starts from."""
+        """The state before the change."""
         ends = commits_at(self._store, (name for name, _ in self._tips))
         return change_of_trees(TreeReader(self._store), self._starts(), trees_of(self._store, ends))
 
     @property
     def cut_off(self) -> bool:
-        """Whether a shallow clone ends among these commits: what they changed is unknown then, and what came before."""
+        """Whether the range reaches the boundary of a shallow clone, so that its base is unknown."""
         return not self._repository.shallow().isdisjoint(self._graph.commits)
 
     @cached_property
     def _tips(self) -> list[tuple[bytes, str]]:
         if self._every_ref:
             return self._repository.tips()
-        detached = self._repository.refs.ids.get(os.fsencode(DETACHED))  # of a mirror
+        detached = self._repository.refs.ids.get(os.fsencode(DETACHED))  # set in a mirror
         try:
             head = detached or self._repository.head()
         except PermanentError as err:
@@ -198,5 +196,5 @@ class CommittedChange:
         return read_graph(self._store, self._tips, self._repository.shallow(), (self._since,) if self._tips else ())
 
     def _starts(self) -> list[bytes]:
-        """Trees of the revision, and of what the first commits beyond it stand on."""
+        """The base trees: those of the revision and of the parents just outside the range."""
         return trees_of(self._store, [self._since, *self._graph.outside()])

@@ -48,7 +48,7 @@ def open_pack(store: ObjectStore, unit: PackUnit, observer: Observer) -> Iterato
 
 
 def _from_elsewhere(store: ObjectStore, name: bytes, error: PermanentError) -> Opened:
-    """A blob that a pack cannot give, from whoever has it too; else the loss of it."""
+    """A blob that its pack cannot deliver, read from another copy in the store; else its loss."""
     try:
         kind, data = store.read(name)
     except PermanentError:
@@ -59,13 +59,13 @@ def _from_elsewhere(store: ObjectStore, name: bytes, error: PermanentError) -> O
 
 
 def open_object(store: ObjectStore, name: bytes, path: bytes | None, commit: bytes) -> Iterator[Opened]:
-    """A blob; nothing where the object is none. `path` and `commit` where they are known beforehand."""
+    """Yield the document of a blob, or nothing for other object types. Pass `path` and `commit` if known."""
     where = name.hex() if path is None else f"{display_path(path)} ({name.hex()})"
     try:
         kind, data = store.read(name)
     except MissingObjectError:
         if path is None and not store.has(name):
-            # It was there when it was planned; if anything leads to it, the walk misses it too.
+            # It existed when the unit was planned. If it is reachable, the walk reports it as missing too.
             yield Loss("vanished", name.hex(), "the repository was packed anew during the scan; scan again")
         else:
             yield Loss("missing-object", name.hex(), "" if path is None else display_path(path))
@@ -84,7 +84,7 @@ def place_of(store: ObjectStore, path: bytes, commit: bytes) -> Place:
     try:
         author, email, date = author_of(store.read(commit)[1])
     except PermanentError:
-        author = email = date = ""  # damaged since it was planned, where it was counted
+        author = email = date = ""  # damaged since planning, where commit losses are counted
     return Place(path, commit.hex(), author, email, date)
 
 

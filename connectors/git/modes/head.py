@@ -1,4 +1,4 @@
-"""Whether what was found in a repository is in its HEAD now."""
+"""Checks whether an occurrence is still present in a repository's HEAD."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
 
 class RepositoryHead:
-    """A `Head`: the tree of HEAD's commit, and for what was found in no blob the files of the checkout.
+    """A `Head` over the tree of HEAD, and over the checkout for occurrences that are not in a blob.
 
-    Raises PermanentError where HEAD cannot be known, or its commit is gone. No tree is read before it is asked for.
+    Raises PermanentError if HEAD cannot be resolved or its commit is missing. Trees are read on demand.
     """
 
     def __init__(self, repository: Repository, store: ObjectStore) -> None:
@@ -56,17 +56,16 @@ class RepositoryHead:
         return self._author[2]
 
     def holds(self, seen: Seen) -> bool | None:
-        """Whether HEAD has the blob, wherever: a renamed file is not gone. What only its path gave away is at it.
-        Of what was found in a file, whether the checkout has it.
+        """Whether HEAD has the blob at any path, so that a renamed file still counts.
+
+        A match of the path alone must still be at that path. An occurrence in a file is looked up in the checkout.
         """
         if not seen.object_id:
             return self._disk is not None and self._disk.holds(seen)
         return self.path_of(seen.object_id, seen.path, by_content=seen.end > seen.start) is not None
 
     def path_of(self, blob: str, path: str, *, by_content: bool = True) -> str | None:
-        """Where HEAD has a blob that was found at `path`; None where it has it not. What was found `by_content` may be
-        under another name; what only its path gave away is gone with that path.
-        """
+        """The path in HEAD of a blob that was found at `path`, or None. Only a match `by_content` follows a rename."""
         if not self._commit:
             return None
         if any(self._has(raw, blob) for raw in raw_paths(path)):
@@ -76,12 +75,12 @@ class RepositoryHead:
 
     @cached_property
     def _blobs(self) -> dict[bytes, bytes]:
-        """All blobs of HEAD, each with its first path. Read once something is no longer where it was."""
+        """The first path of every blob in HEAD. Read only when a blob is no longer at its old path."""
         files = sorted(files_of(self._trees, parse_commit(self._commit).tree), reverse=True)
         return {blob: path for path, blob in files}
 
     def _has(self, path: bytes, blob: str) -> bool:
-        """Whether the blob is at the path; True where a tree on the way cannot be read, which is a loss elsewhere."""
+        """Whether the blob is at the path. True if a tree on the way is unreadable; that loss is reported elsewhere."""
         *folders, name = path.split(b"/")
         tree = parse_commit(self._commit).tree
         for part in folders:

@@ -1,9 +1,7 @@
-"""The mode `history`: every blob once, and the files of the checkout that no commit holds.
+"""Planning a scan of a whole history: every blob once, and the files of the checkout that no commit holds.
 
-Packs are read family by family, and blobs are scanned before anybody knows where they lie. Only blobs with findings are
-placed, by walking the commits; a blob that no ref leads to is unreachable, and its findings say so.
-
-One plan of a repository: the units that it is cut into, counted, and what is lost on the way.
+Packs are read one delta family at a time, and blobs are scanned before their paths are known. Only blobs with findings
+are placed, by walking the commits. Findings in a blob that no ref leads to are marked unreachable.
 """
 
 from __future__ import annotations
@@ -34,14 +32,14 @@ if TYPE_CHECKING:
 
 OBJECTS_PER_UNIT = 256
 OBJECT_BYTES_GUESS = 16 * 1024
-"""For progress only: what an object is worth whose size is not known beforehand."""
+"""The assumed size of an object whose size is not known in advance. Used only for progress."""
 
 
 class Plan:
-    """Makes the units of one pass over a target, and its report in the end."""
+    """Builds and counts the units of one pass over a target, and collects its losses for the report."""
 
     def __init__(self, target: int, store: ObjectStore, workdir: bytes, *, remembered: bool) -> None:
-        """`remembered`: files are cut into units that stay the same from run to run."""
+        """If `incremental`, files are batched into units that stay the same from run to run."""
         self.losses: list[Loss] = []
         self._target = target
         self._store = store
@@ -50,7 +48,7 @@ class Plan:
         self._units = self._histories = self._bytes = 0
 
     def pack(self, number: int) -> Iterator[ScanUnit]:
-        """Units of the blobs of a pack that no earlier pack has. Those whose bases lie elsewhere go one by one."""
+        """Units for the blobs of a pack that no earlier pack has. Deltas with a base elsewhere are read by id."""
         file, earlier = self._store.packs.files[number], self._store.packs.files[:number]
         found = PackPlan([], [])
 
@@ -112,10 +110,10 @@ UNITS_BEFORE_HISTORY, UNITS_BETWEEN = 16, 2
 
 
 class WholeHistory:
-    """Plans a repository's history, all of it or what has come since an earlier scan."""
+    """Plans a repository's history: all of it, or the part added since an earlier scan."""
 
     def __init__(self, target: Target, repository: Repository, store: Callable[[], ObjectStore]) -> None:
-        """`store` is called only when objects are needed: a look at the refs opens no pack."""
+        """`store` is called only when objects are needed, so that checking the refs opens no pack."""
         self._target = target
         self._repository = repository
         self._store = store
@@ -123,14 +121,14 @@ class WholeHistory:
 
     @cached_property
     def checkout(self) -> Checkout:
-        """What the checkout and the index hold and no commit of HEAD."""
+        """The files of the checkout and the index that differ from HEAD."""
         if self._repository.workdir is None or not RefSelection.of(self._target).everything:
             return Checkout([], [])
         store = self._store()
         try:
             head = self._repository.head_files(store, TreeReader(store))
         except PermanentError:
-            head = set()  # a loss of the history already; more is scanned for it, not less
+            head = set()  # already counted as a loss; this only makes the scan cover more
         try:
             return self._repository.checkout(head, ignored=self._target.option("ignored") == "yes")
         except PermanentError as err:
@@ -139,19 +137,20 @@ class WholeHistory:
 
     @cached_property
     def reach(self) -> str:
-        """Digest of what decides which blobs have a place: tips, shallow commits, files of the index."""
+        """A digest of everything that decides which blobs are reachable: tips, shallow commits and staged files."""
         tips = sorted({name for name, _ in self._repository.tips()})
         parts = (tips, sorted(self._repository.shallow()), sorted(b"\0".join(x) for x in self.checkout.replaced))
         return blake3(b"\0\0\0".join(b"\0\0".join(part) for part in parts)).hexdigest()
 
     def units(self, plan: Plan, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit]:
-        """Content and the commits that place it, less what the covered tips lead to."""
+        """Yield the content units and history units, except for what is reachable from the `covered` tips."""
         yield from self._beyond(plan, frozenset(map(bytes.fromhex, covered))) if covered else self._all(plan)
         plan.losses += self._index_losses
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Whether a missing object is there now, or refs no longer lead to all that was covered: what is missing behind
-        a branch that was deleted or rewritten is nobody's business any more.
+        """Whether a `missing` object exists now, or a covered tip is no longer reachable.
+
+        In the second case, objects that were missing behind a deleted or rewritten branch no longer matter.
         """
         store, tips = self._store(), self._repository.tips()
         if any(store.has(bytes.fromhex(name)) for name in missing):
@@ -164,7 +163,7 @@ class WholeHistory:
 
     def _all(self, plan: Plan) -> Iterator[ScanUnit | HistoryUnit]:
         content, graph = self._content(plan), Graph()
-        # The commit graph takes a while: it is read bit by bit while every worker has something to do.
+        # Reading the commit graph is slow, so it is interleaved with content units that keep the workers busy.
         yield from islice(content, UNITS_BEFORE_HISTORY)
         for _ in reading(self._store(), self._repository.tips(), self._repository.shallow(), (), graph):
             yield from islice(content, UNITS_BETWEEN)
@@ -177,15 +176,15 @@ class WholeHistory:
         planned = len(store.packs.files)
         yield from chain.from_iterable(map(plan.pack, range(planned)))
         yield from plan.objects(name for name in store.loose() if store.packs.find(name) is None)
-        # What was loose at the first look may have been packed before the second.
+        # Loose objects may have been packed since the packs were listed.
         while store.packs.look_again():
             first, planned = planned, len(store.packs.files)
             yield from chain.from_iterable(map(plan.pack, range(first, planned)))
         yield from plan.files(self.checkout.paths)
 
     def _beyond(self, plan: Plan, covered: frozenset[bytes]) -> Iterator[ScanUnit | HistoryUnit]:
-        """Blobs that commits beyond the covered tips introduce, at whatever path: one may have come back where a rule
-        wants it. What the checkout holds is planned every time.
+        """Units for the blobs that commits beyond the covered tips introduce, and for the checkout, which is always
+        planned. Old blobs are included, since one may have reappeared at a path that a rule matches.
         """
         store = self._store()
         tips = [(name, where) for name, where in self._repository.tips() if name not in covered]
@@ -196,7 +195,7 @@ class WholeHistory:
             commits = planned_commits(store, graph)
             new = (blob for commit in commits for _, blob in introduced(trees, commit.tree, commit.parents, seen))
             wanted = chain(new, graph.blobs, (blob for _, blob in self.checkout.replaced))
-            # The walk meets what is missing again, and counts it.
+            # Missing blobs are dropped here; the walk counts them as losses.
             yield from plan.objects(filter(store.has, dict.fromkeys(wanted)))
             yield from self._commits(plan, graph)
         yield from plan.files(self.checkout.paths)

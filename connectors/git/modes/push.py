@@ -1,7 +1,7 @@
-"""What a push brings: the blobs of commits that no ref leads to yet, read from the quarantine that Git keeps them in.
+"""Scans of a push: the blobs of commits that no ref leads to yet, read from Git's quarantine folder.
 
-Unlike a scan `--since` a revision, this costs what is new, not what there is: commits are walked from both ends, and
-the tree below the new commits is read only if a blob is met that is not new to the repository.
+Unlike `--since`, the cost depends only on what is new. Commits are walked from both ends, and the base trees are read
+only if the push contains a blob that the repository already has.
 """
 
 from __future__ import annotations
@@ -28,10 +28,11 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Before, Opened
 
 TIPS, HIDDEN, OBJECTS_MAX, BYTES_MAX = "tips", "hidden", "objects_max", "bytes_max"
-"""Options of a target. `tips`: `id=ref`, with an id in hex or a ref, and spaces between. `hidden`: ids that are known
-already, or patterns of refs that are. The limits are numbers."""
+"""Target options. `tips` is a space-separated list of `id=ref`, where the id is hex or a ref. `hidden` lists ids or ref
+patterns that are already known. The two limits are numbers.
+"""
 OVER_LIMIT = "push-limit"
-"""The kind of loss of what a limit leaves out."""
+"""The loss kind for content that exceeds a limit."""
 
 _OBJECTS_PER_UNIT = 256
 _BYTES_GUESS = 16 * 1024
@@ -49,7 +50,7 @@ class PushedSource:
     connector = "gitlocal"
 
     def __init__(self, target: Target) -> None:
-        """Raises MisuseError where there is no repository, or options are no ids and numbers."""
+        """Raises MisuseError if there is no repository, or an option is malformed."""
         self._target = target
         around = Surroundings.of(target)
         self._apart = bool(around.objects)
@@ -70,7 +71,7 @@ class PushedSource:
         return self._repository.identity()
 
     def _tip(self, word: str) -> tuple[bytes, str]:
-        """(id, what names it) of a word of the option."""
+        """(id, ref) of one item of the `tips` option."""
         text, _, ref = word.partition("=")
         known = self._repository.refs.ids.get(text.encode("utf-8", "surrogateescape"))
         if known is None and not is_hex_id(text):
@@ -104,7 +105,7 @@ class PushedSource:
         return ScanUnit(self._target.index, "blobs", tuple(batch), _BYTES_GUESS * len(batch))
 
     def _hidden(self) -> list[bytes]:
-        """What is known: commits by id, and what refs of a pattern (a prefix that ends in `*`) lead to."""
+        """The ids that are already known: those listed, and those of refs that match a pattern (a prefix and `*`)."""
         found: list[bytes] = []
         for word in self._known:
             if is_hex_id(word):
@@ -121,8 +122,9 @@ class PushedSource:
         return read_frontier(self._store, self._tips, self._repository.shallow(), self._hidden())
 
     def before(self) -> Before:
-        """What the push started from: what its first commits stand on, and what its refs were; at the paths of what was
-        found, other refs are asked too.
+        """The state before the push: the parents of its first commits and the old values of its refs.
+
+        Paths with findings are also looked up in the other refs.
         """
         replaced = (name for name in map(bytes.fromhex, filter(is_hex_id, self._known)) if self._store.has(name))
         starts = self._graph.outside().union(commits_at(self._store, replaced))
@@ -143,7 +145,7 @@ class PushedSource:
                     continue
                 seen.add(blob)
                 if not (self._apart and self._store.new(blob)):
-                    # Moved, copied, or in a branch that was deleted: only what the new commits stand on tells.
+                    # The blob was moved or copied, or is from a deleted branch. Only the base trees can tell which.
                     old = self._below(graph) if old is None else old
                     if blob in old:
                         continue
@@ -155,7 +157,7 @@ class PushedSource:
         self._losses.extend((*graph.losses, *trees.taken()))
 
     def _below(self, graph: Graph) -> set[bytes]:
-        """The blobs of the commits that the new ones stand on. What is missing there hides nothing."""
+        """The blobs of the parents of the new commits. Missing objects there can only cause more to be scanned."""
         trees = TreeReader(self._store)
         found: set[bytes] = set()
         opened: set[bytes] = set()
@@ -166,9 +168,9 @@ class PushedSource:
         return found
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """The documents of a unit, until the limit of bytes; what is left out then is one loss a unit."""
+        """The documents of a unit, up to the byte limit. The rest of the unit becomes one loss."""
         assert isinstance(unit.payload, tuple)
-        if unit.kind == BEFORE:  # what was there before costs the push nothing
+        if unit.kind == BEFORE:  # earlier versions do not count towards the limit
             for blob, path, commit in unit.payload:
                 yield from open_object(self._store, blob, path, commit)
             return

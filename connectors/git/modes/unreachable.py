@@ -1,6 +1,4 @@
-"""Commits that no ref leads to: of deleted branches, amended or dropped. They are only looked for when a match needs a
-place and has none.
-"""
+"""Placing blobs in unreachable commits (deleted, amended or dropped), for matches that have no other place."""
 
 from __future__ import annotations
 
@@ -32,7 +30,7 @@ def places_beyond(walker: Walker, store: ObjectStore, reachable: Graph, wanted: 
 
 
 def commits_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
-    """Every sound commit of the store that is not among the reachable ones. What cannot be read is left out."""
+    """Every readable commit of the store that is not in `reachable`."""
     graph = Graph()
     for name in all_commits(store):
         if name in reachable or name in graph.commits:
@@ -45,7 +43,7 @@ def commits_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
 
 
 def all_commits(store: ObjectStore) -> Iterator[bytes]:
-    """Ids of the commits of all packs and of the loose ones; some more than once."""
+    """The ids of all packed and loose commits, possibly with duplicates."""
     for file in store.packs.files:
         yield from _packed(store, file)
     for name in store.loose():
@@ -54,7 +52,7 @@ def all_commits(store: ObjectStore) -> Iterator[bytes]:
 
 
 def _packed(store: ObjectStore, file: PackFile) -> Iterator[bytes]:
-    """By headers alone, where the chain of bases lies in front of the object, as it nearly always does."""
+    """The commit ids of a pack. Headers suffice if a delta's bases precede it, as they nearly always do."""
     offsets = file.index.offsets()
     kinds: dict[int, int] = {}
     for entry in sorted(range(len(offsets)), key=offsets.__getitem__):

@@ -1,4 +1,4 @@
-"""The C of the Git source: C implementations of what is done for every object of a repository."""
+"""C implementations of the Git source's per-object work."""
 
 from gossip.engine.native import c_implementation
 

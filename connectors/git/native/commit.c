@@ -1,4 +1,4 @@
-/* The head of a commit. C implementation: history/graph.py. */
+/* Parsing the header of a commit. The Python equivalent is in history/graph.py. */
 
 #include "git.h"
 
@@ -8,7 +8,7 @@ typedef struct {
     const uint8_t *at, *end;
 } Text;
 
-/* Takes the next line off a head. It is empty where the head ends. */
+/* Consumes and returns the next line. An empty line ends the header. */
 static Text next_line(Text *text) {
     const uint8_t *end = memchr(text->at, '\n', text->end - text->at);
     Text line = {text->at, end ? end : text->end};
@@ -16,7 +16,7 @@ static Text next_line(Text *text) {
     return line;
 }
 
-/* Takes a word off the beginning of a line, if it is there. */
+/* Consumes `word` if the line starts with it. */
 static bool skip(Text *line, const char *word) {
     size_t size = strlen(word);
     if ((size_t)(line->end - line->at) < size || memcmp(line->at, word, size)) return false;
@@ -38,7 +38,7 @@ static PyObject *id_after(const char *word, Text line) {
     return wrong ? NULL : PyBytes_FromStringAndSize((char *)name, size / 2);
 }
 
-/* Whether all of a text is a number of seconds, perhaps with a zone. */
+/* Whether the whole text is a number of seconds with an optional time zone. If so, sets `time`. */
 static bool is_time(Text text, long long *time) {
     bool negative = skip(&text, "-");
     long long seconds = 0;

@@ -1,4 +1,4 @@
-/* Deltas (https://git-scm.com/docs/pack-format#_deltified_representation). C implementations: packs/delta.py. */
+/* Deltas (https://git-scm.com/docs/pack-format#_deltified_representation). Python equivalents: packs/delta.py. */
 
 #include "git.h"
 
@@ -9,7 +9,7 @@ typedef struct {
     const uint8_t *at, *end;
 } Delta;
 
-/* One of the two sizes that a delta begins with. */
+/* Reads one of the two sizes at the start of a delta. */
 static bool read_size(Delta *delta, uint64_t *size) {
     *size = 0;
     for (int n = 0; n < SIZE_BYTES_MAX && delta->at < delta->end; n++) {
@@ -20,7 +20,7 @@ static bool read_size(Delta *delta, uint64_t *size) {
     return false;
 }
 
-/* What follows the first byte of an instruction to copy; false if it is cut short. */
+/* Reads the operands of a copy instruction; false if they are truncated. */
 static inline bool read_copy(Delta *delta, uint8_t op, uint64_t *source, uint64_t *length) {
     uint64_t fields = 0;
     for (int bit = 0; bit < 7; bit++) {
@@ -33,7 +33,7 @@ static inline bool read_copy(Delta *delta, uint8_t op, uint64_t *source, uint64_
     return true;
 }
 
-/* As in the C implementation, a last instruction that reaches too far is passed over. */
+/* Applies the instructions. As in the Python version, a final instruction that reaches too far is ignored. */
 static bool follow(Delta delta, const uint8_t *base, size_t base_size, uint8_t *out, size_t size) {
     size_t left = size;
     while (delta.at < delta.end) {
@@ -71,7 +71,7 @@ PyObject *patched(PyObject *self, PyObject *args) {
     return or_none(apply_delta(base, delta, most));
 }
 
-/* Writes three numbers for each copy, unless `out` is NULL; how many copies there are. */
+/* Returns the number of copies, and writes three numbers for each unless `out` is NULL. */
 static size_t list_copies(Delta delta, int64_t size, uint8_t *out) {
     size_t count = 0;
     uint64_t source, length;

@@ -1,4 +1,4 @@
-/* What the files of the module `_git` share. All that they read comes from repositories, and is believed nowhere. */
+/* Declarations shared by the files of the module `_git`. All input comes from repositories and is untrusted. */
 
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
@@ -11,7 +11,7 @@ enum { COMMIT = 1, TREE = 2, BLOB = 3, TAG = 4, OFS_DELTA = 6, REF_DELTA = 7 };
 #define BYTES(object) ((uint8_t *)PyBytes_AS_STRING(object))
 #define SIZE(object) ((size_t)PyBytes_GET_SIZE(object))
 
-/* Inside the module, NULL without an exception says "not as it should be". To Python that is None. */
+/* Inside the module, NULL without an exception means invalid or unusual input. Python receives None for it. */
 static inline PyObject *or_none(PyObject *result) { return result || PyErr_Occurred() ? result : Py_NewRef(Py_None); }
 
 static inline uint32_t big_endian(const uint8_t *at) {
@@ -46,7 +46,7 @@ typedef struct {
     uint64_t key;
     int kind;
     PyObject *data;
-    PyObject *starts; /* Of a tree that was parsed: where its entries begin, and its end, as uint32_t. */
+    PyObject *starts; /* For a parsed tree: the offsets of its entries and of its end, as uint32_t. */
 } Object;
 extern PyType_Spec shortcut_spec;
 size_t name_bytes_of(const Shortcut *self);

@@ -1,7 +1,7 @@
-/* zlib streams (RFC 1950, 1951) whose size is known. It takes exactly the streams that zlib takes.
+/* Inflates zlib streams (RFC 1950, 1951) of known size. It accepts exactly the streams that zlib accepts.
  *
- * Most entries of a pack have a few hundred bytes, and a library spends more on getting ready for one than on inflating
- * it. Here there is no state to allocate, no window, and tables are no larger than the longest code needs. */
+ * Most pack entries have a few hundred bytes, for which a library spends more time on set-up than on inflating. This
+ * code allocates no state, needs no window, and builds tables only as large as the longest code requires. */
 
 #include "git.h"
 
@@ -16,18 +16,18 @@
 
 typedef struct {
     const uint8_t *data;
-    size_t at, size; /* `at` goes on past the end, where all bits are 0. */
+    size_t at, size; /* `at` may run past the end, where all bits read as 0. */
     uint64_t bits;
     unsigned count;
 } Input;
 
 typedef struct {
-    uint16_t table[1 << TABLE_BITS_MAX]; /* By the next bits: symbol << 4 | length; 0 for a longer code, or none. */
+    uint16_t table[1 << TABLE_BITS_MAX]; /* Indexed by the next bits: symbol << 4 | length; 0 if not in the table. */
     unsigned mask;
     uint16_t counts[CODE_BITS_MAX + 1], sorted[LITERALS];
 } Code;
 
-/* Compilers make one load of this. */
+/* Compilers reduce this to a single load. */
 static inline uint64_t little_endian(const uint8_t *p) {
     return (uint64_t)p[0] | (uint64_t)p[1] << 8 | (uint64_t)p[2] << 16 | (uint64_t)p[3] << 24 | (uint64_t)p[4] << 32 |
            (uint64_t)p[5] << 40 | (uint64_t)p[6] << 48 | (uint64_t)p[7] << 56;
@@ -68,7 +68,7 @@ static inline unsigned reversed(unsigned code, unsigned length) {
     return ((code & 0xFF) << 8 | code >> 8) >> (16 - length);
 }
 
-/* False for lengths that make no code. One with gaps is only allowed with `lone`, and at most one symbol. */
+/* Builds a Huffman code; false if the lengths are invalid. `lone` allows an incomplete one of at most one symbol. */
 static bool build(Code *code, const uint8_t *lengths, unsigned symbols, bool lone) {
     uint16_t used[LITERALS], next[CODE_BITS_MAX + 1];
     unsigned total = 0, longest = 0;
@@ -86,7 +86,7 @@ static bool build(Code *code, const uint8_t *lengths, unsigned symbols, bool lon
     }
     if (left && !(lone && longest <= 1)) return false;
     for (unsigned n = 0; n < total; n++) code->sorted[next[lengths[used[n]]]++] = used[n];
-    /* The table of one more bit is twice that of the shorter codes, and the codes of this length. */
+    /* For each further bit, double the table so far and add the codes of that length. */
     unsigned bits = Py_MIN(longest, TABLE_BITS_MAX), word = 0;
     const uint16_t *symbol = code->sorted;
     code->table[0] = 0;
@@ -98,7 +98,7 @@ static bool build(Code *code, const uint8_t *lengths, unsigned symbols, bool lon
     return true;
 }
 
-/* What a table would hold for a code that is too long for it; a symbol past all others where there is no code. */
+/* The table entry for a code that is too long for the table; an out-of-range symbol if no code matches. */
 static unsigned long_code(const Code *code, uint64_t bits) {
     unsigned word = 0, first = 0, index = 0;
     for (unsigned length = 1; length <= CODE_BITS_MAX; length++, bits >>= 1) {
@@ -144,7 +144,7 @@ static inline bool read_codes(Input *in, Code *literals, Code *distances) {
            build(distances, lengths + first, second, true);
 }
 
-/* Those of literals, and of distances. The interpreter's lock keeps two threads from building them. */
+/* The fixed codes for literals and distances. The GIL prevents two threads from building them at once. */
 static const Code *fixed_codes(void) {
     static Code codes[2];
     if (!codes[1].mask) {
@@ -157,7 +157,7 @@ static const Code *fixed_codes(void) {
     return codes;
 }
 
-/* Where the output goes on after a block; NULL for damage. */
+/* Decodes one block. Returns the new end of the output, or NULL if the data is damaged. */
 static inline uint8_t *read_block(Input *in, const Code codes[2], uint8_t *begin, uint8_t *out, uint8_t *end) {
     static const uint16_t least_length[] = {3,  4,  5,  6,  7,  8,  9,  10, 11,  13,  15,  17,  19,  23, 27,
                                             31, 35, 43, 51, 59, 67, 83, 99, 115, 131, 163, 195, 227, 258};
@@ -172,7 +172,7 @@ static inline uint8_t *read_block(Input *in, const Code codes[2], uint8_t *begin
         while (symbol < END_OF_BLOCK) {
             if (out == end) return NULL;
             *out++ = symbol;
-            /* The bits that are left are enough, and the table need not wait for new ones. */
+            /* Enough bits remain, so decoding before the refill lets the two overlap. */
             symbol = decode(in, &codes[0]);
             refill(in);
         }
@@ -192,7 +192,7 @@ static inline uint8_t *read_block(Input *in, const Code codes[2], uint8_t *begin
     }
 }
 
-/* In 16 columns that do not wait for each other, which compilers turn into vector instructions. */
+/* Sums in 16 independent columns, which compilers turn into vector instructions. */
 static uint32_t adler32(const uint8_t *data, size_t size) {
     uint64_t low = 1, high = 0;
     while (size >= 16) {
@@ -236,7 +236,7 @@ static bool read_stream(Input in, uint8_t *begin, uint8_t *end) {
     return sum && out == end && big_endian(sum) == adler32(begin, end - begin);
 }
 
-/* The content of a stream that ends within the available bytes and makes exactly `size`. */
+/* The content of a stream, or NULL unless it ends within `available` bytes and inflates to exactly `size`. */
 PyObject *inflate_exactly(const uint8_t *stream, size_t available, uint64_t size) {
     if (size / RATIO_MAX > available) return NULL;
     PyObject *result = PyBytes_FromStringAndSize(NULL, size);

@@ -1,5 +1,5 @@
-/* The module `_git`. Each function has a C implementation of the same name in Python, which says what it does; so does
- * objects/shortcut.py of its one class. */
+/* The module `_git`. Each function is documented at its Python equivalent of the same name, and the class `Shortcut` in
+ * objects/store.py. */
 
 #include "git.h"
 

@@ -1,4 +1,4 @@
-/* Entries of packs (https://git-scm.com/docs/pack-format). C implementations: packs/{pack,layout,headers,plan}.py. */
+/* Pack entries (https://git-scm.com/docs/pack-format). Python equivalents: packs/{pack,layout,plan}.py. */
 
 #include "git.h"
 
@@ -7,7 +7,7 @@
 #define UNKNOWN 0
 #define RADIX_BITS 11
 
-/* False where there can be no header. A pack ends with a checksum of `name_bytes`. */
+/* Parses an entry header; false if it is invalid. A pack ends with a checksum of `name_bytes` bytes. */
 bool parse_entry(const Py_buffer *pack, size_t name_bytes, uint64_t offset, Entry *entry) {
     if ((size_t)pack->len < name_bytes) return false;
     const uint8_t *data = pack->buf;
@@ -22,7 +22,7 @@ bool parse_entry(const Py_buffer *pack, size_t name_bytes, uint64_t offset, Entr
         entry->size |= (uint64_t)(byte & 0x7F) << shift;
     }
     if (entry->kind == OFS_DELTA) {
-        uint64_t distance = UINT64_MAX; /* one more is 0 */
+        uint64_t distance = UINT64_MAX; /* so that `distance + 1` starts at 0 */
         do {
             if (at == end) return false;
             byte = data[at++];
@@ -54,14 +54,14 @@ PyObject *entry_data(PyObject *self, PyObject *args) {
     return or_none(result);
 }
 
-/* Whether a buffer is an array of so many numbers of a size. */
+/* Whether a buffer is an aligned array of `count` numbers of `size` bytes. Sets ValueError if not. */
 static bool holds(const Py_buffer *buffer, size_t count, size_t size) {
     if ((size_t)buffer->len == count * size && (!count || (uintptr_t)buffer->buf % size == 0)) return true;
     PyErr_SetString(PyExc_ValueError, "arrays that do not fit each other");
     return false;
 }
 
-/* A radix sort, which keeps equal offsets in their order. `spare` has room for as many numbers as `order`. */
+/* A stable radix sort by offset. `spare` has room for as many numbers as `order`. */
 static void sort_entries(const uint64_t *offsets, size_t count, uint32_t *order, uint32_t *spare) {
     uint64_t bits = 0, mask = (1 << RADIX_BITS) - 1;
     for (size_t n = 0; n < count; n++) order[n] = n, bits |= offsets[n];
@@ -88,7 +88,7 @@ PyObject *in_pack_order(PyObject *self, PyObject *args) {
     return or_none(NULL);
 }
 
-/* The first position before `place` with an offset, else `place`. Most bases lie just before their deltas. */
+/* The first position before `place` that has `offset`, else `place`. Most bases lie just before their deltas. */
 static size_t position(const uint64_t *at, size_t place, uint64_t offset) {
     size_t reach = 1, high = place;
     while (reach < place && at[place - reach] >= offset) reach *= 2;
@@ -127,8 +127,8 @@ PyObject *plain_headers(PyObject *self, PyObject *args) {
     return fit ? PyLong_FromSsize_t(place) : NULL;
 }
 
-/* Writes the families of blobs to `out`, unless that is NULL; how many members they have. `first` and `next` are the
- * first child of each entry, and the next child of its base. No circle has a root, so none is entered. */
+/* Returns the number of members of all blob families, and writes them to `out` unless it is NULL. `first` holds each
+ * entry's first child and `next` its next sibling. Cycles have no root, so they are never entered. */
 static size_t list_families(const uint8_t *kinds, const int32_t *bases, int32_t count, const int32_t *first,
                             const int32_t *next, int32_t *out) {
     size_t members = 0;

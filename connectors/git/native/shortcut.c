@@ -1,9 +1,9 @@
-/* The class `Shortcut`: objects of packs by their names, with a cache of delta bases. See objects/shortcut.py. */
+/* The class `Shortcut`: reads packed objects by id, with a cache of delta bases. See objects/store.py. */
 
 #include "git.h"
 
 #define SLOTS_MAX (1 << 15)
-#define CHAIN_MAX 4096 /* Git makes none that is longer; a circle is. */
+#define CHAIN_MAX 4096 /* Git writes no longer delta chain, so this also stops cycles. */
 #define SLACK_BYTES 1024
 #define FANOUT_AT 8
 #define NAMES_AT (FANOUT_AT + 1024)
@@ -18,7 +18,7 @@ struct Shortcut {
     PyObject_HEAD
     Pack *packs;
     size_t pack_count, name_bytes, object_bytes_max;
-    Object *slots; /* An object has one place, by its key. */
+    Object *slots; /* A direct-mapped cache: the key decides the slot. */
     size_t slot_count, held, held_max, hand;
     Entry *chain;
     size_t chain_max;
@@ -26,7 +26,7 @@ struct Shortcut {
 
 size_t name_bytes_of(const Shortcut *self) { return self->name_bytes; }
 
-/* The offset of an object in a pack: 0 if it is not there, past every pack if the index cannot tell. */
+/* The offset of an object in a pack: 0 if it is absent, UINT64_MAX if its index entry is invalid. */
 static uint64_t offset_in(const Pack *pack, const uint8_t *name, size_t name_bytes) {
     const uint8_t *index = pack->index.buf, *fanout = index + FANOUT_AT + 4 * name[0], *names = index + NAMES_AT;
     size_t low = name[0] ? big_endian(fanout - 4) : 0, high = big_endian(fanout);
@@ -89,14 +89,14 @@ static void remember(Shortcut *self, const Object *object) {
     *slot = shared(object);
 }
 
-/* No more is read than `Pack.inflate` reads at least. */
+/* Inflates an entry, reading no further than `Pack.inflate` would. */
 static PyObject *inflated(const Shortcut *self, const Pack *pack, const Entry *entry) {
     if (entry->size > self->object_bytes_max) return NULL;
     size_t available = Py_MIN(pack->pack.len - self->name_bytes - entry->data, entry->size + SLACK_BYTES);
     return inflate_exactly((uint8_t *)pack->pack.buf + entry->data, available, entry->size);
 }
 
-/* Goes down the bases to one that is held or stored whole, and applies the deltas on the way back. */
+/* Follows the bases to one that is cached or stored whole, then applies the deltas in reverse order. */
 static bool read_at(Shortcut *self, size_t number, uint64_t offset, Object *object) {
     const Pack *pack = &self->packs[number];
     size_t depth = 0;
@@ -118,7 +118,7 @@ static bool read_at(Shortcut *self, size_t number, uint64_t offset, Object *obje
         const uint8_t *name = (uint8_t *)pack->pack.buf + entry->data;
         offset = entry->kind == OFS_DELTA ? entry->base : offset_in(pack, name - self->name_bytes, self->name_bytes);
         if (!offset) return false;
-        entry->base = key; /* from here on: its own key */
+        entry->base = key; /* from here on, the field holds the entry's own cache key */
     }
     while (object->data && depth--) {
         PyObject *delta = inflated(self, pack, &self->chain[depth]);
@@ -139,7 +139,7 @@ static bool read_named(Shortcut *self, const uint8_t *name, Object *object) {
     return false;
 }
 
-/* A tree with the starts of its entries. `elsewhere` is asked for one that the packs do not give. */
+/* Reads a tree and the offsets of its entries. Calls `elsewhere` for a tree that the packs cannot supply. */
 bool read_tree(Shortcut *self, const uint8_t *name, PyObject *elsewhere, Object *tree) {
     *tree = (Object){0};
     bool packed = read_named(self, name, tree);
@@ -190,7 +190,7 @@ static bool add_pack(Shortcut *self, PyObject *files) {
     return false;
 }
 
-/* No more than the packs can fill: a scan may have thousands of small repositories open. */
+/* Allocates no more than the packs can fill, since a scan may have thousands of small repositories open. */
 static bool make_room(Shortcut *self) {
     uint64_t objects = 1;
     for (size_t n = 0; n < self->pack_count; n++) objects += self->packs[n].count;

@@ -1,14 +1,14 @@
-/* `Shortcut.introduce`: what commits add to their parents, as `_Walk` in history/walk.py tells it.
+/* `Shortcut.introduce`: the files that commits add to their parents. Equivalent to `_Walk` in history/walk.py.
  *
- * It takes only trees as Git writes them: sorted, each name once, with the usual modes. So two of them are compared by
- * going through both at once, and files come out in the order of their paths. At any other tree it gives up. */
+ * It handles only trees as Git writes them (sorted, unique names, usual modes) and gives up on any other. Two trees can
+ * therefore be compared in one parallel pass, and files come out in path order. */
 
 #include "git.h"
 
 #define DEPTH_MAX 128
 #define PATH_BYTES_MAX 4096
 #define PARENTS_MAX 64
-/* A few trees can name each other so that there are more paths than memory. No signal is seen while they are walked. */
+/* A few nested trees can describe more paths than fit in memory, and signals are not handled during the walk. */
 #define OPENED_MAX (1 << 20)
 #define ADDED_BYTES_MAX (1 << 27)
 
@@ -53,12 +53,12 @@ typedef struct {
     Shortcut *shortcut;
     size_t name_bytes;
     PyObject *elsewhere, *seen, *absent;
-    PyObject *added; /* A bytearray: of the commit. */
+    PyObject *added; /* A bytearray with the files of the current commit. */
     size_t added_bytes;
     uint8_t key[32 + PATH_BYTES_MAX]; /* An id and the path that is being walked. */
 } Walk;
 
-/* A tree, and the entry that is next. */
+/* A tree and the position of its next entry. */
 typedef struct {
     Object tree;
     const uint32_t *next;
@@ -68,7 +68,7 @@ static inline bool at_end(const Cursor *cursor) { return *cursor->next == SIZE(c
 static inline const uint8_t *entry_of(const Cursor *cursor) { return BYTES(cursor->tree.data) + *cursor->next; }
 static inline size_t size_of(const Cursor *cursor) { return cursor->next[1] - cursor->next[0]; }
 
-/* Moves on in a parent to an entry. Whether it has the same one; else, where its entry of that name ends, if any. */
+/* Advances `parent` to `entry`; true if it has an equal one. Else `end_of_other` ends one of that name, or is NULL. */
 static inline bool has_entry(Cursor *parent, const uint8_t *entry, size_t size, const uint8_t **end_of_other) {
     for (*end_of_other = NULL; !at_end(parent); parent->next++) {
         const uint8_t *theirs = entry_of(parent);
@@ -94,7 +94,7 @@ static bool add_file(Walk *walk, size_t size) {
     return noted;
 }
 
-/* 1 for a directory that is met at its path for the first time, 0 for another, -1 to give up. */
+/* 1 if a directory is seen at its path for the first time, 0 if it was seen before, -1 to give up. */
 static int is_unseen(Walk *walk, size_t size) {
     Py_ssize_t before = PySet_GET_SIZE(walk->seen);
     PyObject *key = PyBytes_FromStringAndSize((char *)walk->key, size);
@@ -105,7 +105,7 @@ static int is_unseen(Walk *walk, size_t size) {
 
 static bool walk_tree(Walk *walk, size_t prefix, int depth, const uint8_t **names, size_t count);
 
-/* `cursors` are a tree and its parents. `prefix`: where names begin in the key. */
+/* `cursors` holds a tree, then its parents. `prefix` is the offset in the key at which entry names go. */
 static bool walk_entries(Walk *walk, size_t prefix, int depth, Cursor *cursors, size_t count) {
     size_t name_bytes = walk->name_bytes;
     const uint8_t *names[1 + PARENTS_MAX];

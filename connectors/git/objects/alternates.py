@@ -16,7 +16,7 @@ ALTERNATES_DEPTH_MAX = 5
 
 
 def object_folders(own: Iterable[Path], losses: list[Loss]) -> list[Path]:
-    """Each folder once, whoever names it. One that is not there is a loss."""
+    """The folders in `own` and their alternates, each once. A missing alternate is added to `losses`."""
     seen: set[Path] = set()
     return [found for folder in own for found in _with_alternates(folder, 0, seen, losses)]
 
@@ -35,7 +35,7 @@ def _with_alternates(folder: Path, depth: int, seen: set[Path], losses: list[Los
         if not line or line.startswith(b"#"):
             continue
         other = folder / Path(os.fsdecode(unquoted(line)))
-        if not os.path.isdir(other):  # also for a name that none can have
+        if not os.path.isdir(other):  # unlike pathlib, also False for an invalid name
             losses.append(Loss("unreadable", str(other), "alternate object folder: no such folder"))
             continue
         if depth >= ALTERNATES_DEPTH_MAX and other.resolve() not in seen:

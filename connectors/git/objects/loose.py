@@ -42,9 +42,7 @@ def loose_path(folders: Sequence[Path], name: bytes) -> Path | None:
 
 
 def read_loose(path: Path) -> tuple[int, bytes]:
-    """(kind, content) of a loose object file. Raises MissingObjectError where there is none any more, PermanentError
-    where it is damaged or cannot be read.
-    """
+    """(kind, content) of a loose object. Raises MissingObjectError if the file is gone, else PermanentError."""
     try:
         inflater = zlib.decompressobj()
         raw = inflater.decompress(path.read_bytes(), OBJECT_BYTES_MAX)

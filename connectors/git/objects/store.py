@@ -1,17 +1,8 @@
-"""Random access to a repository's objects: packs, loose objects, and those of its alternates.
+"""Random access to a repository's objects: packed, loose, and those of its alternates.
 
-Packs are read by us, base by base with a cache, because trees and commits of neighbouring commits lie in the same delta
-chains. Nothing is written, and no lock is taken. Where an object is not found, packs that came later are looked for.
-
-The short way to packed objects, in C: for what is as it should be.
-
-It has no C implementation, for it answers nothing that the long way does not: where it has an answer, that is the one
-of `ObjectStore.read` or of the walk in Python. Of all that is damaged, unusual or elsewhere it says None, and the long
-way meets the reason.
-
-The packs of a repository, and which of them has an object.
-
-Git may pack anew at any time: packs stay readable once they are mapped, and those that came later can be looked for.
+Delta chains are resolved through a cache, because the trees and commits of neighbouring commits share chains. Nothing
+is written and no lock is taken, so Git may repack at any time: mapped packs stay readable, and new packs are looked for
+when an object is not found.
 """
 
 from __future__ import annotations
@@ -38,11 +29,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
 HELD_BYTES_MAX = 16 * 1024 * 1024
-"""Objects that are kept, as bases of deltas and as parents of the next commit's trees."""
+"""Size of the shortcut's cache of delta bases and recently read trees."""
 
 
 class Shortcut(Protocol):
-    """The objects of some packs."""
+    """A fast path in C to well-formed packed objects.
+
+    Its results equal those of `ObjectStore.read` and of the walk in Python. For anything damaged, unusual or stored
+    elsewhere it returns None, and the Python code then handles the case and reports any error.
+    """
 
     def read(self, name: bytes, /) -> tuple[int, bytes] | None:
         """(kind, content) of an object."""
@@ -53,14 +48,14 @@ class Shortcut(Protocol):
         elsewhere: Callable[[bytes], tuple[int, bytes]],
         /,
     ) -> tuple[tuple[bytes, ...], list[tuple[bytes, bytes]]] | None:
-        """`Introduced.added` of a run of commits, and (path, blob id) of the files in it that these packs lack.
+        """`Introduced.added` for a run of commits, and (path, blob id) of its files that these packs lack.
 
-        `elsewhere` reads the trees that they do not give; what it raises is passed on.
+        `elsewhere` reads the trees that the packs cannot supply. Its exceptions propagate.
         """
 
 
 def shortcut_to(files: Iterable[PackFile], name_bytes: int) -> Shortcut | None:
-    """To the first packs, as far as nothing has to be checked of them; None without the extension."""
+    """A shortcut over the leading packs that need no checks, or None without the C extension."""
     module = extension(GIT)
     if module is None:
         return None
@@ -74,25 +69,25 @@ def shortcut_to(files: Iterable[PackFile], name_bytes: int) -> Shortcut | None:
 
 
 _FINAL = ("pack-", "loose-")
-"""What Git calls its packs once they are whole, the second in `git maintenance`: without an index they are damaged."""
+"""Name prefixes of finished packs (`loose-` is from `git maintenance`). These are tried even without an index file."""
 _MOVE_SECONDS, _MOVE_LOOKS = 0.2, 10
 
 
 class Packs:
-    """The packs of some object folders, by number. A pack keeps its number; those that come later get the next ones."""
+    """The packs of some object folders, by number. Numbers are stable: packs that appear later are appended."""
 
     def __init__(self, folders: Sequence[Path], form: ObjectFormat, losses: list[Loss], *, verify: bool) -> None:
-        """What cannot be read is added to `losses`. `verify`: check all that is read."""
+        """Unreadable packs are added to `losses`. With `verify`, everything that is read is checked."""
         self._folders, self._form, self._losses, self._verify = folders, form, losses, verify
         self._stamps = self._pack_stamps()
         self._multi = {folder: multi for folder in self._folders if (multi := _multi_of(folder, form)) is not None}
         self.files = [pack for folder in self._folders for pack in self._usable(self._pack_paths(folder))]
-        # Where another pack has an object too, that one is asked.
+        # Suspect packs go last, so that other copies of an object are preferred.
         self.files.sort(key=lambda file: bool(file.doubt))
         self._tables = self._complete_tables()
         covered = {number for _, numbers in self._tables for number in numbers}
         self._others = [number for number in range(len(self.files)) if number not in covered]
-        """Packs whose objects no table has."""
+        """The packs that no multi-pack index covers."""
 
     def find(self, name: bytes) -> tuple[int, int] | None:
         """(pack number, offset) of a packed object."""
@@ -113,7 +108,7 @@ class Packs:
         return self.at(path) if found is None and self.look_again() else found
 
     def look_again(self) -> bool:
-        """Whether there were new packs, which are now known. Those that are gone stay: they are mapped."""
+        """Add any new packs, and return whether there were some. Deleted packs stay, since they are still mapped."""
         stamps = self._pack_stamps()
         if stamps == self._stamps:
             return False
@@ -128,11 +123,11 @@ class Packs:
     def prepare(self) -> None:
         """Read the headers of all packs, once for the processes that are forked later."""
         for file in self.files:
-            with suppress(PermanentError):  # a loss once it is planned
+            with suppress(PermanentError):  # reported as a loss when the pack is planned
                 file.headers  # noqa: B018
 
     def _complete_tables(self) -> list[tuple[MultiPackIndex, list[int]]]:
-        """Multi-pack indexes of which all packs are there and beyond doubt, with the packs' numbers."""
+        """The multi-pack indexes whose packs are all present and not suspect, each with its packs' numbers."""
         numbers = {(file.path.parent.parent, file.path.stem): n for n, file in enumerate(self.files) if not file.doubt}
         found = []
         for folder, multi in self._multi.items():
@@ -142,7 +137,7 @@ class Packs:
 
     def _pack_paths(self, folder: Path) -> list[Path]:
         names = names_in(folder / "pack", self._losses)
-        # Git reads what has an index, whatever its name (prepare_pack in its odb/source-packed.c).
+        # Git reads any pack that has an index, whatever its name (prepare_pack in its odb/source-packed.c).
         packs = (name for name in names if name.endswith(".pack"))
         there = set(names)
         return sorted(
@@ -156,8 +151,8 @@ class Packs:
                 doubt = file.doubt  # opened here, so that a damaged one is reported once
             except (PermanentError, OSError) as err:
                 if isinstance(err, FileNotFoundError):
-                    # To Git a pack without an index is none: a fetch that was ended leaves such. The walk tells whether
-                    # anything is missing.
+                    # Git ignores a pack without an index, which an interrupted fetch can leave behind. The walk will
+                    # show whether any object is missing.
                     if _is_moving(path):
                         yield from self._usable([path] if path.exists() else ())
                 else:
@@ -168,7 +163,7 @@ class Packs:
                 yield file
 
     def _pack_stamps(self) -> list[int]:
-        """The times of the pack folders, which change when a pack comes or goes."""
+        """The modification times of the pack folders, which change when a pack is added or removed."""
         found = []
         for folder in self._folders:
             try:
@@ -179,7 +174,7 @@ class Packs:
 
 
 def _multi_of(folder: Path, form: ObjectFormat) -> MultiPackIndex | None:
-    """The multi-pack index of an object folder; None without one that is sound: the packs have their own."""
+    """The multi-pack index of an object folder, or None if there is no valid one. Packs have their own indexes."""
     try:
         return MultiPackIndex(folder / "pack" / "multi-pack-index", form)
     except (PermanentError, OSError):
@@ -187,9 +182,7 @@ def _multi_of(folder: Path, form: ObjectFormat) -> MultiPackIndex | None:
 
 
 def _is_moving(pack: Path) -> bool:
-    """Whether a pack that lacks its index is gone or has it in a moment: Git removes the index first and writes it
-    last.
-    """
+    """Whether a pack without an index soon vanishes or gets one: Git removes the index first and writes it last."""
     for _ in range(_MOVE_LOOKS):
         if pack.with_suffix(".idx").exists() or not pack.exists():
             return True
@@ -199,9 +192,9 @@ def _is_moving(pack: Path) -> bool:
 
 CACHE_BYTES_MAX = 24 * 1024 * 1024
 READS_PER_RELEASE = 4096
-"""Objects read between two times that the pages of packs are let go of; each read may bring in 64 KiB."""
+"""Object reads between two releases of mapped pack pages. Each read may page in 64 KiB."""
 RETRIES_MAX = 64
-"""Other copies of damaged objects, bases included, that are tried for one object."""
+"""Most alternative copies of damaged objects, bases included, that are tried to read one object."""
 
 
 class ObjectStore:
@@ -210,9 +203,7 @@ class ObjectStore:
     def __init__(
         self, objects: Path, borrowed: Iterable[Path] = (), form: ObjectFormat = SHA1, *, verify: bool = False
     ) -> None:
-        """`objects` is the repository's object folder; `borrowed` are others that its objects may be in.
-        `verify`: check all that is read from packs.
-        """
+        """`objects` is the main object folder, and `borrowed` are further ones. `verify` checks all reads of packs."""
         self.form = form
         """The format of all ids."""
         self.losses: list[Loss] = []
@@ -255,7 +246,7 @@ class ObjectStore:
         return sorted(name for name in found if name.hex().startswith(text))
 
     def read(self, name: bytes) -> tuple[int, bytes]:
-        """(kind, content) of an object. Raises MissingObjectError, or PermanentError where no copy of it is sound."""
+        """(kind, content) of an object. Raises MissingObjectError, or PermanentError if every copy is damaged."""
         self._reads += 1
         if self._reads % READS_PER_RELEASE == 0:
             self.release_pages()
@@ -274,7 +265,7 @@ class ObjectStore:
                 return other
         path = loose_path(self.folders, name)
         if path is not None:
-            with suppress(MissingObjectError):  # packed between the two looks
+            with suppress(MissingObjectError):  # it was packed just now
                 return read_loose(path)
         if self.packs.look_again():
             return self.read(name)
@@ -283,12 +274,12 @@ class ObjectStore:
         raise MissingObjectError(f"object {name.hex()} is not in the repository")
 
     def release_pages(self) -> None:
-        """Let go of what was read of large packs."""
+        """Release the resident pages of large packs."""
         for file in self.packs.files:
             file.pack.release_pages()
 
     def _other_copy(self, name: bytes, damaged: int) -> tuple[int, bytes] | None:
-        """The object from another pack, or a loose one, if there is a sound one."""
+        """An intact copy of the object from another pack or a loose file, or None."""
         for number, file in enumerate(self.packs.files):
             if number == damaged or self._retries >= RETRIES_MAX:
                 continue
@@ -354,7 +345,7 @@ class ObjectStore:
         return kind, data
 
     def _read_base(self, name: bytes) -> tuple[int, bytes]:
-        """A base that another pack, or none, holds."""
+        """Read a delta base by id, wherever it is stored. Raises PermanentError on a cycle."""
         if name in self._resolving:
             raise PermanentError(f"object {name.hex()}: its bases form a circle")
         self._resolving.add(name)

@@ -1,4 +1,4 @@
-"""Deltas: what they make, and what they copy (https://git-scm.com/docs/pack-format#_deltified_representation)."""
+"""Applying deltas and listing their copies (https://git-scm.com/docs/pack-format#_deltified_representation)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 _COPY_BYTES_DEFAULT = 0x10000
 _SIZE_BYTES_MAX = 9
-"""Longer numbers are refused before they are read: adding up a million of their bytes takes for ever."""
+"""Longer size fields are rejected unread: decoding one of a million bytes would be extremely slow."""
 
 
 def sizes_of(delta: bytes) -> tuple[int, int] | None:
@@ -36,7 +36,7 @@ def sizes_of(delta: bytes) -> tuple[int, int] | None:
 
 @in_c
 def patched(base: bytes, delta: bytes, most: int) -> bytes | None:
-    """What a delta makes of its base; None if it does not fit, or makes more than `most` bytes."""
+    """The result of applying a delta; None if it does not fit `base` or would exceed `most` bytes."""
     sizes = sizes_of(delta)
     if sizes is None or sizes[0] > most:
         return None
@@ -48,20 +48,20 @@ def patched(base: bytes, delta: bytes, most: int) -> bytes | None:
 
 @cache
 def _dulwich() -> ModuleType:
-    """Loaded when it is needed: with the C implementation it never is."""
+    """Dulwich's delta module, imported on first use. The C implementation does not need it."""
     return import_module("dulwich._pack")
 
 
 @in_c
 def copied(delta: bytes, size: int) -> bytes:
-    """`copies_of`, as numbers of 64 bits in a row."""
+    """The result of `copies_of`, flattened into 64-bit integers."""
     return array("q", chain.from_iterable(copies_of(delta, size))).tobytes()
 
 
 def copies_of(delta: bytes, size: int) -> list[tuple[int, int, int]]:
-    """(start in the result, start in the base, size) of every copied range, in order.
+    """(start in the result, start in the base, size) of every copied range, in order. The gaps are insertions.
 
-    They end before one that is cut short, or lies past the `size` of the result. Everything between them is inserted.
+    The list stops before a copy that is truncated or reaches past the result's `size`.
     """
     sizes = sizes_of(delta)
     if sizes is None:

@@ -1,4 +1,4 @@
-"""The content of tree objects: where their entries begin, and which of them only one of two trees has."""
+"""Parsing tree objects, and finding the entries in which two trees differ."""
 
 from __future__ import annotations
 
@@ -22,9 +22,7 @@ _ENTRIES = {
 TREE_HEAD, OLD_TREE_HEAD = b"40000 ", b"040000 "  # some tools write the second form
 
 Added = dict[bytes, "list[bytes]"]
-"""Raw entries that a tree has and its parents have not, in no order; with a directory, the ids of those that the
-parents have of its name.
-"""
+"""The raw entries that a tree has and its parents lack. A directory maps to the ids of its namesakes in the parents."""
 Copy = tuple[int, int, int]
 """Start in the new content, start in the old one, size of a range that both have."""
 
@@ -38,10 +36,10 @@ def parse_entries(data: bytes, name_bytes: int = SHA1.size) -> list[bytes]:
 
 
 def paired(new: Iterable[bytes], olds: Iterable[Iterable[bytes]]) -> Added:
-    """Entries that a tree has and its parents have not. `olds`: of each parent, at least those that the tree lacks."""
+    """`new` as `Added`. `olds` holds, for each parent, at least the entries that the new tree lacks."""
     found: Added = {raw: [] for raw in new}
     heads: dict[bytes, list[bytes]] = {}
-    at = 0  # where ids begin, from the end
+    at = 0  # the negative index at which an entry's id begins
     for raw, ids in found.items():
         if is_directory(raw):
             name = raw[raw.index(b" ") + 1 : raw.index(b"\0") + 1]
@@ -61,10 +59,10 @@ def is_directory(raw: bytes) -> bool:
 
 
 class Tree:
-    """A tree object's content, and some of the places where its entries begin.
+    """The content of a tree object, and the entry boundaries that are known so far.
 
-    Most trees are compared with another version of themselves, whose known boundaries are theirs too, shifted after the
-    change: so hardly any tree is ever parsed from its first byte.
+    Most trees are compared with another version of themselves and inherit its boundaries, shifted after the change. Few
+    trees therefore have to be parsed from their first byte.
     """
 
     __slots__ = ("_entries", "data", "marks", "name_bytes")
@@ -83,14 +81,11 @@ class Tree:
         return self._entries
 
     def boundary(self, limit: int) -> int:
-        """The last boundary at or before `limit`, up to the first byte that cannot be parsed.
-
-        It is remembered: the same entries change again and again.
-        """
+        """The last boundary at or before `limit` and any unparsable byte. Cached: the same entries change often."""
         place = bisect_right(self.marks, limit)
         at = self.marks[place - 1]
         found = _ENTRIES[self.name_bytes].match(self.data, at, limit)
-        assert found is not None  # no entries match too
+        assert found is not None  # the pattern also matches zero entries
         if found.end() > at:
             at = found.end()
             self.marks.insert(place, at)
@@ -104,7 +99,7 @@ class Tree:
 
 
 def entry_at(tree: Tree, text: bytes) -> int:
-    """Where an entry of a tree begins with `text`, -1 if none does."""
+    """The offset of the entry that begins with `text`, or -1."""
     at = tree.data.find(text)
     while at >= 0:
         if tree.boundary(at) == at:
@@ -124,20 +119,20 @@ def subtree_of(tree: Tree, raw: bytes) -> list[bytes]:
 
 
 def without(added: Added, other: Tree) -> Added:
-    """What one more parent has not either."""
+    """`added`, less the entries that one more parent has."""
     return {raw: [*ids, *subtree_of(other, raw)] for raw, ids in added.items() if entry_at(other, raw) < 0}
 
 
 def differing(new: Tree, old: Tree, copies: Iterable[Copy]) -> tuple[list[bytes], list[bytes]]:
-    """Raw entries of two tree objects, less those that lie in ranges that both have; some may still be in both.
+    """The raw entries of two trees that lie outside their common ranges. Some may still be in both.
 
-    Exact, not a guess at where entries begin: what lies between two ranges is parsed from a known boundary on, until
-    both sides have reached a boundary at the same place of a range. Raises PermanentError.
+    Boundaries are exact: the gap between two ranges is parsed from a known boundary until both sides reach a boundary
+    at the same offset of a range. Raises PermanentError.
     """
     only_new: list[bytes] = []
     only_old: list[bytes] = []
-    at = was = 0  # boundaries in the new and the old content, up to which all is told
-    end = source = 0  # of the last range
+    at = was = 0  # boundaries in the new and old content up to which the comparison is done
+    end = source = 0  # the end of the last range in the new and old content
     fresh = len(new.marks) == 1
     for begin, first, length in (*copies, (len(new.data), len(old.data), 0)):
         again = max(source - first, 0)  # bytes that an earlier range has, or that lie before it
@@ -166,7 +161,7 @@ def differing(new: Tree, old: Tree, copies: Iterable[Copy]) -> tuple[list[bytes]
 
 
 def _parse(tree: Tree, at: int, end: int, entries: list[bytes]) -> int:
-    """Take the entries from a boundary on that end by `end`; where the last one does."""
+    """Append the entries between the boundary `at` and `end` to `entries`. Returns where the last one ends."""
     data = tree.data
     found = _ENTRY[tree.name_bytes].findall(data, at, end)
     size = sum(map(len, found))

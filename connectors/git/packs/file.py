@@ -1,4 +1,4 @@
-"""A pack with its index, and whether the two are to be believed."""
+"""A pack with its index, and the integrity checks for the two."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class PackFile:
     def __init__(
         self, path: Path, multi: MultiPackIndex | None = None, form: ObjectFormat = SHA1, *, verify: bool = False
     ) -> None:
-        """`multi` stands in for the pack's own index where that is gone. `verify`: check all that is read."""
+        """`multi` replaces the pack's own index if that is missing. `verify` checks everything that is read."""
         self.path = path
         self.form = form
         self._multi = multi
@@ -48,19 +48,19 @@ class PackFile:
 
     @cached_property
     def layout(self) -> Layout:
-        """Where its entries lie. Raises PermanentError."""
+        """The positions of the pack's entries. Raises PermanentError."""
         return Layout(self.index, self.pack.end)
 
     @cached_property
     def headers(self) -> Headers:
-        """What is said of its entries. Raises PermanentError."""
+        """The parsed headers of the pack's entries. Raises PermanentError."""
         return Headers(self.pack, self.index, self.layout)
 
     @cached_property
     def doubt(self) -> str:
-        """Why the index may be of another pack, or the pack not whole; empty where nothing speaks for it.
+        """The reason to suspect that the pack is truncated or the index belongs to another pack; empty if none.
 
-        What is read from such a pack must prove its name, or a secret would be reported in an object that has none.
+        Objects of a suspect pack are checked against their ids, or a secret could be reported in the wrong object.
         """
         ends = self.index.pack_checksum
         if ends is None or ends == self.pack.checksum:
@@ -73,30 +73,30 @@ class PackFile:
 
     @cached_property
     def checks(self) -> Checks | None:
-        """What has to be checked of each object that is read; None: nothing."""
+        """The checks to apply to each object that is read, or None if none are needed."""
         return Checks(self) if self.verify or self.doubt else None
 
     def problems(self) -> Iterator[str]:
-        """What is wrong with the files as a whole: all of them is read."""
+        """Yield a message for each of the two files whose checksum is wrong. Reads both in full."""
         if isinstance(self.index, PackIndex) and not self.index.is_sound():
             yield f"pack index {self.index.path.name}: its checksum does not fit its content"
         if not self.doubt and not self.pack.is_sound():
             yield f"pack {self.path.name}: its checksum does not fit its content"
 
     def end_of(self, offset: int) -> int:
-        """Where the entry after the one at `offset` begins."""
+        """The offset at which the entry at `offset` ends."""
         if offset >= self.pack.end:
             raise PermanentError(f"pack {self.path.name}: its index points past the end, to {offset}")
         return self.layout.end_of(offset)
 
     def entry_at(self, offset: int) -> int | None:
-        """The entry in the index of what begins at `offset`."""
+        """The index entry number of the object at `offset`, or None."""
         position = self.layout.position(offset)
         return None if position < 0 else self.layout.order[position]
 
 
 class Checks:
-    """Whether the objects of a pack are what its index says: by CRC where it has one, else by name."""
+    """Checks the objects of a pack against its index: by CRC if the index has them, else by object id."""
 
     def __init__(self, file: PackFile) -> None:
         self._file = file
@@ -113,18 +113,18 @@ class Checks:
 
     @property
     def by_name(self) -> bool:
-        """Whether contents have to prove their names."""
+        """Whether content must be hashed and compared with its id."""
         return self._doubted or self._file.index.crc(0) is None
 
     def content(self, name: bytes, kind: int, data: bytes) -> None:
-        """Raises PermanentError if an object is not the one of this name."""
+        """Raises PermanentError if the content does not hash to `name`."""
         if self.by_name:
             hashed = self._file.form.new(b"%s %d\0" % (_WORDS[kind], len(data)), usedforsecurity=False)
             hashed.update(data)
             self._compare(name, hashed.digest())
 
     def streamed(self, name: bytes, size: int, pieces: Iterator[bytes]) -> Iterator[bytes]:
-        """The pieces of a blob; after the last one PermanentError if they are not those of this name."""
+        """Yield the pieces of a blob, then raise PermanentError if they do not hash to `name`."""
         if not self.by_name:
             yield from pieces
             return

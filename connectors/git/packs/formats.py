@@ -1,7 +1,6 @@
-"""The two kinds of object ids that a repository may have: SHA-1, and SHA-256, which new ones have from Git 3.0 on.
+"""The two object id formats: SHA-1, and SHA-256, which new repositories use from Git 3.0 on.
 
-Most of what is read does not depend on it. An id says by its length which kind it is; only files that begin or end with
-one have to be told.
+An id shows its format by its length, so only readers of files that embed ids need to be given the format.
 """
 
 from __future__ import annotations
@@ -18,9 +17,9 @@ class ObjectFormat(NamedTuple):
     """One kind of object ids."""
 
     name: str
-    """As the setting `extensions.objectFormat` has it."""
+    """The value of the setting `extensions.objectFormat`."""
     number: int
-    """As a multi-pack index and a commit graph have it."""
+    """The hash version in multi-pack indexes and commit graphs."""
     size: int
     """Bytes of an id."""
     new: Callable[..., Any]
@@ -33,7 +32,7 @@ class ObjectFormat(NamedTuple):
 
     @property
     def empty_tree(self) -> bytes:
-        """The id of the tree without entries. Git knows it where it is not stored (its odb/source-inmemory.c)."""
+        """The id of the empty tree, which Git knows even if it is not stored (its odb/source-inmemory.c)."""
         return self.digest(b"tree 0\0")
 
 

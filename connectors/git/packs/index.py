@@ -1,10 +1,8 @@
-"""Pack indexes, versions 1 and 2 (https://git-scm.com/docs/pack-format), read through a memory map.
+"""Memory-mapped pack indexes (versions 1 and 2) and multi-pack indexes (https://git-scm.com/docs/gitformat-pack).
 
-The multi-pack index: one table of names for many packs (https://git-scm.com/docs/gitformat-pack).
-
-It is a cache of what the packs' own indexes say, with each object in one pack of those that have it. Its checksum is
-verified, so what it says is what Git wrote; one that is damaged, of another kind, or older than the packs is as good as
-none. For a pack whose own index is gone it stands in.
+A multi-pack index caches the packs' own indexes in one table, and lists each object in just one pack. Its checksum is
+verified, and it is ignored if it is damaged, of an unknown kind or out of date. It also replaces the index of a pack
+that has lost its own.
 """
 
 from __future__ import annotations
@@ -26,11 +24,11 @@ if TYPE_CHECKING:
 
 _MAGIC_V2 = b"\xfftOc"
 LARGE = 0x8000_0000
-"""Marks an offset that does not fit: the rest is its place in a table of 64-bit ones."""
+"""Flags an offset that does not fit in 31 bits. The other bits are then an index into the table of 64-bit offsets."""
 NOWHERE = (1 << 63) - 1
-"""The offset of an entry whose place in that table lies outside of it: past every pack, so only this object is lost."""
+"""The offset for an invalid index into that table. It lies past every pack, so only that one object is lost."""
 _NEAR = 24
-"""Entries around the likely place of a name, about the deviation of a bucket of a few thousand."""
+"""Entries searched on each side of a name's estimated position: about the deviation in a bucket of a few thousand."""
 
 
 class Index(Protocol):
@@ -53,13 +51,13 @@ class Index(Protocol):
         """The entry of an object id, None if it is not here. Raises PermanentError."""
 
     def offset(self, entry: int) -> int:
-        """Pack offset of one entry; NOWHERE if it cannot be told. Raises PermanentError."""
+        """Pack offset of one entry; NOWHERE if it is invalid. Raises PermanentError."""
 
     def offsets(self) -> array[int]:
         """Pack offsets of all entries, in name order. Raises PermanentError."""
 
     def crc(self, entry: int) -> int | None:
-        """CRC-32 of what the pack holds of an entry, its header included; None if it is not known."""
+        """CRC-32 of an entry's stored bytes, header included; None if it is not known."""
 
     def close(self) -> None:
         """Release what is mapped."""
@@ -69,7 +67,7 @@ class PackIndex:
     """Object names and pack offsets of one pack. Entries are numbered in name order."""
 
     def __init__(self, path: Path, form: ObjectFormat = SHA1) -> None:
-        """Raises PermanentError for a file that is not a sound index, OSError if it cannot be read."""
+        """Raises PermanentError if the file is not a valid index, OSError if it cannot be read."""
         self.path = path
         self._form = form
         self._name_bytes = name_bytes = form.size
@@ -119,7 +117,7 @@ class PackIndex:
             return array("Q", (int.from_bytes(raw[i : i + 4], "big") for i in range(0, len(raw), self._stride)))
         start = self._names_at + self.count * (self._name_bytes + 4)
         raw, wide = self._map[start : start + 4 * self.count], bytearray(8 * self.count)
-        memoryview(wide).cast("I")[1::2] = memoryview(raw).cast("I")  # with no step of Python for each
+        memoryview(wide).cast("I")[1::2] = memoryview(raw).cast("I")  # avoids a loop in Python
         offsets = big_endian("Q", wide)
         if not raw[::4].isascii():  # some are marked as LARGE
             for entry, value in enumerate(offsets):
@@ -142,12 +140,12 @@ class PackIndex:
         return self._map[-2 * self._name_bytes : -self._name_bytes]
 
     def is_sound(self) -> bool:
-        """Whether its own checksum fits its content: all of it is read."""
+        """Whether the index's own checksum is correct. Reads the whole file."""
         with memoryview(self._map) as view, view[: -self._name_bytes] as body:
             return self._form.digest(body) == self._map[-self._name_bytes :]
 
     def crc(self, entry: int) -> int | None:
-        """CRC-32 of what the pack holds of an entry, its header included; version 1 has none."""
+        """CRC-32 of an entry's stored bytes, header included; None for version 1."""
         if not self._v2:
             return None
         start = self._names_at + self._name_bytes * self.count + 4 * entry
@@ -166,9 +164,9 @@ class PackIndex:
 
 
 def find_name(data: mmap.mmap, starts: list[int], base: int, stride: int, name: bytes) -> int | None:
-    """The place of a name in a sorted table of `stride` bytes a row that begins at `base`. `starts`: the fan-out."""
+    """The row of `name` in a sorted table at `base` with rows of `stride` bytes, or None. `starts` is the fan-out."""
     low, high, size = starts[name[0]], starts[name[0] + 1], len(name)
-    # Names are evenly spread: their second to fourth byte say about where in the bucket one must be.
+    # Ids are evenly distributed, so their second to fourth bytes predict the position in the bucket.
     if high - low > 4 * _NEAR:
         guess = low + ((high - low) * int.from_bytes(name[1:4], "big") >> 24)
         at = data.find(name, base + max(low, guess - _NEAR) * stride, base + min(high, guess + _NEAR) * stride)
@@ -188,7 +186,7 @@ def find_name(data: mmap.mmap, starts: list[int], base: int, stride: int, name: 
 
 
 def big_endian(code: str, raw: bytes | bytearray) -> array[int]:
-    """Numbers as files hold them. Raises ValueError for a part of one."""
+    """An array of the big-endian numbers in `raw`. Raises ValueError if the last one is incomplete."""
     values: array[int] = array(code)
     values.frombytes(raw)
     if sys.byteorder == "little":
@@ -199,7 +197,7 @@ def big_endian(code: str, raw: bytes | bytearray) -> array[int]:
 _HEADER = struct.Struct(">4sBBBBI")
 _CHUNK = struct.Struct(">4sQ")
 _SIGNATURE, _VERSIONS = b"MIDX", (1, 2)
-"""The names of packs are sorted in the first, and in any order in the second."""
+"""Pack names are sorted in version 1, and in any order in version 2."""
 _FANOUT_BYTES = 1024
 _PLACE_BYTES = 8
 
@@ -208,7 +206,7 @@ class MultiPackIndex:
     """Objects of many packs, in name order."""
 
     def __init__(self, path: Path, form: ObjectFormat = SHA1) -> None:
-        """Raises PermanentError for a file that is not a sound index, OSError if it cannot be read."""
+        """Raises PermanentError if the file is not a valid index, OSError if it cannot be read."""
         self.path = path
         self._name_bytes = name_bytes = form.size
         with path.open("rb") as file:
@@ -279,7 +277,7 @@ class MultiPackIndex:
 
     @cached_property
     def entries_of(self) -> list[array[int]]:
-        """By pack: its entries, ascending."""
+        """The entry numbers of each pack, in ascending order."""
         found: list[array[int]] = [array("I") for _ in self.packs]
         for entry in range(self.count):
             pack, _ = self.place(entry)
@@ -294,7 +292,7 @@ class MultiPackIndex:
 
 
 class PartIndex:
-    """The objects of one pack of a multi-pack index: an `Index`, without those that it has in another pack."""
+    """An `Index` of one pack, taken from a multi-pack index. It lacks objects that are listed under another pack."""
 
     pack_checksum = None
 
@@ -331,7 +329,7 @@ class PartIndex:
         return self._multi.place(self._entries[entry])[1]
 
     def crc(self, entry: int) -> int | None:
-        """There are none."""
+        """None: a multi-pack index has no CRCs."""
         return None
 
     def close(self) -> None:

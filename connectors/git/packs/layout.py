@@ -1,7 +1,4 @@
-"""Where the entries of a pack lie, in flat arrays: a pack may have millions, and every process looks at them.
-
-What the headers of a pack's entries say, in flat arrays: read once, for whoever plans or reads its objects.
-"""
+"""The offsets and headers of a pack's entries. Flat arrays, since there may be millions, read once and shared."""
 
 from __future__ import annotations
 
@@ -22,7 +19,7 @@ if TYPE_CHECKING:
 
 @in_c
 def in_pack_order(offsets: array[int], order: array[int], at: array[int]) -> None:
-    """Fill `order` with the numbers of the offsets, the lowest first, and all of `at` but its last with these."""
+    """Fill `order` with the indexes that sort `offsets`, and `at`, except its last item, with the sorted offsets."""
     order[:] = array("I", sorted(range(len(offsets)), key=offsets.__getitem__))
     at[:-1] = array("Q", map(offsets.__getitem__, order))
 
@@ -33,12 +30,12 @@ class Layout:
     __slots__ = ("at", "order")
 
     def __init__(self, index: Index, end: int) -> None:
-        """`end` is where the last entry ends. Raises PermanentError for an index without sound offsets."""
+        """`end` is where the last entry ends. Raises PermanentError if the index has invalid offsets."""
         offsets = index.offsets()
         self.order: array[int] = array("I", [0]) * len(offsets)
         """Entry number in the index, by position."""
         self.at: array[int] = array("Q", [end]) * (len(offsets) + 1)
-        """Offset in the pack, by position; and the end, which also stands for all that is said to lie past it."""
+        """Offset in the pack by position, followed by `end`. Offsets past the end are clamped to it."""
         in_pack_order(offsets, self.order, self.at)
         inside = bisect_left(self.at, end, 0, len(offsets))
         self.at[inside:] = array("Q", [end]) * (len(self.at) - inside)
@@ -49,14 +46,14 @@ class Layout:
         return found if found < len(self.order) and self.at[found] == offset else -1
 
     def end_of(self, offset: int) -> int:
-        """Where the entry after the one at `offset` begins: an offset before the end."""
+        """The offset at which the entry at `offset` ends. `offset` must lie before the end of the pack."""
         return self.at[bisect_right(self.at, offset, 0, len(self.at) - 1)]
 
 
 NONE, FOREIGN = -1, -2
-"""In the place of a base: it is stored whole; its base is not in this pack."""
+"""Special values for a base: the object is stored whole, or its base is not in this pack."""
 UNKNOWN = 0
-"""The kind of what is damaged, or made of something that lies behind it or elsewhere."""
+"""The kind of an entry that is damaged, or whose base comes later or lies elsewhere."""
 SIZE_MAX = 0xFFFF_FFFF
 
 Columns = tuple[bytearray, bytearray, "array[int]", "array[int]"]
@@ -65,8 +62,9 @@ Columns = tuple[bytearray, bytearray, "array[int]", "array[int]"]
 
 @in_c
 def plain_headers(data: mmap.mmap | bytes, name_bytes: int, at: array[int], first: int, columns: Columns) -> int:
-    """Fill the columns from a position on, with whole objects and deltas by distance whose bases are of a known kind.
-    Returns the position of the first other entry, or the number of all.
+    """Fill the columns from position `first` on, for whole objects and offset deltas whose base has a known kind.
+
+    Returns the position of the first other entry, or the number of entries.
     """
     kinds, skips, sizes, bases = columns
     for place in range(first, len(kinds)):
@@ -85,7 +83,7 @@ def plain_headers(data: mmap.mmap | bytes, name_bytes: int, at: array[int], firs
 
 
 class Headers:
-    """By position in the pack. Kinds pass from base to delta, so nothing has to be inflated to know them."""
+    """The entry headers of a pack, by position. A delta inherits its base's kind, so nothing has to be inflated."""
 
     __slots__ = ("bases", "damaged", "kinds", "layout", "sizes", "skips", "sound")
 
@@ -94,15 +92,15 @@ class Headers:
         count = len(layout.order)
         self.kinds = bytearray(count)
         self.skips = bytearray(count)
-        """How long a header is: the compressed data begins behind it."""
+        """The length of each header, after which the compressed data begins."""
         self.sizes: array[int] = array("I", [0]) * count
-        """Inflated bytes: the object's, or its delta's; SIZE_MAX stands for more, too."""
+        """The inflated size of the object or delta, capped at SIZE_MAX."""
         self.bases: array[int] = array("i", [NONE]) * count
         self.damaged: list[tuple[int, str]] = []
         """(offset, reason) of headers that cannot be read."""
         self.sound = True
-        """Whether every delta leads to an object of this pack. A base by distance lies before its delta, so only bases
-        by name, a distance of nothing or to no entry, and damaged headers can prevent that; most packs have none.
+        """Whether every delta is known to lead to a whole object in this pack, as in most packs. Only ref deltas,
+        invalid offsets and damaged headers can make it False, since an offset delta follows its base.
         """
         columns, place = (self.kinds, self.skips, self.sizes, self.bases), 0
         while (place := plain_headers(pack.map, pack.form.size, layout.at, place, columns)) < count:
@@ -114,7 +112,7 @@ class Headers:
             place += 1
 
     def _read_delta(self, pack: Pack, index: Index, place: int) -> None:
-        """One whose base is given by name, or is not as it should be. Raises PermanentError."""
+        """Record a ref delta, or an offset delta with an irregular base. Raises PermanentError."""
         kind, size, data, base = pack.entry(self.layout.at[place])
         parent = self.layout.position(base) if kind == OFS_DELTA else self._named(pack, index, data)
         self.kinds[place] = self.kinds[parent] if 0 <= parent < place else UNKNOWN
@@ -123,6 +121,6 @@ class Headers:
         self.sizes[place] = min(size, SIZE_MAX)
 
     def _named(self, pack: Pack, index: Index, data: int) -> int:
-        """The position of a base by name, whose id ends at `data`."""
+        """The position of a ref delta's base, whose id ends at offset `data`."""
         entry = index.find(pack.base_name(data))
         return FOREIGN if entry is None else self.layout.position(index.offset(entry))

@@ -27,21 +27,21 @@ COMMIT, TREE, BLOB, TAG, OFS_DELTA, REF_DELTA = 1, 2, 3, 4, 6, 7
 _KINDS = frozenset((COMMIT, TREE, BLOB, TAG))
 _HEADER_BYTES = 12
 _DONTNEED: int | None = getattr(mmap, "MADV_DONTNEED", None) if sys.platform == "linux" else None
-"""Elsewhere it may mean something else."""
+"""Used only on Linux, since its meaning differs elsewhere."""
 _PAGES_KEPT_BYTES = 64 << 20
-"""A pack of this size is never let go of: it costs less memory than finding its pages again costs time."""
+"""Packs up to this size keep their pages: the memory saved would not be worth faulting them in again."""
 _SIZE_MAX = (1 << 63) - 1
 _SHIFT_MAX = 63
-"""Longer numbers are refused before they are read: adding up a million of their bytes takes for ever."""
+"""Longer size fields are rejected unread: decoding one of a million bytes would be extremely slow."""
 OBJECT_BYTES_MAX = 1 << 30
-"""Objects and deltas that are held whole. Larger blobs are only read where they can be streamed."""
+"""Size limit for objects and deltas held in memory. Larger blobs are read only if they can be streamed."""
 STREAM_CHUNK_BYTES = 1 << 20
 _AT_ONCE_BYTES = 1 << 14
-"""Compressed data up to this size is inflated in one call: at worst it makes a thousand times as much."""
+"""Compressed data up to this size is inflated in one call. At worst it expands a thousandfold."""
 _SMALL_BYTES = 1 << 11
-"""Of an entry as it is stored. Larger ones are worth the tables that the faster library builds for each."""
+"""Stored entries up to this size go to `entry_data`. For larger ones, ISA-L's set-up cost pays off."""
 _SLACK_BYTES = 1 << 10
-"""By how much compressed data may be longer than its content."""
+"""Bytes by which compressed data may be longer than its content."""
 
 
 class TooLargeError(PermanentError):
@@ -49,7 +49,7 @@ class TooLargeError(PermanentError):
 
 
 def loss_kind(err: PermanentError) -> str:
-    """What a loss is called whose cause is this error of reading an object."""
+    """The loss kind for an error raised while reading an object."""
     return "too-large" if isinstance(err, TooLargeError) else "damaged-object"
 
 
@@ -66,7 +66,7 @@ class Entry(NamedTuple):
 
 
 def header_at(data: mmap.mmap | bytes, name_bytes: int, offset: int) -> tuple[int, int, int, int]:
-    """What an Entry holds, of the bytes of a pack. Raises PermanentError where there can be none."""
+    """The fields of the `Entry` at `offset`. Raises PermanentError if the header is invalid."""
     try:
         byte = data[offset]
         at = offset + 1
@@ -104,7 +104,7 @@ def header_at(data: mmap.mmap | bytes, name_bytes: int, offset: int) -> tuple[in
 @in_c
 def entry_data(data: mmap.mmap | bytes, name_bytes: int, offset: int, end: int, most: int) -> bytes | None:
     """The inflated data of the entry from `offset` to `end`; None if it is damaged, or has more than `most` bytes."""
-    inflater = strict_zlib.decompressobj()  # the other one takes some streams that the format forbids
+    inflater = strict_zlib.decompressobj()  # ISA-L accepts some streams that the format forbids
     try:
         _, size, start, _ = header_at(data, name_bytes, offset)
         if size > most:
@@ -119,7 +119,7 @@ class Pack:
     """One pack file, mapped. Not thread-safe to close while in use."""
 
     def __init__(self, path: Path, form: ObjectFormat = SHA1) -> None:
-        """Raises PermanentError for what is not a pack, OSError if it cannot be read."""
+        """Raises PermanentError if the file is not a pack, OSError if it cannot be read."""
         self.path = path
         self.form = form
         with path.open("rb") as file:
@@ -133,11 +133,11 @@ class Pack:
             raise PermanentError(f"pack {path.name}: not a pack of version 2 or 3")
         self.end = len(self.map) - form.size
         self.count = int.from_bytes(self.map[8:12], "big")
-        """How many objects its head announces."""
+        """The number of objects according to the pack's header."""
         self._view = memoryview(self.map)
 
     def entry(self, offset: int) -> Entry:
-        """The header at an offset. Raises PermanentError where there can be none."""
+        """The header at an offset. Raises PermanentError if it is invalid."""
         try:
             return Entry(*header_at(self.map, self.form.size, offset))
         except PermanentError as err:
@@ -149,7 +149,7 @@ class Pack:
         return self.map[self.end :]
 
     def is_sound(self) -> bool:
-        """Whether that is the checksum of its content: all of it is read."""
+        """Whether the pack's checksum is correct. Reads the whole file."""
         hashed = self.form.new(usedforsecurity=False)
         for start in range(0, self.end, STREAM_CHUNK_BYTES):
             hashed.update(self._view[start : min(start + STREAM_CHUNK_BYTES, self.end)])
@@ -161,11 +161,11 @@ class Pack:
         return self._view[offset:end]
 
     def base_name(self, data: int) -> bytes:
-        """The id of the base of a REF_DELTA whose compressed data begins there."""
+        """The id of the base of the REF_DELTA whose compressed data begins at `data`."""
         return self.map[data - self.form.size : data]
 
     def data_at(self, offset: int, end: int) -> bytes:
-        """As `inflate`, of the entry at an offset."""
+        """The inflated data of the entry at `offset`; see `inflate`."""
         if end - offset <= _SMALL_BYTES:
             data = entry_data(self.map, self.form.size, offset, end, OBJECT_BYTES_MAX)
             if data is not None:
@@ -173,27 +173,27 @@ class Pack:
         return self.inflate(self.entry(offset), end)
 
     def inflate(self, entry: Entry, end: int) -> bytes:
-        """The entry's data; `end` is where the next entry begins. Raises PermanentError if it is damaged or too large.
+        """The inflated data of an entry that ends at `end`. Raises PermanentError if it is damaged or too large.
 
-        No more is inflated than the header announces, and one byte that shows that there is more.
+        At most one byte more than the announced size is inflated, to detect a wrong size.
         """
         return self.inflate_at(entry.data, end, entry.size)
 
     def inflate_at(self, start: int, end: int, size: int) -> bytes:
-        """The same, for data that begins at `start`."""
+        """Like `inflate`, for compressed data that begins at `start`."""
         if end - start <= _AT_ONCE_BYTES and size <= OBJECT_BYTES_MAX:
             try:
                 data: bytes = zlib.decompress(self._view[start:end])
                 if len(data) == size:
                     return data
             except _InflateError:
-                pass  # what follows says why
+                pass  # the slower path below reports the reason
         self._check_size(size, f" at {start}")
         inflater: Any = zlib.decompressobj()
         try:
             data = inflater.decompress(self._view[start:end], size + 1)
             if not inflater.eof and len(data) <= size:
-                # An index can name an entry inside of this one. Git reads on, so a secret there is one.
+                # An index can list another entry inside this one. Git reads on, so we must too or miss a secret.
                 rest = self._view[end : end + size + _SLACK_BYTES]
                 data += inflater.decompress(rest, size + 1 - len(data))
         except _InflateError as err:
@@ -211,7 +211,7 @@ class Pack:
         return PermanentError(f"pack {self.path.name}: {what} bytes at {start}, {size} announced")
 
     def inflate_chunks(self, entry: Entry, end: int) -> Iterator[bytes]:
-        """The same, in pieces of about STREAM_CHUNK_BYTES, for objects too large to hold."""
+        """Like `inflate`, in pieces of about STREAM_CHUNK_BYTES, for objects too large to hold in memory."""
         inflater: Any = zlib.decompressobj()
         total = 0
         try:
@@ -231,7 +231,7 @@ class Pack:
             raise self._wrong_size(total, entry.data, entry.size)
 
     def resolve(self, base: bytes, delta: bytes) -> bytes:
-        """The object that a delta makes of its base. Raises PermanentError if it does not fit or makes too much."""
+        """Apply a delta to its base. Raises PermanentError if it does not fit or the result is too large."""
         data = patched(base, delta, OBJECT_BYTES_MAX)
         if data is None:
             size, _ = sizes_of(delta) or (0, 0)
@@ -240,9 +240,7 @@ class Pack:
         return data
 
     def release_pages(self) -> None:
-        """Let go of the pages of the file that were read, which this process counts as its own. Read again, they come
-        from the system's cache.
-        """
+        """Drop the pages read so far from this process's resident memory. The system's page cache keeps them."""
         if _DONTNEED is not None and len(self.map) > _PAGES_KEPT_BYTES:
             self.map.madvise(_DONTNEED)
 

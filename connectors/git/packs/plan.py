@@ -23,8 +23,9 @@ if TYPE_CHECKING:
 UNIT_BYTES = 2 * 1024 * 1024
 UNIT_NODES_MAX = 4096
 _VERSIONS_MIN, _GROWTH_MAX = 64, 12
-"""Where a family is cut, its bases are rebuilt and searched once more. So the unit of large blobs grows until it has so
-many of them, up to so many times UNIT_BYTES."""
+"""Cutting a family means rebuilding and searching its bases again. A unit of large blobs therefore grows until it holds
+_VERSIONS_MIN of them, up to _GROWTH_MAX times UNIT_BYTES.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +46,7 @@ class PackUnit:
 
 @dataclass(slots=True)
 class PackPlan:
-    """What planning a pack found, besides its units."""
+    """The irregular entries found while planning a pack."""
 
     foreign: list[int]
     """Entries whose base lies elsewhere."""
@@ -57,14 +58,14 @@ class _Tree(NamedTuple):
     """The delta families of a pack, by position: flat arrays, for a pack may have millions of entries."""
 
     parents: array[int]
-    """The base of each node, NONE or FOREIGN: such objects are read one by one."""
+    """The base of each node, or NONE, or FOREIGN for objects that have to be read one by one."""
     last: array[int]
     """The last child of each node, -1 for none."""
     before: array[int]
     """The child of the same parent that lies before the node, -1 for none."""
 
     def children(self, node: int) -> Iterator[int]:
-        """Those of a node, the last in the pack first."""
+        """The children of a node, in reverse pack order."""
         child = self.last[node]
         while child >= 0:
             yield child
@@ -74,9 +75,9 @@ class _Tree(NamedTuple):
 def plan_pack(
     pack: Pack, index: Index, skip: Callable[[bytes], bool] | None, found: PackPlan, headers: Headers | None = None
 ) -> Iterator[tuple[PackUnit, int]]:
-    """Units of all blobs of a pack, each with its estimated bytes. `skip` names objects that another pack has too.
+    """Yield units for all blobs of a pack, each with its estimated size. Raises PermanentError on invalid offsets.
 
-    `headers` are those of the pack, if they are known. Raises PermanentError for an index without sound offsets.
+    `skip` selects objects that another pack has too. Pass `headers` if they have been read already.
     """
     headers = headers or Headers(pack, index, Layout(index, pack.end))
     order, at, bases = headers.layout.order, headers.layout.at, headers.bases
@@ -103,7 +104,7 @@ def plan_pack(
         full = total >= most or len(wanted) >= UNIT_NODES_MAX or end == len(nodes)
         if full or (total >= UNIT_BYTES and bases[nodes[end]] == NONE):
             yield _unit(str(pack.path), headers, [*above, *nodes[first:end]], bytes(wanted)), total
-            # Where a family was cut, the chain of bases is added again, unwanted.
+            # If a family was cut, the next unit repeats the chain of bases without scanning them.
             above = _bases_of(nodes[end], bases) if end < len(nodes) else []
             first, total, wanted = end, 0, bytearray(len(above))
 
@@ -122,7 +123,7 @@ def _unit(pack: str, headers: Headers, nodes: Sequence[int], wanted: bytes) -> P
 
 
 def _bases_of(node: int, bases: array[int]) -> list[int]:
-    """From the root of its family down."""
+    """The chain of bases of a node, from the root of its family down."""
     chain = []
     while (node := bases[node]) >= 0:
         chain.append(node)
@@ -131,9 +132,7 @@ def _bases_of(node: int, bases: array[int]) -> list[int]:
 
 @in_c
 def blob_families(kinds: bytearray, bases: array[int]) -> bytes:
-    """The positions of all blobs that a whole one leads to, as an `array("i")`: each is followed by what is made of it,
-    else they are in the order of the pack.
-    """
+    """The positions of all blobs that descend from a whole blob, as an `array("i")`: depth first, in pack order."""
     tree = _families(bases)
     roots = (root for root, kind in enumerate(kinds) if kind == BLOB and bases[root] == NONE)
     return array("i", (node for root in roots for node in _subtree(root, tree))).tobytes()
@@ -151,7 +150,7 @@ def _families(bases: array[int]) -> _Tree:
 
 
 def _unrooted(at: array[int], tree: _Tree, found: PackPlan) -> Iterator[int]:
-    """Deltas that no sound root leads to: of damaged bases, or in a circle. Reading them one by one says why."""
+    """Deltas without a valid root, due to a damaged base or a cycle. Reading them one by one reports the reason."""
     damaged = {offset for offset, _ in found.damaged}
     reached = bytearray(len(tree.parents))
     for i, parent in enumerate(tree.parents):

@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from gossip.connectors.git.packs.plan import PackUnit
 
 HELD_BYTES_MAX = 48 * 1024 * 1024
-"""Bases kept while their deltas are rebuilt; past it they are dropped and rebuilt when needed again."""
+"""Memory for bases whose deltas are pending. Beyond it, bases are dropped and rebuilt on demand."""
 STREAM_BYTES_MIN = 16 * 1024 * 1024
 """Larger whole objects without deltas are inflated piece by piece."""
 RESULT_BYTES_MIN = 8 * 1024
-"""A smaller result of a delta is looked at whole in less time than Python reads the delta's instructions."""
+"""Without the C extension, scanning a smaller delta result whole is faster than parsing the delta in Python."""
 DELTA_SHARE = 20
-"""And so is one that is not so many times its delta."""
+"""The same holds for a result that is less than this many times the size of its delta."""
 
 
 class Rebuilt(NamedTuple):
@@ -36,7 +36,7 @@ class Rebuilt(NamedTuple):
     data: bytes | None
     pieces: Iterator[bytes] | None = None
     lineage: Lineage | None = None
-    """With `data`: what it was made of."""
+    """Set together with `data`: the base and the delta that it was built from."""
     error: PermanentError | None = None
 
 
@@ -51,7 +51,7 @@ class UnitReader:
         checks: Checks | None = None,
         observer: Observer = UNOBSERVED,
     ) -> None:
-        """With `checks`, and the index that they need, objects that do not stand them are errors."""
+        """With `checks`, which need `index`, an object that fails a check is reported as an error."""
         self._pack = pack
         self._observer = observer
         self._index = index
@@ -60,7 +60,7 @@ class UnitReader:
         self._held: dict[int, bytes] = {}
         self._held_bytes = 0
         self._lineages: dict[int, Lineage] = {}
-        """Of the objects that deltas wait for."""
+        """The lineage of each object that still has pending deltas."""
         self._waiting = [0] * len(unit.bases)
         for base in unit.bases:
             if base >= 0:
@@ -92,7 +92,7 @@ class UnitReader:
         self._pack.release_pages()
 
     def _pieces(self, node: int) -> Iterator[bytes] | None:
-        """Those of a large blob that is no delta and no base."""
+        """The streamed pieces of a large blob that is neither a delta nor a base; None for any other object."""
         entry = self._pack.entry(self._unit.offsets[node])
         if entry.kind != BLOB or entry.size < STREAM_BYTES_MIN:
             return None
@@ -107,9 +107,7 @@ class UnitReader:
         return self._index.name(self._unit.entries[node])
 
     def _content(self, node: int) -> tuple[bytes, bytes]:
-        """The object of a node, and what is stored of it: a delta, or the object again. Bases that are no longer held
-        are rebuilt first, without recursion.
-        """
+        """The object of a node, and its stored form (a delta, or the object again). Rebuilds dropped bases first."""
         unit, pack = self._unit, self._pack
         chain = []
         while node >= 0 and node not in self._held:
@@ -132,12 +130,12 @@ class UnitReader:
         return Lineage(data, self._lineages[base], partial(copied, raw, len(data)))
 
     def _keep(self, node: int, data: bytes, lineage: Lineage) -> None:
-        """Hold a base for its deltas; let go of the node's own base after its last delta."""
+        """Keep a node for its pending deltas, and drop its own base if this was that base's last delta."""
         base = self._unit.bases[node]
         if base >= 0:
             self._waiting[base] -= 1
             if not self._waiting[base]:
-                # The lineage keeps its data for whoever looks at this last delta.
+                # The base's lineage keeps its data, so that this last delta can still be scanned against it.
                 self._held_bytes -= len(self._held.pop(base, b""))
                 self._lineages.pop(base, None)
         if self._waiting[node]:

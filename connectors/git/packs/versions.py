@@ -1,12 +1,11 @@
-"""The trees of a pack as versions of one another.
+"""Comparing the trees of a pack through the deltas between them.
 
-Git stores most trees as deltas of other versions of the same directory, and what a delta changes is what tells the two
-apart. So all trees of a pack are read once, in its order, each next to the one that it is made of. Small ones are kept
-as they are; of others, only those entries that one of the two lacks. What tells any
-two versions apart is then added up along the deltas between them, and neither has to be read again.
+Git stores most trees as deltas of other versions of the same directory. All trees of a pack are read once, in pack
+order. Small ones are kept whole; for a large one, only the entries in which it differs from its base are kept. The
+difference between any two versions is then the sum along the deltas between them, and neither is read again.
 
-This is the short way, for what is as it should be. A tree that cannot be read, or not in this order, is left out: who
-wants it has to read it by itself, and meets the reason.
+This is a fast path. A tree that cannot be read in this pass is left out; the caller then reads it directly, and gets
+the error there.
 """
 
 from __future__ import annotations
@@ -35,45 +34,45 @@ SMALL_BYTES = 2048
 HELD_BYTES_MAX = 64 * 1024 * 1024
 """Memory for trees kept as delta bases; beyond it they are dropped and their deltas skipped."""
 _HELD_ENTRIES_MAX = 100_000
-"""Of those that tell the large trees apart from which deltas start."""
+"""Most entries in the cache of differences between root trees."""
 _BOUNDS_MAX = 1 << 15
 
 
 @dataclass(slots=True, eq=False)
 class Step:
-    """A large tree, by what tells it from the one that it is stored as a delta of."""
+    """A large tree, represented by its difference from its delta base."""
 
     base: Step | None = None
     depth: int = 0
     new: Sequence[bytes] = ()
     """Raw entries that the base lacks."""
     old: Sequence[bytes] = ()
-    """Those that only the base has."""
+    """Raw entries that only the base has."""
     name: bytes = b""
-    """Its id, if it has no base."""
+    """The tree's id, if it has no base."""
 
 
 Apart = Callable[[bytes, bytes], "tuple[Collection[bytes], Collection[bytes]]"]
-"""Says which raw entries only one of two trees has."""
+"""Given two tree ids, returns the raw entries that only the first has and those that only the second has."""
 Version = bytes | Step
-"""A tree: the content of a small one."""
+"""A tree: its content if it is small, else a `Step`."""
 
 
 class Versions:
-    """What is known of the trees of some packs."""
+    """The trees of some packs, in a form that is quick to compare."""
 
     def __init__(self, roots: Apart) -> None:
         """`roots` reads two large trees and compares them."""
         self.trees: dict[bytes, Version] = {}
         self._roots = roots
         self._apart: dict[tuple[bytes, bytes], tuple[Collection[bytes], Collection[bytes]]] = {}
-        """Cache of what tells two roots apart, by their ids."""
+        """Cached differences between two root trees, by their ids."""
         self._held = 0
         self._bounds: dict[bytes, list[int]] = {}
-        """Where the entries of small trees begin, and their end."""
+        """For small trees, by id: the offsets of their entries and of their end."""
 
     def added(self, tree: bytes, parents: Sequence[bytes]) -> Added | None:
-        """What a tree has and no parent has; None where that cannot be said without reading them."""
+        """The entries that a tree has and no parent has; None if that cannot be determined without reading them."""
         ours = self.trees.get(tree)
         try:
             if isinstance(ours, Step):
@@ -82,7 +81,7 @@ class Versions:
                 return None if ours is None else self._small(tree, ours, parents[0])
             return self._merged(tree, ours, parents) if parents else {raw: [] for raw in parse_entries(ours, len(tree))}
         except PermanentError:
-            return None  # who reads it meets the reason
+            return None  # the caller reads the tree itself and reports the error
 
     def _large(self, ours: Step, parents: Sequence[bytes]) -> Added | None:
         theirs = [other for other in map(self.trees.get, parents) if isinstance(other, Step)]
@@ -104,8 +103,8 @@ class Versions:
         return found
 
     def _small(self, tree: bytes, ours: bytes, parent: bytes) -> Added | None:
-        """Most versions of a directory have the same names, and only ids differ. Which ones is read off the numbers
-        that the bytes of two trees make up: that takes a few steps, however many entries there are.
+        """`added` for a small tree with one parent. Most versions of a directory differ only in ids, which an XOR of
+        the two contents as integers finds in a few steps, however many entries there are.
         """
         theirs = self.trees.get(parent)
         if not isinstance(theirs, bytes):
@@ -132,7 +131,7 @@ class Versions:
         return found
 
     def _merged(self, tree: bytes, ours: bytes, parents: Sequence[bytes]) -> Added | None:
-        """Of a merge, one side is often far away: it is only asked for the few entries that the other one lacks."""
+        """`added` for a small tree of a merge: compares with the closest parent, then looks up the rest in others."""
         theirs = {parent: self.trees.get(parent) for parent in parents}
         small = {parent: other for parent, other in theirs.items() if isinstance(other, bytes)}
         if len(small) < len(theirs):
@@ -152,7 +151,7 @@ def _compared(ours: bytes, theirs: bytes, name_bytes: int) -> Added:
 
 
 def read_versions(file: PackFile, names: list[bytes]) -> dict[bytes, Version]:
-    """All trees of a pack that can be read in one go, by id. `names` are those of all its objects."""
+    """All trees of a pack that can be read in one pass, by id. `names` holds the ids of all its objects."""
     headers, order, at = file.headers, file.layout.order, file.layout.at
     bases, skips, sizes = headers.bases, headers.skips, headers.sizes
     inflate, resolve = file.pack.inflate_at, file.pack.resolve
@@ -201,13 +200,13 @@ def _step(new: Tree, old: Tree, copies: list[Copy], base: Step) -> Step:
 
 
 def between(ours: Step, theirs: Step, roots: Apart) -> tuple[Collection[bytes], Collection[bytes]]:
-    """Raw entries that only one of two trees has. `roots` says it of trees that are stored whole."""
+    """The raw entries that only `ours` has, and those that only `theirs` has. `roots` compares two root trees."""
     if ours.base is theirs:
         return ours.new, ours.old
     if theirs.base is ours:
         return theirs.old, theirs.new
-    # What a step brings on the way from ours to a common base is new, and what it takes away is old; what happens on
-    # the way from there to theirs is the other way around.
+    # On the way from ours to the common base, what a step adds is new and what it removes is old. On the way from
+    # theirs, the roles are reversed.
     more: list[bytes] = []
     less: list[bytes] = []
     while ours is not theirs:
@@ -227,6 +226,6 @@ def between(ours: Step, theirs: Step, roots: Apart) -> tuple[Collection[bytes], 
     new, old = set(more), set(less)
     if len(new) == len(more) and len(old) == len(less):
         return new - old, old - new
-    # Something came or went more than once.
+    # Some entry was added or removed more than once.
     came, went = Counter(more), Counter(less)
     return [x for x, n in came.items() if n > went.get(x, 0)], [x for x, n in went.items() if n > came.get(x, 0)]

@@ -1,6 +1,6 @@
-"""Refs, read from their files: one that cannot be read is a loss and hides no other.
+"""Reading refs from their files. An unreadable ref is a loss, and does not hide the others.
 
-libgit2 passes over a ref whose file is damaged, and refuses all of them where `packed-refs` is.
+libgit2 is not used: it silently skips a damaged ref, and rejects all refs if `packed-refs` is damaged.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 SYMBOLIC_DEPTH_MAX = 5
 REF_BYTES_MAX = 4096
-"""No file of one ref is longer, whatever a symbolic one names."""
+"""Upper bound on the size of a ref file, symbolic refs included."""
 _HEAD = b"HEAD"
 _HEX = rb"([0-9a-fA-F]{64}|[0-9a-fA-F]{40})"
 _ID = re.compile(_HEX + rb"(?:\s|\Z)")
@@ -31,23 +31,23 @@ _PEELED = re.compile(rb"\^" + _HEX + rb"\n")
 
 @dataclass(slots=True)
 class Refs:
-    """What the refs of a repository and of its linked worktrees name. Names are paths in the common folder."""
+    """The refs of a repository and of its linked worktrees. Names are paths relative to the common folder."""
 
     ids: dict[bytes, bytes] = field(default_factory=dict)
     """Raw object ids by name."""
     symbolic: dict[bytes, bytes] = field(default_factory=dict)
-    """The refs that symbolic refs name. They may lead nowhere: `origin/HEAD` of a pruned branch is everyday life."""
+    """The targets of symbolic refs. Dangling ones are normal, such as `origin/HEAD` of a pruned branch."""
     losses: list[Loss] = field(default_factory=list)
     broken: set[bytes] = field(default_factory=set)
 
     def head(self, worktree: bytes) -> bytes | None:
-        """The id that the HEAD of a linked worktree (prefix of its names; empty: the main one) leads to.
+        """The id of HEAD, or None on a branch without commits. Raises PermanentError if it cannot be resolved.
 
-        None for a branch without a commit. Raises PermanentError where that cannot be known.
+        `worktree` is the name prefix of a linked worktree, or empty for the main one.
         """
         name = worktree + _HEAD
         for _ in range(SYMBOLIC_DEPTH_MAX):
-            if name in self.broken:  # what `packed-refs` says of it is out of date
+            if name in self.broken:  # its entry in `packed-refs` would be out of date
                 break
             if name in self.ids:
                 return self.ids[name]
@@ -71,16 +71,15 @@ class Refs:
         return own if own in self.ids or own in self.symbolic or own in self.broken else target
 
     def lose(self, name: bytes, why: str) -> None:
-        """A ref that cannot be read."""
+        """Record a ref that cannot be read."""
         self.broken.add(name)
         self.losses.append(Loss("unreadable", display_path(name), why))
 
 
 def read_refs(common: bytes, *, tables: bool = False) -> Refs:
-    """All refs below a repository's common folder, HEAD, and those of linked worktrees.
+    """All refs of a repository, with HEAD and those of linked worktrees. `tables` selects the reftable format.
 
-    Loose ones before `packed-refs`: a ref that is packed meanwhile is then seen in one of the two places.
-    `tables`: they are in reftable files.
+    Loose refs are read before `packed-refs`, so a ref that is packed meanwhile is seen in one of the two.
     """
     refs = Refs()
     if tables:
@@ -106,7 +105,7 @@ def _read_tables(refs: Refs, common: bytes, prefix: bytes) -> None:
     else:
         for ref, value in found.items():
             if ref != _HEAD and not ref.startswith(b"refs/"):
-                continue  # of a merge or a rebase that goes on
+                continue  # a pseudoref of a merge or rebase in progress
             if isinstance(value, tuple):
                 refs.symbolic[prefix + ref] = value[0]
             else:
@@ -121,7 +120,7 @@ def _worktrees(common: bytes) -> list[bytes]:
 
 
 def _files(refs: Refs, common: bytes, folder: bytes) -> Iterator[bytes]:
-    """Names of the files below a folder, less those that can be no refs: hidden files and locks."""
+    """The names of the files below a folder, except hidden files and locks, which cannot be refs."""
     stack, seen = [folder], set[bytes]()
     while stack:
         folder = stack.pop()
@@ -168,7 +167,7 @@ def _read_ref(refs: Refs, common: bytes, name: bytes) -> None:
 
 
 def _content(path: bytes) -> bytes:
-    """A ref's file. Symbolic refs were symbolic links once."""
+    """The content of a ref file. Old versions of Git stored symbolic refs as symlinks."""
     if os.path.islink(path):
         target = os.readlink(path)
         if target.startswith(b"refs/"):

@@ -1,7 +1,6 @@
-"""Refs in reftable files, as new repositories have them from Git 3.0 on (https://git-scm.com/docs/reftable).
+"""Refs in reftable files, the default from Git 3.0 on (https://git-scm.com/docs/reftable).
 
-A stack of tables, each on top of the one before. All refs are wanted, so blocks are read one after another, without the
-indexes of the format.
+Tables form a stack in which later ones override earlier ones. All refs are needed, so the format's indexes are unused.
 """
 
 from __future__ import annotations
@@ -17,21 +16,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 LISTS_MAX = 20
-"""How often the list of tables is read again because one of them is gone: Git merges them now and then."""
+"""Most attempts to read the stack. A listed table may vanish, because Git compacts them from time to time."""
 NAMES_BYTES_MAX = 1 << 28
-"""Of all refs of a table. Names share their beginnings, so that a small file can say very much."""
+"""Limit on the total length of a table's ref names. Prefix compression lets a small file expand enormously."""
 _HEADER = struct.Struct(">4sIQQ")
 _FOOTER_BYTES = 44
-"""Of what follows the header, which a footer begins with too."""
+"""The size of the footer, not counting the copy of the header with which it begins."""
 _HASHES = {b"sha1": 20, b"s256": 32}
 _DELETED, _ID, _PEELED, _SYMBOLIC = range(4)
 
 Value = bytes | tuple[bytes]
-"""An id; in a tuple, the name of another ref."""
+"""An object id, or a 1-tuple with the target of a symbolic ref."""
 
 
 def read_tables(folder: bytes) -> dict[bytes, Value]:
-    """What the refs of a stack name. Raises PermanentError and OSError."""
+    """The value of every ref in a stack of tables. Raises PermanentError and OSError."""
     for left in reversed(range(LISTS_MAX)):
         with open(os.path.join(folder, b"tables.list"), "rb") as file:
             names = file.read().split()
@@ -48,7 +47,7 @@ def read_tables(folder: bytes) -> dict[bytes, Value]:
 
 
 def _apply(path: bytes, refs: dict[bytes, Value]) -> None:
-    """Put a table on top of those before."""
+    """Apply the records of one table to `refs`."""
     with open(path, "rb") as file:
         data = file.read()
     shown, size = os.fsdecode(os.path.basename(path)), 0
@@ -66,7 +65,7 @@ def _apply(path: bytes, refs: dict[bytes, Value]) -> None:
 
 
 def _records(data: bytes) -> Iterator[tuple[bytes, Value | None]]:
-    """(name, what it names) of every ref of a table, None for one that was deleted."""
+    """Yield (name, value) for every ref of a table. The value is None for a deleted ref."""
     signature, packed, _, _ = _HEADER.unpack_from(data)
     version, block_size = packed >> 24, packed & 0xFF_FFFF
     if signature != b"REFT" or version not in (1, 2):
@@ -106,7 +105,7 @@ def _block(data: bytes, size: int) -> Iterator[tuple[bytes, Value | None]]:
 
 
 def offset_number(data: bytes, at: int) -> tuple[int, int]:
-    """A number as Git writes distances in packs, and where it ends."""
+    """The varint at `at`, in the encoding of pack offsets, and the position after it."""
     value = data[at] & 0x7F
     while data[at] & 0x80:
         if value >> 56:

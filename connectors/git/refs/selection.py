@@ -1,7 +1,7 @@
-"""Which refs of a repository are scanned: patterns that take some in and leave some out.
+"""Selecting the refs to scan with include and exclude patterns.
 
-`*` stands for any characters, `/` too; `?` for one, `[...]` for one of some. A pattern that begins with neither `refs/`
-nor `HEAD` is the short name of a branch, a tag or a remote-tracking branch.
+`*` matches any characters, `/` included, `?` one character, and `[...]` one of a set. A pattern that begins with
+neither `refs/` nor `HEAD` is the short name of a branch, a tag or a remote-tracking branch.
 """
 
 from __future__ import annotations
@@ -22,16 +22,17 @@ if TYPE_CHECKING:
 
 SHORT = ("refs/heads/", "refs/tags/", "refs/remotes/")
 MIRRORED = ("refs/heads/", "refs/tags/", "refs/notes/")
-"""What is fetched where nothing is selected. Others (`refs/pull/`, `refs/changes/`) hold what people who may write
-nothing have proposed: as much again, and not the repository's own."""
+"""The refs that are fetched by default. Others (`refs/pull/`, `refs/changes/`) hold proposals from people without write
+access, which can double the size and are not the repository's own content.
+"""
 DETACHED = "refs/gossip/HEAD"
-"""Where a mirror keeps the HEAD of its remote that is no branch."""
+"""The ref under which a mirror stores the detached HEAD of its remote."""
 OPTION, OPTION_EXCLUDED = "refs", "refs_excluded"
-"""Options of a target: patterns with spaces between, which no name of a ref has."""
+"""Target options that hold patterns, separated by spaces, which ref names cannot contain."""
 
 _GLOB = re.compile(r"[*?\[]")
 _STEP = re.compile(r"[~^]")
-"""Where the way from a ref begins in a revision, as in `main~2`."""
+"""Separates the ref from the ancestry steps in a revision such as `main~2`."""
 _BAD = re.compile(r"[\x00-\x20\x7f~^:\\]")
 
 
@@ -42,7 +43,7 @@ class RefSelection:
     included: tuple[str, ...] = ()
     excluded: tuple[str, ...] = ()
     since: str = field(default="", compare=False)
-    """A revision to compare with: the ref that it names is fetched beside what is selected."""
+    """The base revision of `--since`. The ref that it names is fetched in addition to the selected ones."""
     _memo: dict[str, bool] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @classmethod
@@ -57,12 +58,12 @@ class RefSelection:
         return not (self.included or self.excluded)
 
     def options(self) -> dict[str, str]:
-        """As a target's options: the same for the same selection, in whatever order it was given."""
+        """The selection as target options, independent of the order in which patterns were given."""
         named = {OPTION: self.included, OPTION_EXCLUDED: self.excluded}
         return {key: " ".join(sorted(set(patterns))) for key, patterns in named.items() if patterns}
 
     def check(self) -> None:
-        """Raises MisuseError for what can be no pattern."""
+        """Raises MisuseError for a pattern that no ref name could match."""
         for pattern in (*self.included, *self.excluded):
             if not pattern or _BAD.search(pattern):
                 raise MisuseError(
@@ -99,9 +100,9 @@ class RefSelection:
         return self.selects(name)
 
     def verify(self, repository: str, names: Iterable[str | bytes]) -> None:
-        """Raises MisuseError if a ref that is named in full, or every one, is missing: nothing is passed over silently.
+        """Raises MisuseError if a ref named without wildcards is missing, or nothing is selected.
 
-        A repository without any ref is empty, and may be.
+        A repository without any refs is simply empty, which is not an error.
         """
         if self.everything:
             return

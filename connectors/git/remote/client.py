@@ -1,11 +1,8 @@
-"""Talking to remote repositories: a list of their refs, errors in our classes, limits of time. The work is libgit2's.
+"""Connecting to remote repositories through libgit2: logins, time limits, ref lists and error classes.
 
-Certificates and SSH host keys are checked by libgit2, and nothing here turns that off.
-
-Where logins of remote repositories come from. They are handed to libgit2 and to nobody else, and never written down.
-
-In this order, each tried once and only when the server asks: the URL's own; a token of the environment that belongs to
-the host; Git's credential helpers. For SSH: the agent, then the keys in ~/.ssh.
+libgit2 checks certificates and SSH host keys, and nothing here turns that off. Logins go only to libgit2 and are never
+stored. Each is tried once, when the server asks: the URL's own, then a token from the environment that belongs to the
+host, then Git's credential helpers. For SSH, the agent is tried, then the keys in ~/.ssh.
 """
 
 from __future__ import annotations
@@ -43,11 +40,11 @@ SSH_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
 _HELPER_BYTES_MAX = 1 << 16
 _LOOPBACK = frozenset({"localhost", "127.0.0.1", "[::1]"})
 _ANY_USER = "x-access-token"
-"""GitHub and Gitea take any user beside a token."""
+"""GitHub and Gitea accept any user name with a token."""
 
 
 def http_logins(remote: Remote, environ: Mapping[str, str]) -> Iterator[tuple[str, Login]]:
-    """(where it comes from, login) for HTTP, the likeliest first. Helpers run only when those before were refused."""
+    """Yield (origin, login) for HTTP, likeliest first. Helpers run only after the earlier logins were refused."""
     if remote.login is not None:
         yield "the URL", remote.login
     yield from _tokens(remote, environ)
@@ -57,7 +54,7 @@ def http_logins(remote: Remote, environ: Mapping[str, str]) -> Iterator[tuple[st
 
 
 def _tokens(remote: Remote, environ: Mapping[str, str]) -> Iterator[tuple[str, Login]]:
-    """Tokens of the environment go to the hosts that they are for, and never over a line that others can read."""
+    """The tokens in the environment that belong to the remote's host. Only for HTTPS or loopback connections."""
     host = remote.host.rsplit(":", 1)[0] if not remote.host.endswith("]") else remote.host
     if remote.scheme != "https" and host not in _LOOPBACK:
         return
@@ -79,7 +76,7 @@ def _host_of(url: str) -> str | None:
 
 
 def _from_helpers(remote: Remote, environ: Mapping[str, str]) -> Login | None:
-    """What `git credential fill` says, asking no person. None without a git binary."""
+    """The login from a non-interactive `git credential fill`. None if there is none, or Git is not installed."""
     git = shutil.which("git", path=environ.get("PATH"))
     if git is None:
         return None
@@ -108,10 +105,10 @@ def _from_helpers(remote: Remote, environ: Mapping[str, str]) -> Login | None:
 
 
 def key_files(environ: Mapping[str, str]) -> list[tuple[Path, Path | None]]:
-    """(private, public) key files for SSH that are there, in order. GOSSIP_GIT_SSH_KEY names the only one."""
+    """The existing (private, public) SSH key files, in order. GOSSIP_GIT_SSH_KEY replaces the default list."""
     if environ.get(SSH_KEY):
         paths = [Path(os.path.expanduser(environ[SSH_KEY]))]
-    else:  # not by pathlib, which fails for a user without a home
+    else:  # pathlib would fail for a user without a home folder
         paths = [Path(os.path.expanduser("~/.ssh"), name) for name in SSH_KEYS]
     found = []
     for path in paths:
@@ -149,19 +146,19 @@ _HINTS = (
 
 @dataclass(frozen=True, slots=True)
 class FetchLimits:
-    """How long a server may take, in seconds."""
+    """Time limits for a server, in seconds."""
 
     connect: float = 30.0
-    """Until the connection stands."""
+    """Time to establish the connection."""
     stall: float = 60.0
-    """Without a byte."""
+    """Time without receiving a byte."""
     total: float = 6 * 3600.0
-    """For one fetch."""
+    """Time for a whole fetch."""
 
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far a fetch is."""
+    """The progress of a fetch."""
 
     objects: int
     objects_total: int
@@ -169,11 +166,11 @@ class Progress:
 
 
 class Refused(PermanentError):
-    """No login that we have was taken."""
+    """The server accepted none of our logins."""
 
 
 class Callbacks(pygit2.RemoteCallbacks):
-    """Answers libgit2 while it talks to one server. For one connection."""
+    """The libgit2 callbacks for one connection."""
 
     def __init__(
         self,
@@ -185,7 +182,7 @@ class Callbacks(pygit2.RemoteCallbacks):
         super().__init__()
         self._remote = remote
         self.at = remote
-        """Where we really connect to: the user's Git configuration may put another URL in place of this one."""
+        """The remote that is really contacted, since the user's Git configuration may rewrite the URL."""
         self._deadline = time.monotonic() + limits.total
         self._limits = limits
         self._progress = progress
@@ -245,11 +242,11 @@ class Callbacks(pygit2.RemoteCallbacks):
             self._progress(Progress(stats.received_objects, stats.total_objects, stats.received_bytes))
 
     def sideband_progress(self, string: str) -> None:
-        """Words of the server, which are nobody's business."""
+        """Discard the server's progress text, and check the deadline."""
         self.check()
 
     def check(self) -> None:
-        """Whether to go on. Raises RetryableError."""
+        """Raises RetryableError if the fetch was cancelled or is past its deadline."""
         if self._cancelled():
             raise RetryableError(f"{self._remote.name}: fetch was cancelled")
         if time.monotonic() > self._deadline:
@@ -271,8 +268,8 @@ def _forms(login: Login) -> set[str]:
 
 @contextmanager
 def talking(remote: Remote, limits: FetchLimits, callbacks: Callbacks) -> Iterator[None]:
-    """Time limits for libgit2, and its errors as ours: what the server said, on one line, without any login."""
-    # Of the whole process, so that the last one to set them wins; they only bound how long a dead server is waited for.
+    """Set libgit2's time limits, and convert its errors to one-line Gossip errors without logins."""
+    # These options are process-wide, so the last caller wins. They only bound the wait for a dead server.
     pygit2.option(Option.SET_SERVER_CONNECT_TIMEOUT, int(limits.connect * 1000))
     pygit2.option(Option.SET_SERVER_TIMEOUT, int(limits.stall * 1000))
     try:
@@ -284,7 +281,7 @@ def talking(remote: Remote, limits: FetchLimits, callbacks: Callbacks) -> Iterat
 
 
 def explained(remote: Remote, err: Exception, callbacks: Callbacks) -> GossipError:
-    """An error of libgit2 in the class that says what to do next."""
+    """A libgit2 error as a PermanentError or RetryableError, with logins masked and a hint added."""
     text = " ".join(str(err.args[0] if err.args else err).split())
     for secret in sorted(callbacks.secrets, key=len, reverse=True):
         text = text.replace(secret, "***")
@@ -300,15 +297,15 @@ def explained(remote: Remote, err: Exception, callbacks: Callbacks) -> GossipErr
 
 
 def connect(remote: Remote, git: Any, callbacks: Callbacks) -> None:
-    """Connect a remote of libgit2, where the environment names a proxy through that."""
+    """Connect a libgit2 remote, through a proxy if the environment names one."""
     callbacks.at = _parsed(git.url) or remote
     git.connect(callbacks=callbacks, proxy=True)
 
 
 def heads(git: Any) -> tuple[dict[str, str], str]:
-    """(object id in hex by ref name, what HEAD names or nothing) of a connected remote; peeled tags are left out.
+    """The refs of a connected remote (hex ids by name, without peeled tags), and the branch that HEAD names, if any.
 
-    Not every server says what HEAD names: then a branch with its commit, as `git clone` guesses.
+    If the server does not name it, a branch at HEAD's commit is chosen, as `git clone` does.
     """
     found: dict[str, str] = {}
     head = ""

@@ -1,4 +1,4 @@
-"""A repository that could not be fetched: a target of which everything is lost, so that the others are scanned."""
+"""A source for a repository that could not be fetched. It reports one loss, so that other targets are still scanned."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 REASON = "reason"
-"""The target's option that says why."""
+"""The target option that holds the reason."""
 
 
 class LostSource:
@@ -30,38 +30,38 @@ class LostSource:
 
     @property
     def instance(self) -> bytes:
-        """The repository's identity, as if it were here."""
+        """The identity that the repository would have had."""
         return normal_url(self._target.location).encode("utf-8", "surrogateescape")
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """No unit, and why."""
+        """Yield only a report with the loss."""
         loss = Loss("unreadable", self._target.name, self._target.option(REASON))
         yield PlanReport(self._target.index, 0, 0, 0, (loss,))
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """As `plan`: what was covered stays so."""
+        """The same as `plan`. Covered commits stay covered."""
         return self.plan()
 
     def fresh(self) -> LostSource:
-        """Nothing is remembered of a plan."""
+        """This same source, since it has no state."""
         return self
 
     def head(self) -> Head:
-        """Nobody can tell."""
+        """Raises PermanentError, since the head is unknown."""
         raise PermanentError(f"{self._target.name}: {self._target.option(REASON)}")
 
     def fingerprint(self) -> bytes:
-        """Always the same."""
+        """A constant."""
         return b""
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Nobody can tell."""
+        """Always False, since the repository cannot be checked."""
         return False
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """There is no unit."""
+        """Never called, since no unit is planned."""
         raise AssertionError(unit.kind)
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """There is no unit."""
+        """Never called, since no unit is planned."""
         raise AssertionError(unit.kind)

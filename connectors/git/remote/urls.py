@@ -1,4 +1,4 @@
-"""Names of repositories on other machines: which texts are URLs, what they name, and the login that some carry.
+"""Recognising, parsing and normalising the URLs of remote repositories.
 
 >>> remote = parse_remote("https://bot:word@Example.org:443/team/app.git")
 >>> remote.url, remote.identity, remote.login
@@ -18,13 +18,13 @@ from gossip.schemas import lazy
 from gossip.schemas.errors import MisuseError
 
 DEFAULT_PORTS = MappingProxyType({"file": 0, "git": 9418, "http": 80, "https": 443, "ssh": 22})
-"""Every scheme of a Git repository, and the port that need not be said."""
+"""The URL schemes of Git repositories, with their default ports."""
 
 URL_CHARS_MAX = 4096
 FORGES = frozenset({"bitbucket.org", "codeberg.org", "gitea.com", "github.com", "gitlab.com"})
-"""Hosts whose every short path is a repository, whatever it looks like."""
+"""Hosts on which every path of one or two components is a repository, even if it looks like a file name."""
 _GIT_OVER = lazy.regex(r"git\+(?=[a-z]+://)", re.IGNORECASE)
-"""Before `http` or `https`: a repository, though its name looks like a file's or an index's."""
+"""The prefix `git+`, which marks an HTTP URL as a repository even if it looks like a file or an index page."""
 _FILE_NAME = lazy.regex(r"/|[^/]*\.[a-z0-9]{1,10}", re.IGNORECASE)
 _URL = lazy.regex(r"([a-z][a-z0-9+.-]*)://(?:([^/]*)@)?([^/]*)(.*)", re.IGNORECASE | re.DOTALL)
 _SCP_LIKE = lazy.regex(r"(?:([^/@:]+)@)?(\[[^\]/]+\]|[^/:@\[]+):(?!//)(.*)", re.DOTALL)
@@ -33,7 +33,7 @@ _UNPRINTABLE = lazy.regex(r"[\x00-\x20\x7f]")
 
 
 class Login(NamedTuple):
-    """A user and a password, or a token in its place. Never written down or shown."""
+    """A user name with a password or token. Never stored or shown."""
 
     user: str
     password: str
@@ -44,32 +44,29 @@ class Remote:
     """A repository on another machine."""
 
     url: str
-    """What to connect to. No password is in it, and no user but that of SSH, who is no secret."""
+    """The URL to connect to. It has no password, and a user name only for SSH, where that is not a secret."""
     scheme: str
     host: str
-    """In small letters; with its port, if that is not the usual one. Empty for `file`."""
+    """The host in lower case, with its port unless that is the default. Empty for `file`."""
     path: str
     user: str = ""
-    """Of SSH; empty for other schemes."""
+    """The SSH user; empty for other schemes."""
     login: Login | None = field(default=None, repr=False)
-    """What the URL carried."""
+    """The login that was part of the URL."""
 
     @property
     def identity(self) -> str:
-        """What names the repository in every clone: host/path, whatever the protocol."""
+        """`host/path`, which identifies the repository in every clone and over any protocol."""
         return normal_url(self.url)
 
     @property
     def name(self) -> str:
-        """How it is shown: the URL, without any user."""
+        """The URL for display, without a user name."""
         return self.url.replace(f"{self.user}@", "", 1) if self.user else self.url
 
 
 def is_remote(text: str) -> bool:
-    """Whether a target names a repository on another machine: by the URL of a protocol of Git, or as `user@host:path`.
-
-    A path that is there is a path.
-    """
+    """Whether a target names a remote repository, by URL or as `user@host:path`. An existing local path never does."""
     if os.path.lexists(text):
         return False
     found = _URL.fullmatch(text)
@@ -101,7 +98,7 @@ def _is_web(host: str, path: str) -> bool:
 
 
 def parse_remote(text: str) -> Remote:
-    """Take a target's URL apart. Raises MisuseError, which does not repeat what stands before an `@`."""
+    """Parse a target's URL. Raises MisuseError, whose message omits anything before an `@`."""
     text = _without_over(text)
     shown = text.rpartition("@")[2][:200]
     if _UNPRINTABLE.search(text) or len(text) > URL_CHARS_MAX:
@@ -113,7 +110,7 @@ def parse_remote(text: str) -> Remote:
             raise MisuseError(f"{shown}: not a URL of a Git repository")
         user = scp[1] or "git"
         host = scp[2].lower()
-        # Not as ssh://: there a path begins at the root, here at the user's home.
+        # Not converted to ssh://, where the path would be absolute instead of relative to the user's home.
         return Remote(f"{user}@{host}:{scp[3]}", "ssh", host, scp[3], user)
     scheme = found[1].lower()
     if scheme not in DEFAULT_PORTS:
@@ -137,7 +134,7 @@ def _without_over(text: str) -> str:
 
 
 def _normal_host(text: str, default_port: int) -> str | None:
-    """Host in small letters, its port only where it is not the default; None if there is none."""
+    """The host in lower case, with its port unless that is the default; None if there is no valid host."""
     found = _HOST.fullmatch(text)
     if found is None or not found[1]:
         return None

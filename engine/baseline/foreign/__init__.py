@@ -1,1 +1,1 @@
-"""What other scanners were told to leave out, as claims: one file a scanner, `FORMATS` in `reading` lists them."""
+"""Importing other scanners' ignore files and reports as claims. One module per scanner, listed in `reading.FORMATS`."""

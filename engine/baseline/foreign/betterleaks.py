@@ -1,7 +1,7 @@
 """betterleaks 2: digests of secrets, as lines (`.betterleaksignore`) or in JSON and JSON Lines reports.
 
-A line is the SHA-256 of the secret in 64 hex digits, or `hmac-sha256:` and the HMAC under a key of the user's. Lines of
-version 1 are fingerprints as gitleaks has them.
+A line is the SHA-256 of the secret in 64 hex digits, or `hmac-sha256:` and an HMAC under the user's key. Version 1 uses
+gitleaks fingerprints instead.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _DIGEST = re.compile(r"(?:(?P<kind>hmac-sha256|sha256):)?(?P<hex>[0-9a-f]{64})",
 
 
 def digest_line(text: str) -> Claim | None:
-    """The claim of a line with a digest; None for a text that is none."""
+    """The claim of a digest line, or None if the text is not a digest."""
     found = _DIGEST.fullmatch(text)
     if found is None:
         return None
@@ -25,7 +25,7 @@ def digest_line(text: str) -> Claim | None:
 
 
 def findings(records: Iterator[object]) -> Iterator[Claim]:
-    """Claims of findings as reports hold them."""
+    """The claims of a report's findings."""
     for item in records:
         record = mapping_of(item)
         match, location = mapping_of(record.get("match")), mapping_of(record.get("location"))

@@ -1,4 +1,4 @@
-"""A claim: a secret that another scanner was told to leave out, by whatever it knows the secret by."""
+"""Claims: secrets that another scanner was configured to ignore, identified in that scanner's own way."""
 
 from __future__ import annotations
 
@@ -12,48 +12,48 @@ DIGEST_BYTES = {"sha1": 20, "sha256": 32}
 _REDACTED = "REDACTED"
 _UP = re.compile(r"(?:\.\./)+")
 _WHOLE = re.compile(r"([0-9]{1,9})(?:\.0+)?")
-"""A whole number, also as programs write it that know no other kind."""
+"""A whole number, also in the form `12.0` that programs with only floats write."""
 
 
 class UnreadError(ValueError):
-    """A text is not what it should be. The message shows nothing of it."""
+    """A file is malformed. The message never quotes its content."""
 
 
 @dataclass(frozen=True)
 class Claim:
-    """By its digest or itself, a secret is known wherever it is; by its place, only where it was."""
+    """One ignored secret. A digest or the secret itself identifies it anywhere; a place, only at that place."""
 
     shown: str
-    """For people: place or digest, never the secret."""
+    """The place or digest for display, never the secret."""
     reason: str = ""
     digests: tuple[tuple[str, str], ...] = ()
     """(`sha1`, `sha256`, `hmac-sha256` or `detect-secrets`, hex in lower case)."""
     mark: str = ""
-    """What the secret holds, where the other scanner kept nothing of it but that: every GitHub token begins alike."""
+    """A fixed part of the secret, such as a GitHub token's prefix, if the other scanner recorded only that."""
     secrets: tuple[bytes, ...] = field(default=(), repr=False)
-    """The secret itself, where the other scanner wrote it down. It goes no further than the comparison."""
+    """The secret itself, if the other scanner recorded it. Used only for the comparison."""
     path: str = ""
     line: int = 0
-    """From 1; 0: not known."""
+    """1-based; 0 if unknown."""
     commit: str = ""
     rule: str = ""
-    """The other scanner's."""
+    """The other scanner's rule id."""
     problem: str = ""
     """Why the claim cannot be understood; empty for one that can."""
 
     @property
     def by_content(self) -> bool:
-        """Whether the secret can be told by what it is."""
+        """Whether the claim identifies the secret by a digest or by its value."""
         return bool(self.digests or self.secrets)
 
     @property
     def by_place(self) -> bool:
-        """Whether the place can be asked. Where the content is known too, only a commit's place cannot have changed."""
+        """Whether the place may be used. If the content is known too, only a place in a commit is reliable enough."""
         return bool(self.path and self.line) and (bool(self.commit) or not self.by_content)
 
 
 def plain_path(path: str) -> str:
-    """A path as findings have it: slashes, nothing to leave out, no way up.
+    """A path in the form that findings use: forward slashes, normalised, and without `../`.
 
     >>> plain_path("./a\\\\b//c"), plain_path("../app/c")
     ('a/b/c', 'app/c')
@@ -62,7 +62,7 @@ def plain_path(path: str) -> str:
 
 
 def place_of(path: str, line: int, commit: str = "") -> str:
-    """How a place is shown."""
+    """A place formatted as `commit:path:line`, without the parts that are unknown."""
     return f"{commit[:12] + ':' if commit else ''}{path}{f':{line}' if line else ''}"
 
 
@@ -76,12 +76,12 @@ def digest(kind: str, secret: bytes, key: bytes) -> str:
 
 
 def text_of(value: object) -> str:
-    """A text of somebody else's JSON or YAML; empty for anything that is none."""
+    """A value of foreign JSON or YAML if it is a string, else the empty string."""
     return value if isinstance(value, str) else ""
 
 
 def number_of(value: object) -> int:
-    """A line number of somebody else's JSON, YAML or table; 0 for anything that is none."""
+    """A value of foreign JSON, YAML or CSV as a line number; 0 if it is not one."""
     if isinstance(value, str | float):
         found = _WHOLE.fullmatch(str(value).strip())
         value = int(found[1]) if found else 0
@@ -89,11 +89,11 @@ def number_of(value: object) -> int:
 
 
 def secrets_of(*values: object) -> tuple[bytes, ...]:
-    """The secrets that a report holds in clear, each once. One that was redacted ends in dots, or is the word."""
+    """The distinct clear-text secrets among `values`. Redacted ones, ending in `...` or `REDACTED`, are dropped."""
     texts = [text for text in map(text_of, values) if text and not text.endswith((_REDACTED, "..."))]
     return tuple(dict.fromkeys(text.encode("utf-8", "surrogateescape") for text in texts))
 
 
 def mapping_of(value: object) -> dict[str, object]:
-    """An object of somebody else's JSON or YAML; empty for anything that is none."""
+    """A value of foreign JSON or YAML if it is an object, else an empty dict."""
     return {str(key): part for key, part in value.items()} if isinstance(value, dict) else {}

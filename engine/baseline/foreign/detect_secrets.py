@@ -1,8 +1,8 @@
 """detect-secrets: `.secrets.baseline`, a JSON object whose `results` hold the SHA-1 of each secret, by file.
 
-Only the digest counts: if another secret stands at the line today, it is not the one that somebody looked at. But it is
-the digest of what a plugin's expression has in its group, or matches. That may be a part of the secret, or more; and of
-some kinds it is the same for every secret, so that only the place is left to go by.
+Only the digest counts: a different secret on the same line today is not the one that was reviewed. The digest covers
+whatever the plugin's regex captured, which may be more or less than the secret. For some kinds it is the same for every
+secret, and then only the place can identify one.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from gossip.engine.baseline.foreign.claims import Claim, mapping_of, number_of, 
 
 REASON = "left out for detect-secrets"
 KIND = "detect-secrets"
-"""Of digests."""
+"""The digest kind for the variants that `digests` computes."""
 _SHA1 = re.compile(r"[0-9a-f]{40}")
 _MARKS = (
     *("ghp_", "gho_", "ghu_", "ghs_", "ghr_", "glpat-", "gldt-", "glft-", "glsoat-", "glrt-"),
     *(f"BEGIN {kind}PRIVATE KEY" for kind in ("", "DSA ", "EC ", "OPENSSH ", "RSA ", "SSH2 ENCRYPTED ")),
     *("BEGIN PGP PRIVATE KEY BLOCK", "PuTTY-User-Key-File-2"),
 )
-"""Of tokens of GitHub and GitLab, and of private keys, no more is hashed than this, and not the mark at its end."""
+"""For GitHub and GitLab tokens and private keys, only these strings are hashed, without a final `_` or `-`."""
 _PARTS = (
     re.compile(rb"eyJ[\w=-]+\.[\w=-]+\."),  # a JSON Web Token without its signature
     re.compile(rb"[MNO][\w-]{23,25}\.[\w-]{6}\.[\w-]{27}"),  # Discord; today's tokens are longer
@@ -36,7 +36,7 @@ _ARTIFACTORY = re.compile(rb"A(?:KC|P[0-9A-F])[0-9A-Za-z]+")
 
 
 def baseline(data: object) -> Iterator[Claim]:
-    """Claims of a baseline, files in its order."""
+    """The claims of a baseline, in file order."""
     for name, items in mapping_of(mapping_of(data).get("results")).items():
         for item in items if isinstance(items, list) else []:
             record = mapping_of(item)
@@ -56,7 +56,7 @@ def baseline(data: object) -> Iterator[Claim]:
 
 
 def digests(secret: bytes) -> set[str]:
-    """The SHA-1 of all that the plugins may have hashed in the place of a secret."""
+    """The SHA-1 digests of every variant of a secret that the plugins may have hashed instead of it."""
     texts = [found[0] for part in _PARTS if (found := part.match(secret))]
     if _AZURE.fullmatch(secret):
         texts.append(b"AccountKey=" + secret)

@@ -27,11 +27,11 @@ _FINGERPRINT = re.compile(
     r"(?:(?P<commit>[0-9a-f]{40}|[0-9a-f]{64}):)?(?P<file>.+):(?P<rule>[^:]+):(?P<line>[0-9]{1,9})(?:\s+#.*)?"
 )
 _SEPARATOR = re.compile(r'\A"?sep=.?"?\n')
-"""A first line for Excel."""
+"""The separator hint that Excel reads from a first line."""
 
 
 def fingerprint(text: str, reason: str = REASON) -> Claim | None:
-    """The claim of a fingerprint; None for a text that is none."""
+    """The claim of a fingerprint, or None if the text is not one."""
     found = _FINGERPRINT.fullmatch(text)
     if found is None:
         return None

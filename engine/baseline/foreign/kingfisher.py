@@ -1,7 +1,7 @@
 """Kingfisher: baselines in YAML of version 2 (findings by repository) and of version 1 (`ExactFindings`), and reports.
 
-Its fingerprints mix the secret with offsets, so they change with every edit above. Of a baseline, path and line are
-left; a report has the secret.
+Its fingerprints mix the secret with offsets and change with every edit above it, so only the path and line of a
+baseline are usable. A report contains the secret.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ def report(records: Iterable[object]) -> Iterator[Claim]:
 
 
 def plain_rule(rule: str) -> str:
-    """The id that others know a rule by: it stands behind where the rule comes from."""
+    """A rule id without the prefix that names the rule's origin, as other scanners know it."""
     for prefix in _PREFIXES:
         rule = rule.removeprefix(prefix)
     return rule

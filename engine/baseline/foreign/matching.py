@@ -1,4 +1,4 @@
-"""Claims of other scanners against what a scan of ours found: which secrets they mean."""
+"""Matching other scanners' claims against the findings of a Gossip scan."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _NOTHING = "nothing found matches it"
 
 @dataclass(frozen=True)
 class Met:
-    """A claim and the findings that it means; none, and why, where there is nothing that it can only mean."""
+    """A claim and the findings that it refers to, or the reason why it has no unambiguous match."""
 
     claim: Claim
     findings: tuple[Finding, ...] = ()
@@ -30,9 +30,9 @@ def match_claims(
     spellings: Callable[[Finding], Iterable[str]],
     hmac_key: bytes | None = None,
 ) -> list[Met]:
-    """Each claim with what it means, in order.
+    """The match of each claim, in order.
 
-    `findings` carry their secrets; `spellings` are the paths that another scanner may have called a finding's.
+    `findings` must carry their secrets. `spellings` gives the paths that another scanner may use for a finding.
     """
     wanted = list(claims)
     kinds = {kind for claim in wanted for kind, _ in claim.digests} - {own.KIND}
@@ -47,12 +47,12 @@ def match_claims(
 
 
 def _settled(at: Sequence[Finding], taken: set[int]) -> tuple[tuple[Finding, ...], str]:
-    """A secret that several plugins reported, each by more or less of its text, is known once one of them names it."""
+    """Match an unmatched claim by place if other claims matched all findings there: plugins may report one secret."""
     return (tuple(at), "") if at and all(id(finding) in taken for finding in at) else ((), _NOTHING)
 
 
 class _Known:
-    """Findings by what claims know of them."""
+    """Findings indexed by digest, secret and path."""
 
     def __init__(
         self,
@@ -61,7 +61,7 @@ class _Known:
         kinds: set[str],
         hmac_key: bytes | None,
     ) -> None:
-        """`kinds`: of the digests to make of secrets."""
+        """`kinds` names the digests to compute for each secret."""
         self._hmac_key = hmac_key
         self._by_content: dict[tuple[str, str] | bytes, list[Finding]] = {}
         self._by_path: dict[str, list[Finding]] = {}
@@ -88,8 +88,9 @@ class _Known:
         return [finding for finding in here if not claim.commit or finding.commit == claim.commit]
 
     def root_of(self, claims: Sequence[Claim]) -> str:
-        """The folder, with a slash, in which another machine or a container had the target: that which makes places of
-        findings of most absolute paths. Empty where there is none.
+        """The folder that held the target on another machine or in a container, with a final slash; empty if none.
+
+        It is the common prefix of the absolute paths whose removal makes the most claims match a finding's place.
         """
         away = [claim for claim in claims if _ABSOLUTE.match(claim.path) and claim.path not in self._by_path]
         if not away:
@@ -101,7 +102,7 @@ class _Known:
         return best if hits[best] else ""
 
     def meant(self, claim: Claim) -> Met:
-        """What a claim means."""
+        """The match of one claim."""
         if claim.problem:
             return Met(claim, problem=claim.problem)
         for key in (*claim.digests, *claim.secrets):
@@ -111,7 +112,7 @@ class _Known:
             return self._marked(claim)
         if claim.by_place:
             at = self.at(claim)
-            # Two scanners may call the same rule by two names; where the name is there, it decides.
+            # Scanners may name a rule differently, so the rule id narrows the choice only if it matches.
             named = [finding for finding in at if finding.rule_id == claim.rule] or at
             if len({finding.secret_hash for finding in named}) > 1:
                 return Met(claim, problem="several secrets have stood there")
@@ -124,7 +125,7 @@ class _Known:
         return Met(claim, problem=_NOTHING)
 
     def _marked(self, claim: Claim) -> Met:
-        """The secret of this kind in the claim's line; or the only one in its file, where lines have moved."""
+        """The secret with the claim's mark on its line or, if lines have moved, the only such secret in its file."""
         alike = [finding for finding in self._by_path.get(claim.path, ()) if claim.mark in (finding.secret or "")]
         named = [finding for finding in alike if finding.line == claim.line] or alike
         if len({finding.secret_hash for finding in named}) > 1:

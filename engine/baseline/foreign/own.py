@@ -1,7 +1,7 @@
-"""Reports of Gossip itself, in JSON and JSON Lines, and what `gossip findings` lists.
+"""Gossip's own reports in JSON and JSON Lines, and the output of `gossip findings`.
 
-They have the hash that a baseline has under the same key. Under another one, as a state has its own, the place in a
-commit tells the secret.
+Under the baseline's tenant key their hashes match directly. Under another key, such as a state folder's own, the secret
+is identified by its place in a commit.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from gossip.engine.baseline.foreign.claims import Claim, mapping_of, number_of, 
 
 REASON = "left out for a report"
 KIND = "gossip"
-"""Of digests: `Finding.secret_hash`."""
+"""The digest kind for `Finding.secret_hash`."""
 
 
 def findings(records: Iterable[object]) -> Iterator[Claim]:
-    """Claims of the findings of a report, or of a list of secrets, which has their places inside."""
+    """The claims of a report's findings, or of a list of secrets with nested occurrences."""
     for record in map(mapping_of, records):
         hashed = text_of(record.get("secret_hash"))
         if hashed:

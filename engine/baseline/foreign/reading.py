@@ -1,4 +1,4 @@
-"""Which scanner a file comes from, and the claims in it."""
+"""Detecting which scanner wrote a file, and reading its claims."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ _MARKS = {
     "schema_version": "betterleaks",
     "secret_hash": "gossip",
 }
-"""Keys that only one of them writes, at the top of a JSON object."""
+"""Top-level JSON keys that only one scanner writes."""
 _HELP = "give a baseline, an ignore file or a JSON report of one of these scanners"
 
 
 def read_claims(text: str, where: str, kind: str = "auto") -> list[Claim]:
-    """The claims of a file. Raises MisuseError for a file of another kind; a wrong line is a claim that says so.
+    """The claims of a file of format `kind`, which is a key of FORMATS or `auto`. Messages never quote the file.
 
-    `kind`: a name of FORMATS, or `auto`. No message shows what stands in the file.
+    Raises MisuseError if the file has another format. A single bad line becomes a claim with a `problem`.
     """
     text = text.removeprefix("\ufeff")
     chosen = guess(text) if kind == "auto" else kind
@@ -35,7 +35,7 @@ def read_claims(text: str, where: str, kind: str = "auto") -> list[Claim]:
         claims = list(FORMATS[chosen](text))
     except (ValueError, RecursionError) as err:
         raise MisuseError(f"{where}: cannot be read as {chosen}: {_why(err)}; {_HELP}") from err
-    # Of a record without a place, its number is what people can look for.
+    # A record without a place is shown by its number, so that the user can find it.
     return [
         claim if claim.shown.strip() else replace(claim, shown=f"record {number}")
         for number, claim in enumerate(claims, start=1)
@@ -43,21 +43,21 @@ def read_claims(text: str, where: str, kind: str = "auto") -> list[Claim]:
 
 
 def _why(err: Exception) -> str:
-    """What is wrong with a file, and where, but nothing of what stands there."""
+    """A description and position of a parse error that quotes nothing from the file."""
     if isinstance(err, json.JSONDecodeError):
         return f"line {err.lineno}, column {err.colno}: {err.msg}"
     return str(err) if isinstance(err, UnreadError) else type(err).__name__
 
 
 def guess(text: str) -> str:
-    """The scanner that wrote a text; `gitleaks` for lines of which nothing else is known."""
+    """The scanner that wrote a text; `gitleaks` if nothing points to another."""
     start = text.lstrip()[:1]
     if start == "[":
         return "gitleaks"
     if start == "{":
         try:
             data = mapping_of(json.loads(text))
-        except (ValueError, RecursionError):  # an object a line, or damaged, which its reader will say
+        except (ValueError, RecursionError):  # JSON Lines, or damage that the format's reader will report
             data = {}
         for mark, kind in _MARKS.items():
             if mark in data or (not data and f'"{mark}"' in text):
@@ -69,7 +69,7 @@ def guess(text: str) -> str:
 
 
 def _lines(text: str) -> Iterator[object]:
-    """Objects of JSON Lines. Raises UnreadError for a line that is none."""
+    """The values of a JSON Lines text. Raises UnreadError for an invalid line."""
     for number, line in enumerate(text.split("\n"), start=1):
         if line.strip():
             try:
@@ -79,8 +79,9 @@ def _lines(text: str) -> Iterator[object]:
 
 
 def _ignored(text: str) -> list[Claim]:
-    """Lines of an ignore file: fingerprints of gitleaks and betterleaks 1, digests of betterleaks 2. Raises UnreadError
-    if none of them is one: it is another kind of file.
+    """The claims of an ignore file: fingerprints of gitleaks and betterleaks 1, digests of betterleaks 2.
+
+    Raises UnreadError if no line is valid, since it is then another kind of file.
     """
     claims = []
     for number, raw in enumerate(text.split("\n"), start=1):
@@ -182,4 +183,4 @@ FORMATS: MappingProxyType[str, Callable[[str], Iterable[Claim]]] = MappingProxyT
         "trufflehog": _trufflehog,
     }
 )
-"""Name of a scanner -> the claims of a text of its. They raise ValueError for a text that is none. Sorted by name."""
+"""The reader for each scanner, sorted by name. A reader raises ValueError for a text in another format."""

@@ -18,7 +18,7 @@ REASON = "left out for trufflehog"
 
 
 def findings(records: Iterable[object]) -> Iterator[Claim]:
-    """Claims of a report; lines that are no findings (it logs as JSON, too) are passed over."""
+    """The claims of a report. Other lines are skipped, since trufflehog also writes its log as JSON."""
     for item in records:
         record = mapping_of(item)
         if "SourceMetadata" not in record:
