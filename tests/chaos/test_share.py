@@ -1,12 +1,13 @@
 """Three machines share a scan or a watch, and are killed, stopped for longer than their leases, and cut off: at random
 and at each point of a commit. The lake has the rows of an undisturbed run, and the topic its events, each once.
 
-`pytest -m slow tests/chaos/test_share.py` runs 300 series more.
+GOSSIP_CHAOS_SHARES sets the number of series of a scan. Above 30, events are tried with every fault at every moment.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import signal
 import time
@@ -31,8 +32,9 @@ REPOSITORIES = 14
 FAULTS = ("killed", "stopped", "cut off")
 MOMENTS = ("at random", *HOOK_POINTS)
 SENDING = ("before-send", "before-end", "after-end")
-SERIES = [*range(30), *(pytest.param(number, marks=pytest.mark.slow) for number in range(30, 330))]
-"""Thirty that follow each other have each fault at each moment, on both kinds of lakes."""
+SERIES = int(os.environ.get("GOSSIP_CHAOS_SHARES", "30"))
+"""Thirty series in a row have each fault at each moment, on both kinds of lakes."""
+EVERY_EVENT = [pytest.param(f, m, id=f"all-{f}-{m}") for f in FAULTS for m in (*MOMENTS, *SENDING)]
 
 Rows = list[tuple[Any, ...]]
 
@@ -120,7 +122,7 @@ def assert_whole(lab: Lab, expected: Rows) -> None:
     assert len(printed) == len(set(printed))
 
 
-@pytest.mark.parametrize("number", SERIES)
+@pytest.mark.parametrize("number", range(SERIES))
 def test_scan(number: int, fleet: Fleet, expected: Rows, tmp_path: Path) -> None:
     """The rows of an undisturbed run, and one row of the run, with its totals."""
     with Lab(tmp_path, fleet, s3=bool(number % 2)) as lab:
@@ -139,7 +141,7 @@ def test_scan(number: int, fleet: Fleet, expected: Rows, tmp_path: Path) -> None
         ("stopped", "before-occurrences"),
         ("stopped", "before-send"),
         ("cut off", "after-ledger"),
-        *(pytest.param(f, m, marks=pytest.mark.slow, id=f"all-{f}-{m}") for f in FAULTS for m in (*MOMENTS, *SENDING)),
+        *(EVERY_EVENT if SERIES > 30 else ()),
     ],
 )
 def test_events(fault: str, moment: str, fleet: Fleet, expected: Rows, apache: Kafka, tmp_path: Path) -> None:

@@ -21,7 +21,7 @@ from gossip.connectors.kafka.events import EventTopic, Outbox
 from gossip.connectors.kafka.security import Security
 from gossip.schemas.stream import EVENT_SCHEMA
 from tests.support.broker import Kafka
-from tests.support.cli import ROOT, TOKEN_RULES, Ran, environment, gossip
+from tests.support.cli import ROOT, TIMEOUT_SECONDS, TOKEN_RULES, Ran, environment, gossip
 from tests.support.lake import finding
 from tests.support.repos import plain_token
 from tests.support.streaming import eventually
@@ -127,7 +127,7 @@ def test_each_finding_once_however_often_it_is_killed(place: Place) -> None:
         command = [sys.executable, "-m", "gossip", *place.arguments("-j", str(1 + number % 2))]
         process = subprocess.Popen(command, env=environment(), cwd=ROOT, start_new_session=True)
         outbox = place.folder / "state" / "outbox"
-        deadline = time.monotonic() + 20
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while process.poll() is None and time.monotonic() < deadline:
             if outbox.exists() and any(path.name.startswith("lane") for path in outbox.iterdir()):
                 time.sleep(0.01 * number)

@@ -16,7 +16,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from gossip.flows.service.metrics import label_of
 from tests.e2e.test_watch import World
-from tests.support.cli import gossip
+from tests.support.cli import TIMEOUT_SECONDS, gossip
 from tests.support.watching import Watching
 
 if TYPE_CHECKING:
@@ -120,7 +120,7 @@ def test_nobody_serves_for_a_watch_that_is_gone(tmp_path: Path) -> None:
         watch.until(lambda _: ask(url + "/readyz")[0] == 200)
         os.kill(watch.process.pid, signal.SIGKILL)
         watch.process.wait()
-        deadline = time.monotonic() + 20
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while time.monotonic() < deadline:
             try:
                 ask(url + "/healthz")

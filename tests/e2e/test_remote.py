@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.making import all_files, ended, run, start, tables
-from tests.support.cli import ROOT, Ran, command, environment, gossip, scan
+from tests.support.cli import ROOT, TIMEOUT_SECONDS, Ran, command, environment, gossip, scan
 from tests.support.gitserver import GitServer, Trouble
 from tests.support.repo_base import RepoWriter, body
 from tests.support.repos import plain_token
@@ -105,7 +105,7 @@ def test_killed_in_mid_fetch(server: GitServer, origin: RepoWriter, tmp_path: Pa
         line = start(tmp_path / "state", rules, [url], 2)
         assert server.held.wait(30)
         # What was sent is not yet what was received: killed too soon, there would be nothing to clean up.
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while not any((tmp_path / "state" / "mirrors").glob("*.git/objects/pack/pack_git2_*")):
             assert time.monotonic() < deadline
             time.sleep(0.01)

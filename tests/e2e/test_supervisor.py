@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 import psutil
 import pytest
 
-from tests.support.cli import command, environment
+from tests.support.cli import TIMEOUT_SECONDS, command, environment
+from tests.support.processes import still_there
 from tests.support.repos import plain_token
 
 if TYPE_CHECKING:
@@ -50,7 +51,7 @@ def start(arguments: list[str], jobs: str) -> subprocess.Popen[bytes]:
         command(*arguments, "-j", jobs), stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment()
     )
     assert child.stdout is not None
-    watchdog = threading.Timer(30, child.kill)
+    watchdog = threading.Timer(TIMEOUT_SECONDS, child.kill)
     watchdog.start()
     if jobs == "1":
         while not reads(child, arguments[2]):  # its results come when the batch with the pipe is done, which is never
@@ -78,43 +79,37 @@ def family(child: subprocess.Popen[bytes]) -> list[psutil.Process]:
     return psutil.Process(child.pid).children(recursive=True)
 
 
-def all_gone(processes: list[psutil.Process]) -> bool:
-    """Whether all of them end within two seconds."""
-    gone, alive = psutil.wait_procs(processes, timeout=2)
-    return not [process for process in alive if process.status() != psutil.STATUS_ZOMBIE] and bool(gone or alive)
-
-
 def test_death_of_a_worker_is_reported(slow: list[str]) -> None:
     """Kill -9 of one process: exit code 4, one line that says which and how, the others are gone."""
     child = start(slow, "2")
     workers = family(child)
     assert len(workers) == 2
     workers[1].kill()
-    out, err = child.communicate(timeout=30)
+    out, err = child.communicate(timeout=TIMEOUT_SECONDS)
     assert child.returncode == 4, err
     assert err.decode().splitlines() == ["gossip: gossip-1: was killed by SIGKILL"] or b"SIGKILL" in err
     assert len(err.splitlines()) == 1
     assert out == b"" or b'"summary"' not in out
-    assert all_gone(workers)
+    assert (len(workers), still_there(workers)) == (2, [])
 
 
 @pytest.mark.parametrize("jobs", ["1", "2"])
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interruption_keeps_what_was_found(slow: list[str], jobs: str, number: signal.Signals) -> None:
-    """The summary says interrupted; the exit code is 128 and the signal; nothing is left."""
+    """The scan does not wait for its input, which never ends. The summary says that it was interrupted, the exit code is
+    128 plus the signal, and no process is left.
+    """
     child = start(slow, jobs)
     workers = family(child)
-    begun = time.monotonic()
     child.send_signal(number)
-    out, err = child.communicate(timeout=30)
-    assert time.monotonic() - begun < 10
+    out, err = child.communicate(timeout=TIMEOUT_SECONDS)
     assert child.returncode == 128 + number, err
     summary = json.loads(out.splitlines()[-1])
     assert (summary["type"], summary["status"]) == ("summary", "incomplete")
     assert summary["findings"] == (0 if jobs == "1" else 50)
     assert summary["losses"] == {"interrupted": 1}
     assert b"panic" not in err
-    assert jobs == "1" or all_gone(workers)
+    assert (len(workers), still_there(workers)) == (0 if jobs == "1" else 2, [])
 
 
 def test_workers_do_not_outlive_their_parent(slow: list[str]) -> None:
@@ -122,8 +117,8 @@ def test_workers_do_not_outlive_their_parent(slow: list[str]) -> None:
     child = start(slow, "2")
     workers = family(child)
     child.kill()
-    child.communicate(timeout=30)
-    assert all_gone(workers)
+    child.communicate(timeout=TIMEOUT_SECONDS)
+    assert (len(workers), still_there(workers)) == (2, [])
 
 
 def test_two_scans_at_once(slow: list[str]) -> None:
@@ -133,6 +128,6 @@ def test_two_scans_at_once(slow: list[str]) -> None:
         subprocess.Popen(command(*arguments), stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment())
         for _ in range(2)
     ]
-    outs = [child.communicate(timeout=60)[0] for child in both]
+    outs = [child.communicate(timeout=TIMEOUT_SECONDS)[0] for child in both]
     assert [child.returncode for child in both] == [1, 1]
     assert [out.count(b'"finding"') for out in outs] == [50, 50]

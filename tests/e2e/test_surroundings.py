@@ -17,7 +17,8 @@ from random import Random
 import psutil
 import pytest
 
-from tests.support.cli import command, environment, gossip, scan
+from tests.support.cli import TIMEOUT_SECONDS, command, environment, gossip, scan
+from tests.support.processes import still_there
 from tests.support.repos import plain_token
 from tests.support.tokens import github
 
@@ -269,22 +270,6 @@ def start(tree: str, rules: str, jobs: str) -> subprocess.Popen[bytes]:
     return subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment())
 
 
-def running(process: psutil.Process) -> bool:
-    """Whether a process is there. A zombie is not: in a container nobody may collect orphans."""
-    try:
-        return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
-    except psutil.NoSuchProcess:
-        return False
-
-
-def still_there(processes: list[psutil.Process]) -> list[psutil.Process]:
-    """Those that do not end within two seconds."""
-    deadline = time.monotonic() + 2
-    while (left := [process for process in processes if running(process)]) and time.monotonic() < deadline:
-        time.sleep(0.01)
-    return left
-
-
 def workers(child: subprocess.Popen[bytes]) -> list[psutil.Process]:
     """The scan's processes besides itself; none if it has ended."""
     try:
@@ -317,7 +302,7 @@ def test_signal_at_any_moment(number: signal.Signals, jobs: str, tree: str, rule
         time.sleep(step * whole / 8)
         family = workers(child)
         child.send_signal(number)
-        out, err = child.communicate(timeout=20)
+        out, err = child.communicate(timeout=TIMEOUT_SECONDS)
         complete = b'"status":"complete"' in out
         assert child.returncode in {128 + number, -number} or (complete and child.returncode == 1), (step, err)
         assert b"Aborted" not in err
@@ -338,7 +323,7 @@ def test_kill_at_any_moment(victim: str, tree: str, rules: str) -> None:
         target = draw.choice(family).pid if family and victim == "worker" else child.pid
         with contextlib.suppress(ProcessLookupError):
             os.kill(target, signal.SIGKILL)
-        out, err = child.communicate(timeout=20)
+        out, err = child.communicate(timeout=TIMEOUT_SECONDS)
         complete = b'"status":"complete"' in out
         if victim == "worker" and family and not complete:
             assert child.returncode == 4, err
@@ -361,7 +346,7 @@ def test_interrupting_twice_leaves_nothing(tree: str, rules: str, tmp_path: Path
     for _ in range(2):
         child.send_signal(signal.SIGINT)
         time.sleep(0.02)
-    _, err = child.communicate(timeout=20)
+    _, err = child.communicate(timeout=TIMEOUT_SECONDS)
     assert child.returncode in {130, -signal.SIGINT}, err
     assert b"Traceback" not in err
     assert not still_there(family)

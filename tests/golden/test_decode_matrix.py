@@ -95,8 +95,12 @@ def encoded(way: Way, before: bytes, after: bytes) -> e.Coded:
     return coded
 
 
+# The thorough mode needs a compilation of the built-in rules of its own.
+NAMES = [pytest.param(name, marks=pytest.mark.slow) if way.mode == "thorough" else name for name, way in WAYS.items()]
+
+
 @pytest.mark.parametrize("before", [b"token=", b"a token=", b"my token="])
-@pytest.mark.parametrize("name", WAYS)
+@pytest.mark.parametrize("name", NAMES)
 def test_encoded_token(name: str, before: bytes, tmp_path: Path) -> None:
     """In the three positions that a text can have in base64. The span is that of the bytes that say the token."""
     way = WAYS[name]

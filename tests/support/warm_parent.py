@@ -56,13 +56,20 @@ def preload() -> None:
 
 def serve(requests: socket.socket) -> None:
     """Until the tests close their end. A request is four handles: a line to the test, and the standard streams."""
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    signal.signal(signal.SIGCHLD, _reap)
     while handles := socket.recv_fds(requests, 1, 4)[1]:
         if not os.fork():
             requests.close()
             _attend(Connection(handles[0]), handles[1:])
         for handle in handles:
             os.close(handle)
+
+
+def _reap(*_: object) -> None:
+    """Collect the children that have ended. If they were ignored, `time pytest` would leave out their CPU time."""
+    with suppress(ChildProcessError):
+        while os.waitpid(-1, os.WNOHANG)[0]:
+            pass
 
 
 def _attend(line: Connection, streams: list[int]) -> NoReturn:

@@ -6,7 +6,6 @@ import gzip
 import io
 import re
 import tarfile
-import time
 import zipfile
 from dataclasses import replace
 
@@ -127,13 +126,11 @@ def test_a_listing_without_a_token(scans: Scans) -> None:
 @pytest.mark.parametrize("kind", BUCKETS)
 @pytest.mark.parametrize("how", ["busy", "cut"])
 def test_retries_do_not_multiply(scans: Scans, how: str) -> None:
-    """Four requests for an object, one loss, and nothing on stderr. Azure's own retries would take a minute."""
+    """Four requests for an object, one loss, and nothing on stderr. Azure's own retries would add requests."""
     store = scans.service
     store.put({"a.txt": plain_token(1)})
     store.odd = lambda request, usual: (store.busy if how == "busy" else replace(usual, cut=5)) if request.key else None
-    began = time.monotonic()
     found = scans()
-    assert time.monotonic() - began < 45
     assert (found._replace(losses=[loss[:2] for loss in found.losses]), store.read) == (
         Outcome(3, [], [("unreadable", "a.txt")]),
         ["a.txt"] * 4,

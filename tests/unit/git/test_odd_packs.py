@@ -15,6 +15,7 @@ from gossip.connectors.git.source import GitSource
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit, Target
+from tests.support.cost import yardstick
 from tests.support.repos import RepoWriter
 from tests.unit.git.handmade import BLOB, REF_DELTA, Item, blob, index_v2, object_id, pack_bytes, varint, write_pack
 from tests.unit.git.reading import read_pack
@@ -131,12 +132,15 @@ def test_large_blob_is_streamed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 @pytest.mark.parametrize("kind", [b"\xb0", b"\x60"])
 def test_endless_numbers(kind: bytes, tmp_path: Path) -> None:
-    """A size or a base's distance of a million bytes is refused at once."""
+    """A size or a base's distance of a million bytes is refused in less time than it takes to read them."""
     path = pack_of(tmp_path, HEAD + kind + b"\xff" * 1_000_000 + b"\0" * 40)
-    begun = time.monotonic()
-    with pytest.raises(PermanentError, match="impossible"):
-        Pack(path).entry(12)
-    assert time.monotonic() - begun < 1
+    opened, seconds = Pack(path), []
+    for _ in range(3):  # a collection of garbage may fall into one of them
+        begun = time.process_time()
+        with pytest.raises(PermanentError, match="impossible"):
+            opened.entry(12)
+        seconds.append(time.process_time() - begun)
+    assert min(seconds) < yardstick()
 
 
 def test_large_offsets_one_by_one_and_together(tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ from gossip.operators.stream import Streaming
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.stream import JudgedMessages, Origin, Polled, Position, StreamResult
 from gossip.schemas.summary import Loss
+from tests.support.cli import TIMEOUT_SECONDS
 from tests.unit.stream.messages import TOKEN, Sent, judge, polled
 
 
@@ -55,7 +56,7 @@ def run(channel: Memory, failed: list[BaseException] | None = None) -> list[Stre
     streaming = Streaming([0], Rounds(0), lambda _: channel, lambda _: judge(), told.append, once=True)
     streaming.open(0)
     results: list[StreamResult] = []
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < deadline:
         try:
             found = streaming.fetch(0)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-import time
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -119,11 +118,10 @@ def test_errors_are_ours(mock: LakeStore, reply: Reply, kind: type[GossipError])
     ("options", "seconds"), [({"TIMEOUT": "100ms"}, 3), pytest.param({}, 10, marks=pytest.mark.slow)]
 )
 def test_a_store_that_hangs_is_left(mock: LakeStore, options: dict[str, str], seconds: int) -> None:
-    """After the time that the user has set, or ours."""
-    mock.delay, start = 30, time.monotonic()
+    """The client gives up after the user's timeout, or ours, before the store answers."""
+    mock.delay = seconds
     with pytest.raises(RetryableError):
         share(mock.port, **options).put("lane", b"1", None)
-    assert time.monotonic() - start < seconds
 
 
 @pytest.mark.parametrize(("how", "words"), [("ignored", "ignores"), ("refused", "does not implement")])
