@@ -1,10 +1,8 @@
-"""What a store's error means: whether to ask again, what is lost, and one line for people.
+"""Classifies the errors of store libraries: whether to retry, which loss to report, and with which message.
 
-Only an answer that says so means "not there"; every other failure leaves that unknown. Libraries word their errors with
-URLs, signatures and answers of servers, so nothing of their texts is shown: the line is made of the status, the store's
-error code and the kind of the error.
-
-What the errors of libraries carry: the errors that they were made of, a status, a store's code, headers.
+An object counts as missing only if the store says so; any other failure leaves that unknown. The messages of libraries
+contain URLs, signatures and response bodies, so they are never shown. Ours are built from the HTTP status, the store's
+error code and the error's class.
 """
 
 from __future__ import annotations
@@ -21,98 +19,6 @@ from gossip.schemas.errors import GossipError, PermanentError, RetryableError
 
 _CODE = re.compile(r"[A-Za-z0-9_.-]{1,64}")
 _CHAIN_MAX = 8
-
-T = TypeVar("T")
-
-
-class Traces(NamedTuple):
-    """Of one error and all that it was made of."""
-
-    chain: tuple[BaseException, ...]
-    names: frozenset[str]
-    """Of their classes and what those derive from: no library has to be imported to know its errors."""
-    status: int | None
-    code: str | None
-    headers: Mapping[str, str]
-    """By names in small letters."""
-
-    @property
-    def said(self) -> str:
-        """Status and code; else the kind of the error, by the system's name for it where there is one."""
-        if self.status:
-            return f"HTTP {self.status}" + (f", {self.code}" if self.code else "")
-        numbers = (one.errno or 0 for one in reversed(self.chain) if isinstance(one, OSError) and not _is_tls(one))
-        system = next((errno.errorcode[number] for number in numbers if number in errno.errorcode), None)
-        telling = next((one for one in self.chain if not isinstance(one, FileNotFoundError)), self.chain[0])
-        return self.code or system or type(telling).__name__
-
-
-def traces_of(err: BaseException) -> Traces:
-    """Libraries wrap errors in others, some in a FileNotFoundError whatever happened: all of them count."""
-    chain = tuple(_chain(err))
-    names = frozenset(kind.__name__ for one in chain for kind in type(one).__mro__)
-    return Traces(chain, names, _first(chain, _status), _first(chain, _code), _first(chain, _headers) or {})
-
-
-def seconds_asked(headers: Mapping[str, str]) -> float | None:
-    """Seconds that a response, just received, tells us to wait; None if it does not say."""
-    return retry_after(headers, time.time())
-
-
-def lowered(headers: Any) -> dict[str, str]:
-    """Headers of any library, by names in small letters."""
-    return {str(name).lower(): str(value) for name, value in headers.items()}
-
-
-def _is_tls(err: BaseException) -> bool:
-    """OpenSSL's numbers are not the system's."""
-    return any(kind.__name__ in ("ClientSSLError", "SSLError") for kind in type(err).__mro__)
-
-
-def _chain(err: BaseException) -> Iterator[BaseException]:
-    seen: BaseException | None = err
-    for _ in range(_CHAIN_MAX):
-        if seen is None:
-            return
-        yield seen
-        for inner in ("os_error", "inner_exception"):  # aiohttp and azure keep the cause there
-            found = getattr(seen, inner, None)
-            if isinstance(found, BaseException):
-                yield found
-        seen = seen.__cause__ or seen.__context__
-
-
-def _first(chain: tuple[BaseException, ...], get: Callable[[BaseException], T | None]) -> T | None:
-    return next((found for found in map(get, chain) if found is not None), None)
-
-
-def _status(err: BaseException) -> int | None:
-    response = getattr(err, "response", None)
-    if isinstance(response, dict):
-        values = [response.get("ResponseMetadata", {}).get("HTTPStatusCode")]
-    elif type(err).__module__ == "aiohttp.http_exceptions":  # they have a status that no server said
-        values = []
-    else:
-        named = ("status",) if hasattr(err, "status") else ("status_code", "code")
-        values = [*(getattr(err, name, None) for name in named), getattr(response, "status_code", None)]
-    return next((value for value in values if isinstance(value, int) and 300 <= value < 600), None)
-
-
-def _code(err: BaseException) -> str | None:
-    response = getattr(err, "response", None)
-    found = response.get("Error", {}).get("Code") if isinstance(response, dict) else getattr(err, "error_code", None)
-    text = str(getattr(found, "value", found))
-    return text if found and _CODE.fullmatch(text) and not text.isdigit() else None
-
-
-def _headers(err: BaseException) -> dict[str, str] | None:
-    response = getattr(err, "response", None)
-    headers = getattr(err, "headers", None) or getattr(response, "headers", None)
-    if isinstance(response, dict):
-        headers = response.get("ResponseMetadata", {}).get("HTTPHeaders")
-    return lowered(headers) if hasattr(headers, "items") else None
-
-
 _TRANSIENT_STATUS = frozenset({408, 425, 429, *range(500, 600)}) - {501, 505, 511}
 _TRANSIENT_CODES = frozenset(
     {"InternalError", "RequestTimeout", "ServiceUnavailable", "SlowDown", "Throttling", "ThrottlingException"}
@@ -142,11 +48,101 @@ _UNREACHABLE = frozenset(
 )
 _CERTIFICATE = frozenset({"ClientConnectorCertificateError", "SSLCertVerificationError"})
 _MISSING = frozenset({"FileNotFoundError", "NotADirectoryError"})
-CHANGED = "changed while it was read; the next scan reads it anew"
+CHANGED = "changed while it was read; the next scan reads it again"
+
+T = TypeVar("T")
+
+
+class Traces(NamedTuple):
+    """The facts gathered from an error and its chain of causes."""
+
+    chain: tuple[BaseException, ...]
+    names: frozenset[str]
+    """Names of their classes and base classes, so that errors are recognised without importing their libraries."""
+    status: int | None
+    code: str | None
+    headers: Mapping[str, str]
+    """Response headers, by lower-case name."""
+
+    @property
+    def summary(self) -> str:
+        """A short description: status and code if there are any, else the errno name or the error's class."""
+        if self.status:
+            return f"HTTP {self.status}" + (f", {self.code}" if self.code else "")
+        numbers = (one.errno or 0 for one in reversed(self.chain) if isinstance(one, OSError) and not _is_tls(one))
+        system = next((errno.errorcode[number] for number in numbers if number in errno.errorcode), None)
+        telling = next((one for one in self.chain if not isinstance(one, FileNotFoundError)), self.chain[0])
+        return self.code or system or type(telling).__name__
+
+
+def traces_of(err: BaseException) -> Traces:
+    """The facts of an error and all its causes. Libraries wrap errors, some always in a FileNotFoundError."""
+    chain = tuple(_chain(err))
+    names = frozenset(kind.__name__ for one in chain for kind in type(one).__mro__)
+    return Traces(chain, names, _first(chain, _status), _first(chain, _code), _first(chain, _headers) or {})
+
+
+def seconds_asked(headers: Mapping[str, str]) -> float | None:
+    """Seconds that a response, just received, tells us to wait; None if it does not say."""
+    return retry_after(headers, time.time())
+
+
+def lowered(headers: Any) -> dict[str, str]:
+    """The headers of any library's response as a dict with lower-case names."""
+    return {str(name).lower(): str(value) for name, value in headers.items()}
+
+
+def _is_tls(err: BaseException) -> bool:
+    """Whether it is a TLS error, whose `errno` is a number of OpenSSL and not of the system."""
+    return any(kind.__name__ in ("ClientSSLError", "SSLError") for kind in type(err).__mro__)
+
+
+def _chain(err: BaseException) -> Iterator[BaseException]:
+    seen: BaseException | None = err
+    for _ in range(_CHAIN_MAX):
+        if seen is None:
+            return
+        yield seen
+        for inner in ("os_error", "inner_exception"):  # aiohttp and azure keep the cause there
+            found = getattr(seen, inner, None)
+            if isinstance(found, BaseException):
+                yield found
+        seen = seen.__cause__ or seen.__context__
+
+
+def _first(chain: tuple[BaseException, ...], get: Callable[[BaseException], T | None]) -> T | None:
+    return next((found for found in map(get, chain) if found is not None), None)
+
+
+def _status(err: BaseException) -> int | None:
+    response = getattr(err, "response", None)
+    if isinstance(response, dict):
+        values = [response.get("ResponseMetadata", {}).get("HTTPStatusCode")]
+    elif type(err).__module__ == "aiohttp.http_exceptions":  # their status does not come from a server
+        values = []
+    else:
+        named = ("status",) if hasattr(err, "status") else ("status_code", "code")
+        values = [*(getattr(err, name, None) for name in named), getattr(response, "status_code", None)]
+    return next((value for value in values if isinstance(value, int) and 300 <= value < 600), None)
+
+
+def _code(err: BaseException) -> str | None:
+    response = getattr(err, "response", None)
+    found = response.get("Error", {}).get("Code") if isinstance(response, dict) else getattr(err, "error_code", None)
+    text = str(getattr(found, "value", found))
+    return text if found and _CODE.fullmatch(text) and not text.isdigit() else None
+
+
+def _headers(err: BaseException) -> dict[str, str] | None:
+    response = getattr(err, "response", None)
+    headers = getattr(err, "headers", None) or getattr(response, "headers", None)
+    if isinstance(response, dict):
+        headers = response.get("ResponseMetadata", {}).get("HTTPHeaders")
+    return lowered(headers) if hasattr(headers, "items") else None
 
 
 class ChangedError(RetryableError):
-    """An object became another one while it was read."""
+    """An object changed while it was read."""
 
     loss_kind = "changed"
 
@@ -158,15 +154,15 @@ class GoneError(RetryableError):
 
 
 class NotThereError(PermanentError):
-    """What a target names does not exist."""
+    """The bucket or object that a target names does not exist."""
 
 
 class DeniedError(PermanentError):
-    """The credentials may not do that."""
+    """The credentials lack a permission."""
 
 
 class StatusError(Exception):
-    """An answer with the status of an error, to a request that no library has judged."""
+    """An HTTP error response to a request that we made without a store library."""
 
     def __init__(self, status: int, headers: Mapping[str, str], code: str | None = None) -> None:
         super().__init__(status)
@@ -174,15 +170,15 @@ class StatusError(Exception):
 
 
 class CutShortError(Exception):
-    """Less came than there is. Its text is ours."""
+    """A response was truncated. The message is ours, so it is safe to show."""
 
 
 class ForeignError(Exception):
-    """The answer is not the store's: a login page, an error page, another service's. Its text is ours."""
+    """The response is not from the store: a login page, an error page, another service. The message is safe to show."""
 
 
 class RateLimitError(Exception):
-    """A service takes no more requests for so many seconds. `name`: of the limit."""
+    """A service refuses requests for `seconds`. `name` names the rate limit."""
 
     def __init__(self, name: str, seconds: float, advice: str) -> None:
         super().__init__(name)
@@ -191,7 +187,7 @@ class RateLimitError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """An error of a library, judged."""
+    """The classification of a library's error."""
 
     kind: type[GossipError]
     cause: str
@@ -199,42 +195,44 @@ class Problem:
     transient: bool = False
     """The same request may succeed in a moment."""
     wait: float | None = None
-    """Seconds after which the server wants to be asked again."""
-    of_all: bool = False
-    """That holds for all requests to it."""
+    """Seconds that the server tells us to wait before a retry."""
+    server_wide: bool = False
+    """Whether that wait applies to all requests to the server."""
     unreachable: bool = False
 
     def error(self, where: str) -> GossipError:
-        """As an error of ours. `where` is shown, and holds no login."""
+        """The error to raise. `where` appears in the message, so it must hold no login."""
         return self.kind(f"{where}: {self.cause}" + (f"; {self.advice}" if self.advice else ""))
 
 
 def judged(err: BaseException, *, listed: bool = True) -> Problem:
-    """What an error of a store means. `listed`: it is about an object that a listing named."""
+    """Classify an error of a store. `listed`: the request was for an object that a listing named."""
     if isinstance(err, CutShortError):
         return Problem(RetryableError, str(err), "try again", transient=True)
     if isinstance(err, ForeignError):
         return Problem(PermanentError, str(err), "check the address, the login and what stands before the server")
     if isinstance(err, RateLimitError):
         cause = f"{err} is reached until {_clock(err.seconds)}"
-        return Problem(RetryableError, cause, err.advice, transient=True, wait=err.seconds, of_all=True)
+        return Problem(RetryableError, cause, err.advice, transient=True, wait=err.seconds, server_wide=True)
     traces = traces_of(err)
-    problem = _of_object(traces) or _of_access(traces) or _of_connection(traces) or _of_load(traces)
+    problem = (
+        _object_problem(traces) or _access_problem(traces) or _connection_problem(traces) or _transient_problem(traces)
+    )
     if problem is not None:
         return problem
     if traces.status in (404, 410) or (traces.status is None and _says_missing(traces)):
         gone = Problem(GoneError, "gone since it was listed")
         return gone if listed else Problem(NotThereError, "nothing there", "check the name")
-    return Problem(PermanentError, f"cannot be read ({traces.said})")
+    return Problem(PermanentError, f"cannot be read ({traces.summary})")
 
 
 def _says_missing(traces: Traces) -> bool:
-    """Whether a file system says so itself, and not of whatever error it met. Some look a name up to know it."""
+    """Whether the file system itself reports a missing file (some by a failed lookup), rather than wrapping an error."""
     own = isinstance(traces.chain[-1], FileNotFoundError | NotADirectoryError | LookupError)
     return bool(traces.names & _MISSING) and (own or "StopIteration" in traces.names)
 
 
-def _of_object(traces: Traces) -> Problem | None:
+def _object_problem(traces: Traces) -> Problem | None:
     if traces.status in (412, 416) or traces.code in _CHANGED:
         return Problem(ChangedError, CHANGED)
     if traces.code in _NO_BUCKET:
@@ -250,41 +248,41 @@ def _of_object(traces: Traces) -> Problem | None:
     return None
 
 
-def _of_access(traces: Traces) -> Problem | None:
-    said = traces.said
+def _access_problem(traces: Traces) -> Problem | None:
+    summary = traces.summary
     if traces.code in _EXPIRED:
-        return Problem(PermanentError, f"the credentials have expired ({said})", "log in again")
+        return Problem(PermanentError, f"the credentials have expired ({summary})", "log in again")
     if traces.code in _REFUSED or traces.names & _REFUSED or traces.status == 401:
-        return Problem(PermanentError, f"the credentials are not accepted ({said})", "check which ones are used")
+        return Problem(PermanentError, f"the credentials are not accepted ({summary})", "check which ones are used")
     if traces.names & _NO_LOGIN or (traces.status is None and "ClientAuthenticationError" in traces.names):
-        return Problem(PermanentError, f"no usable credentials ({said})", "log in, or set the provider's variables")
+        return Problem(PermanentError, f"no usable credentials ({summary})", "log in, or set the provider's variables")
     if traces.code == "RequestTimeTooSkewed":
-        return Problem(PermanentError, f"the clocks differ too much ({said})", "set this machine's")
+        return Problem(PermanentError, f"the clocks differ too much ({summary})", "set this machine's")
     denied = traces.status == 403 or (traces.status is None and "PermissionError" in traces.names)
     if denied and traces.code not in _TRANSIENT_CODES and not _limited(traces):
-        return Problem(DeniedError, f"permission denied ({said})", "check what the credentials may read")
+        return Problem(DeniedError, f"permission denied ({summary})", "check what the credentials may read")
     return None
 
 
-def _of_connection(traces: Traces) -> Problem | None:
+def _connection_problem(traces: Traces) -> Problem | None:
     if traces.names & _CERTIFICATE:
         return Problem(
             PermanentError, "the server's certificate is not trusted", "check the address, and who signed it"
         )
     if traces.status is None and traces.names & _UNREACHABLE:
-        said = "no such host" if "gaierror" in traces.names else traces.said
-        cause = f"the server cannot be reached ({said})"
+        summary = "no such host" if "gaierror" in traces.names else traces.summary
+        cause = f"the server cannot be reached ({summary})"
         return Problem(RetryableError, cause, "is it up?", transient=True, unreachable=True)
     return None
 
 
-def _of_load(traces: Traces) -> Problem | None:
+def _transient_problem(traces: Traces) -> Problem | None:
     broken = traces.status is None and traces.names & _TRANSIENT_TYPES
     if not (broken or traces.status in _TRANSIENT_STATUS or traces.code in _TRANSIENT_CODES or _limited(traces)):
         return None
     wait = seconds_asked(traces.headers)
     advice = f"try again after {_clock(wait)}" if wait else "try again"
-    return Problem(RetryableError, traces.said, advice, transient=True, wait=wait, of_all=_limited(traces))
+    return Problem(RetryableError, traces.summary, advice, transient=True, wait=wait, server_wide=_limited(traces))
 
 
 def _limited(traces: Traces) -> bool:
@@ -293,5 +291,5 @@ def _limited(traces: Traces) -> bool:
 
 
 def _clock(seconds: float) -> str:
-    """The time of day in so many seconds."""
+    """The UTC time `seconds` from now, for a message."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(time.time() + seconds))

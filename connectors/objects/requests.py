@@ -1,11 +1,7 @@
-"""Asking a store: at most so many requests at once, and again where that helps.
+"""Runs requests to a store: limits their concurrency, retries them, and provides threads for them.
 
-Waits double and vary, and what would take longer than the retry deadline fails at once. A request gives its permit back
-before it waits.
-
-Threads for requests, which no process waits for when it ends.
-
-Those of the standard library are joined at exit: after Ctrl-C, a request that waits for its server would hold it up.
+Retries use exponential back-off with jitter. A request fails at once if the server wants a wait beyond the retry
+deadline. It releases its permit while it waits.
 """
 
 from __future__ import annotations
@@ -26,9 +22,9 @@ from gossip.connectors.objects.retry_deadline import VARIABLE, RetryPolicy, anno
 from gossip.schemas.errors import GossipError, Interruption
 
 SLOW_SECONDS = 9.0
-"""An attempt that took so long has run into a timeout: only retry deadline pays for another one."""
+"""An attempt this slow has probably timed out, so it is repeated only within the retry deadline."""
 SILENT_SECONDS = 1.0
-"""Trouble that is over within this time is not worth a line."""
+"""Waits are announced only once a request has been failing for this long."""
 
 T = TypeVar("T")
 
@@ -46,7 +42,7 @@ class Asking:
         sleep: Callable[[float], None] = time.sleep,
         draw: Callable[[], float] = random.random,
     ) -> None:
-        """`one_at_a_time`: for libraries whose objects threads cannot share."""
+        """Set `one_at_a_time` for libraries whose objects are not thread-safe."""
         self._endpoint = endpoint
         self._server = server_at(endpoint)
         self._one: AbstractContextManager[object] = threading.Lock() if one_at_a_time else nullcontext()
@@ -56,9 +52,9 @@ class Asking:
         self._draw = draw
 
     def __call__(self, where: str, request: Callable[[], T], *, listed: bool = True) -> T:
-        """The answer to a request. Raises an error of ours: what is said of `where`, which is shown.
+        """Return the result of `request`, with retries. Raises a GossipError whose message names `where`.
 
-        An error of ours that the request raises is final, so requests within requests do not multiply.
+        A GossipError that the request itself raises is not retried, so nested requests do not multiply their attempts.
         """
         began = None
         for attempt in count(1):
@@ -88,13 +84,13 @@ class Asking:
         raise AssertionError("a loop that returns or raises")
 
     def _again(self, where: str, problem: Problem, wait: float, began: float, *, listed: bool) -> bool:
-        """Wait for another attempt, if one is to be made."""
+        """Wait for another attempt and return True, or return False if none should be made."""
         if not problem.transient:
             self._server.answered()
             return False
-        if problem.of_all and problem.wait:
+        if problem.server_wide and problem.wait:
             self._server.hold(self._clock(), problem.wait, problem)
-        # What has never answered is more likely a wrong name or port than a server that will be back.
+        # A server that has never answered is more likely a wrong name or port than one that will come back.
         if problem.unreachable and not (listed or self._server.known):
             return False
         if self._waited(where, problem, wait, began):
@@ -103,14 +99,16 @@ class Asking:
         return False
 
     def _waited(self, where: str, problem: Problem, wait: float, began: float) -> bool:
-        """Wait so long, or as long as the retry deadline lasts, unless that is less than the server wants."""
+        """Sleep for `wait`, cut to the retry deadline. Returns False instead if no time is left, or less than
+        requested.
+        """
         now, retry_deadline = self._clock(), self._policy.deadline
         left = began + retry_deadline - now
-        if not self._server.patient(now):
+        if not self._server.may_wait(now):
             return False
         if left <= 0 or (problem.wait and wait > left):
-            if now - began >= retry_deadline / 2:  # else the server asked for too much at once, which has cost little
-                self._server.waited_in_vain(now)
+            if now - began >= retry_deadline / 2:  # else one wait was too long, and little time was lost
+                self._server.deadline_missed(now)
             return False
         wait = min(wait, left)
         if now + wait - began >= SILENT_SECONDS:
@@ -122,7 +120,10 @@ class Asking:
 
 
 class Threads(Executor):
-    """At most so many. They begin when there is work, and end when there is none."""
+    """A pool of at most `most` daemon threads, which start when there is work and end when there is none.
+
+    The standard pool joins its threads at exit, so after Ctrl-C a request that waits for its server would delay it.
+    """
 
     def __init__(self, most: int) -> None:
         self._free = most
@@ -130,7 +131,7 @@ class Threads(Executor):
         self._lock = threading.Lock()
 
     def submit(self, work: Callable[..., Any], /, *given: Any, **named: Any) -> Future[Any]:
-        """Have work done, after what was given before."""
+        """Queue a call, and return its future."""
         future: Future[Any] = Future()
         with self._lock:
             self._todo.append((future, partial(work, *given, **named)))

@@ -1,7 +1,7 @@
-"""How long a server is waited for.
+"""The retry policy for object stores, and what a process remembers about each server.
 
-A request is repeated until it has failed for as long as the retry deadline lasts. Once one was waited for in vain, the
-server is not waited for again for a long time: so a run loses the retry deadline once, not once an object.
+A request is retried until the retry deadline. Once a request has reached it, later requests to that server get only a
+few quick attempts, so a run loses the length of the deadline once and not for every object.
 """
 
 from __future__ import annotations
@@ -18,40 +18,38 @@ from gossip.schemas.errors import MisuseError
 
 VARIABLE = "GOSSIP_STORE_PATIENCE"
 REQUESTS_AT_ONCE = 32
-"""Of one process to one server."""
-IMPATIENT_SECONDS = 1800.0
-"""How long a server is not waited for. For watches and very long scans, which have to be patient again some time."""
+"""Most concurrent requests from one process to one server."""
+NO_WAIT_SECONDS = 1800.0
+"""How long waiting stays off after a missed deadline. Watches and very long scans have to resume it eventually."""
 FAILURES_IN_A_ROW_MAX = 32
 DOWN_SECONDS = 30.0
-"""After so many requests were given up, with no answer between them, none is made for so long: each may cost a timeout.
-"""
+"""Pause in all requests after FAILURES_IN_A_ROW_MAX failed ones, as each further one may cost a timeout."""
 HOLD_SECONDS_MAX = 3600.0
 
 
 @dataclass(frozen=True, slots=True)
 class RetryPolicy:
-    """How often a request is made, and how long that may take in all. Times in seconds."""
+    """Limits on the attempts of a request and on their total time, in seconds."""
 
     attempts: int = 4
-    """These are made even where a server is not waited for."""
+    """This many attempts are made even when waiting for the server is off."""
     base: float = 0.05
     cap: float = 15.0
     jitter: float = 0.2
-    """Waits differ by up to this part of them."""
+    """The fraction by which waits vary at random."""
     deadline: float = 180.0
-    """The retry deadline."""
 
     def __post_init__(self) -> None:
         if self.attempts < 1 or not 0 <= self.jitter <= 1 or self.base < 0 or not 0 <= self.deadline < math.inf:
             raise MisuseError("a retry policy needs an attempt, a jitter from 0 to 1 and a deadline")
 
     def wait(self, failures: int, asked: float | None, draw: float) -> float:
-        """Seconds to wait after so many failures; `draw` is from 0 to 1, `asked` what the server wants at least."""
+        """Seconds to wait: the back-off, but at least the `asked` seconds of the server. `draw` is from 0 to 1."""
         return max(Backoff(self.base, self.cap, self.jitter).wait(failures, draw), asked or 0.0)
 
 
 def usual_policy() -> RetryPolicy:
-    """With the retry deadline that the environment names. Raises MisuseError."""
+    """The default policy, with the retry deadline from the environment. Raises MisuseError."""
     text = os.environ.get(VARIABLE)
     try:
         return RetryPolicy(deadline=float(text)) if text else RetryPolicy()
@@ -60,41 +58,41 @@ def usual_policy() -> RetryPolicy:
 
 
 class Server:
-    """What one process knows of a server. Its threads share it; a change that one of them misses costs a request."""
+    """One process's record of a server. Threads share it without a lock; a missed update costs one request."""
 
     def __init__(self) -> None:
         self.permits = threading.BoundedSemaphore(REQUESTS_AT_ONCE)
         self.known = False
-        """It has answered: name and port are right."""
+        """Whether the server has ever answered, which shows that name and port are right."""
         self._failures = 0
-        self._impatient_until = -math.inf
+        self._no_wait_until = -math.inf
         self._hold: tuple[float, Problem] | None = None
 
     def answered(self) -> None:
-        """A request had an answer, whichever."""
+        """Record that the server answered, even if with an error."""
         self.known, self._failures = True, 0
 
-    def patient(self, now: float) -> bool:
-        """Whether it is waited for."""
-        return now >= self._impatient_until
+    def may_wait(self, now: float) -> bool:
+        """Whether requests may wait for this server, up to the retry deadline."""
+        return now >= self._no_wait_until
 
     def hold(self, now: float, seconds: float, problem: Problem) -> None:
-        """No request is to be made for so long."""
+        """Suspend all requests for `seconds`."""
         self._hold = now + min(seconds, HOLD_SECONDS_MAX), problem
 
     def held(self, now: float) -> tuple[float, Problem] | None:
-        """For how long no request is to be made, and why."""
+        """The seconds for which requests stay suspended, and the reason; None if they are not."""
         hold = self._hold
         return (hold[0] - now, hold[1]) if hold is not None and hold[0] > now else None
 
-    def waited_in_vain(self, now: float) -> None:
-        """A request has used the retry deadline up."""
-        self._impatient_until = now + IMPATIENT_SECONDS
+    def deadline_missed(self, now: float) -> None:
+        """Record that a request has reached the retry deadline."""
+        self._no_wait_until = now + NO_WAIT_SECONDS
 
     def given_up(self, now: float, problem: Problem) -> None:
-        """A request that might have succeeded later is not made again."""
+        """Record that a request with a transient error is not retried any more."""
         self._failures += 1
-        if self._failures >= FAILURES_IN_A_ROW_MAX and not self.patient(now) and self.held(now) is None:
+        if self._failures >= FAILURES_IN_A_ROW_MAX and not self.may_wait(now) and self.held(now) is None:
             self.hold(now, DOWN_SECONDS, problem)
 
 
@@ -103,16 +101,16 @@ _listeners: list[Callable[[str, str], None]] = []
 
 
 def server_at(endpoint: str) -> Server:
-    """This process's. After a fork there is a new one: the permits of the other may be held by no thread."""
+    """This process's record of a server. A forked child gets a new one, as inherited permits may never be released."""
     return _servers.setdefault((os.getpid(), endpoint), Server())
 
 
 def tell_waits_to(listener: Callable[[str, str], None]) -> None:
-    """From now on, in this process and those that it forks, `listener` gets server and sentence of each long wait."""
+    """Call `listener` with server and message for each long wait, in this process and those that it forks."""
     _listeners[:] = [listener]
 
 
 def announce(endpoint: str, sentence: str) -> None:
-    """Tell of a wait, if somebody listens."""
+    """Report a wait to the listener, if there is one."""
     for listener in _listeners:
         listener(endpoint, sentence)

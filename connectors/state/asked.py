@@ -1,7 +1,7 @@
-"""Answers of providers that the lake may not have yet, and the lock of whoever asks.
+"""A journal of verification results that may not be in the lake yet. Its lock admits one verification run at a time.
 
-An answer is written here before its thread sends the next request. So a run that is killed loses those alone that are
-under way, though it commits only every few seconds. Scans and watches hold another lock, and go on meanwhile.
+A thread writes each result here before it sends its next request. So a run that is killed loses only the requests in
+flight, although it commits only every few seconds. Scans and watches hold a different lock, and are not blocked.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _FILE = "asked.jsonl"
 
 
 class Asked:
-    """The file, held by one run."""
+    """The journal file, locked by one run."""
 
     def __init__(self, path: str, file: FileIO) -> None:
         self._path = path
@@ -29,7 +29,7 @@ class Asked:
         self._file = file
 
     def left(self) -> list[CheckRow]:
-        """What earlier runs have left; not a line that a full disk has cut short."""
+        """The rows that earlier runs left behind, without any line that a full disk cut short."""
         rows = []
         with open(self._path, "rb") as file:
             for line in file:
@@ -38,27 +38,27 @@ class Asked:
         return rows
 
     def add(self, row: CheckRow) -> None:
-        """Keep a row beyond the end of this process; from any thread. Raises RetryableError."""
+        """Append a row, so that it survives this process. Safe in any thread. Raises RetryableError."""
         line = json.dumps(row.to_record()).encode() + b"\n"
         try:
             while line:
                 line = line[os.write(self._handle, line) :]
         except OSError as err:
-            raise RetryableError(f"{self._path}: {err.strerror or err}; nobody more is asked") from err
+            raise RetryableError(f"{self._path}: {err.strerror or err}; verification stops") from err
 
     def close(self) -> None:
-        """Let go of the lock. A thread that nobody has waited for must not write to the next file of this number."""
+        """Release the lock, and forget the descriptor: a late thread must not write to the next file that gets it."""
         self._handle = -1
         self._file.close()
 
     def clear(self) -> None:
-        """All is in the lake."""
+        """Empty the journal, once all its rows are in the lake."""
         os.ftruncate(self._handle, 0)
 
 
 @contextlib.contextmanager
 def held_asked(folder: str, waiting: Callable[[], None]) -> Iterator[Asked]:
-    """The file of a state folder, once no other run asks; `waiting` is called if one does. Raises MisuseError."""
+    """Lock the journal of a state folder, calling `waiting` first if another run holds it. Raises MisuseError."""
     path = os.path.join(folder, _FILE)
     with explained(folder):
         try:

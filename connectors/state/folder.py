@@ -1,16 +1,16 @@
-"""The state folder: what kind of state it is, the tenant's key, which units may be tried again, and who holds it.
+"""Creates, opens and locks the state folder.
 
-    format.json   version of the format, number of shards, id of the tenant's key, place of the lake
-    tenant.key    64 hex digits, readable by the owner alone; not there where the key comes from elsewhere
-    unparked.json attempts that are forgiven, by unit; its lock is held while it is written
+    format.json   version of the format, number of shards, id of the tenant key, location of the lake
+    tenant.key    64 hex digits, readable only by the owner; absent if the key comes from elsewhere
+    unparked.json failed attempts that no longer count, by unit; unparked.lock is held while it is written
     lock          held by the processes of the run that uses the folder; names the first of them
-    targets.json  where targets lie that were not named by their whole path, so that their secrets can be read again
-    asked.jsonl   answers of providers that may not be in the lake yet; its lock is held by whoever asks
+    targets.json  absolute paths of targets that were given as relative ones, so that their secrets can be read again
+    asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
     outbox/       findings that are in the lake and may not be on the topic of `--to` yet; an id for its transactions
     lake/         the lake, unless it is at a URI
     mirrors/      bare mirrors of remote repositories
 
-But for the mirrors, no file holds a secret of what was scanned, nor a byte of it.
+Except for the mirrors, no file holds a secret or any other scanned content.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ if TYPE_CHECKING:
 
 FORMAT_VERSION = 1
 SHARDS = 16
-"""Commit shards of a new state. One target has one shard, so this bounds the targets that commit at once."""
+"""Number of commit shards of a new state. A target belongs to one shard, so this limits concurrent commits."""
 LOCK_WAIT_SECONDS = 5.0
-"""How long processes of a run that was killed may take to notice it and go."""
+"""Time that the children of a killed run get to exit and release the lock."""
 
 _FORMAT, _KEY, _LOCK, _UNPARKED = "format.json", "tenant.key", "lock", "unparked.json"
 _UNPARKED_LOCK, _TARGETS = "unparked.lock", "targets.json"
@@ -61,15 +61,15 @@ class State:
 def open_state(
     folder: str, *, key: bytes | None = None, lake: str | None = None, options: Mapping[str, str] | None = None
 ) -> State:
-    """Open a state folder, or make one. `key`: the tenant's, where it does not lie in the folder.
+    """Open or create a state folder. `key` is the tenant key, unless the folder holds it.
 
-    Hold the folder (`held`) first. Raises MisuseError: a newer format, another key or lake than the state has, a folder
-    that is something else.
+    Lock the folder (`held`) first. Raises MisuseError if the format is newer, if the key or lake differs from the
+    state's, or if the folder holds something else.
     """
     with explained(folder):
         found = _read_json(folder, _FORMAT)
         if found is None:
-            found = _made(folder, key, lake)
+            found = _create(folder, key, lake)
         else:
             _check(folder, found)
         tenant_key = _tenant_key(folder, key, found)
@@ -84,17 +84,17 @@ def open_state(
 
 
 def is_state(folder: str) -> bool:
-    """Whether a state was made in a folder."""
+    """Whether a folder holds a state."""
     return os.path.exists(os.path.join(folder, _FORMAT))
 
 
 def has_key(folder: str) -> bool:
-    """Whether a tenant key lies in a folder."""
+    """Whether a folder holds a tenant key."""
     return os.path.exists(os.path.join(folder, _KEY))
 
 
 def lake_of(folder: str, options: Mapping[str, str] | None = None) -> Location:
-    """The lake of a state folder; nothing is made. Raises MisuseError."""
+    """The location of a state folder's lake. Creates nothing. Raises MisuseError."""
     with explained(folder):
         found = _read_json(folder, _FORMAT)
         if found is not None:
@@ -103,19 +103,19 @@ def lake_of(folder: str, options: Mapping[str, str] | None = None) -> Location:
 
 
 def unpark(folder: str, attempts: Mapping[str, int]) -> None:
-    """Forgive units their attempts so far. A run that goes on meanwhile need not know; a watch looks."""
+    """Record how many failed attempts of each unit no longer count. Safe during a run; a watch polls the file."""
     with explained(folder), locked(os.path.join(folder, _UNPARKED_LOCK), permissions=0o644):
         _write(folder, _UNPARKED, json.dumps({**(_read_json(folder, _UNPARKED) or {}), **attempts}).encode(), 0o644)
 
 
 def unparked_of(folder: str) -> dict[str, int]:
-    """Attempts that are forgiven, by unit."""
+    """The number of failed attempts that no longer count, by unit."""
     with explained(folder):
         return _read_json(folder, _UNPARKED) or {}
 
 
 def note_folders(folder: str, paths: Mapping[str, str]) -> None:
-    """Remember the whole paths of targets by their names. Hold the folder first."""
+    """Record the absolute paths of targets under their names. Lock the folder first."""
     known = folders_of(folder)
     new = {name: [*known.get(name, ()), path] for name, path in paths.items() if path not in known.get(name, ())}
     if new:
@@ -124,23 +124,19 @@ def note_folders(folder: str, paths: Mapping[str, str]) -> None:
 
 
 def folders_of(folder: str) -> dict[str, list[str]]:
-    """By the name of a target, all that it has meant: `.` is another folder wherever it is typed."""
+    """Every absolute path that each target name has stood for: `.` depends on where it was typed."""
     with explained(folder):
         return _read_json(folder, _TARGETS) or {}
 
 
 @contextlib.contextmanager
 def held(folder: str) -> Iterator[None]:
-    """Hold the state for this process and those that it forks; made if it is not there.
-
-    The system lets go of it when the last of them is gone, however they ended, so a lock is never stale. MisuseError
-    where others hold it.
-    """
+    """Create and lock a state folder, for this process and those that it forks. Raises MisuseError if it is in use."""
     path = os.path.join(folder, _LOCK)
     with explained(folder):
         Path(folder).mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
-            lock = locked(path, LOCK_WAIT_SECONDS, give_up=lambda: _lives(_owner(path)), permissions=0o644)
+            lock = locked(path, LOCK_WAIT_SECONDS, give_up=lambda: _is_running(_owner(path)), permissions=0o644)
         except BlockingIOError as err:
             raise MisuseError(f"{folder}: in use by {_named(_owner(path))}; wait for it to end, or stop it") from err
         except OSError as err:
@@ -162,8 +158,8 @@ def _owner(path: str) -> dict[str, Any]:
     return found if isinstance(found, dict) else {}
 
 
-def _lives(owner: dict[str, Any]) -> bool:
-    """Whether the process that took the lock still runs; if not, those that it forked are about to go."""
+def _is_running(owner: dict[str, Any]) -> bool:
+    """Whether the process that took the lock still runs. If it does not, its children are about to exit."""
     pid = owner.get("pid")
     if owner.get("host") != socket.gethostname() or not isinstance(pid, int):
         return bool(owner)
@@ -180,7 +176,7 @@ def _named(owner: dict[str, Any]) -> str:
     return f"process {owner.get('pid', '?')} on {owner.get('host', '?')}"
 
 
-def _made(folder: str, key: bytes | None, lake: str | None) -> dict[str, Any]:
+def _create(folder: str, key: bytes | None, lake: str | None) -> dict[str, Any]:
     others = sorted(name for name in os.listdir(folder) if not name.startswith((_LOCK, _KEY, _FORMAT)))
     if others:
         raise MisuseError(f"{folder}: neither empty nor a state folder (it holds {others[0]}); name another one")
@@ -194,7 +190,7 @@ def _made(folder: str, key: bytes | None, lake: str | None) -> dict[str, Any]:
         "tenant_key_id": tenant_key_id(key).hex(),
         "lake": _shown(lake) if lake else "",
     }
-    # Last: a folder without it is made anew, with the key that is there.
+    # Written last: a folder without this file is initialised again, and keeps the key that it has.
     _write(folder, _FORMAT, json.dumps(made, indent=1).encode() + b"\n", 0o644)
     return made
 
@@ -235,7 +231,7 @@ def _lake(folder: str, place: str, options: Mapping[str, str] | None) -> Locatio
 
 
 def _shown(lake: str) -> str:
-    """How a lake is written down: absolute, without credentials."""
+    """A lake's URI as it is stored: absolute, without credentials."""
     return without_credentials(location(lake).uri)
 
 
@@ -252,11 +248,11 @@ def _read_json(folder: str, name: str) -> dict[str, Any] | None:
 
 
 def _write(folder: str, name: str, data: bytes, mode: int) -> None:
-    """Put a file in place whole, or not at all."""
+    """Write a file atomically."""
     path = os.path.join(folder, name)
     beside = f"{path}.{os.getpid()}"
     with contextlib.suppress(FileNotFoundError):
-        os.unlink(beside)  # of a process that was killed; or a link that somebody put there
+        os.unlink(beside)  # left by a killed process, or a link that somebody planted
     handle = os.open(beside, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, mode)
     with os.fdopen(handle, "wb") as file:
         file.write(data)
@@ -267,7 +263,7 @@ def _write(folder: str, name: str, data: bytes, mode: int) -> None:
 
 @contextlib.contextmanager
 def explained(folder: str) -> Iterator[None]:
-    """Turns what the system raises about a state folder into a MisuseError."""
+    """Raise any OSError of the block as a MisuseError that names the state folder."""
     try:
         yield
     except OSError as err:

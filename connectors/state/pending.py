@@ -1,7 +1,7 @@
-"""What was matched in units whose history has not been walked yet, so that a scan that is killed need not match again.
+"""Caches the matches of units whose history has not been walked yet, so that a killed scan need not match again.
 
-A cache: the ledger alone says what is done. A file that is damaged, or not there, costs one scan of its unit. It holds
-what a finding holds, and never a secret: hashes, previews, places.
+Only the ledger says what is done; a damaged or missing file costs one scan of its unit. Like findings, the files hold
+hashes, previews and locations, and never a secret.
 """
 
 from __future__ import annotations
@@ -23,15 +23,14 @@ _BYTES = ("secret_hash", "version_id")
 
 
 class Pending:
-    """Results of one policy in a state folder."""
+    """The cached results of one policy in a state folder."""
 
     def __init__(self, folder: str, policy: str) -> None:
         self._folder = os.path.join(folder, FOLDER, policy)
 
     def keep(self, unit_id: str, result: UnitResult) -> None:
-        """Write a unit's result down, unless it holds a secret, a finding, or a loss that another scan may not have.
-
-        A disk that is full is no error here.
+        """Cache a unit's result, unless it holds a secret, a finding or a loss (which may not recur). Ignores disk
+        errors.
         """
         if result.findings or result.losses or any(redacted.secret is not None for redacted in result.redacted_matches):
             return
@@ -46,7 +45,7 @@ class Pending:
             return
 
     def find(self, unit_id: str, target: int) -> UnitResult | None:
-        """A unit's result as an earlier run left it; None where it left none that can be read."""
+        """A unit's result as an earlier run cached it; None if it is missing or unreadable."""
         try:
             with open(os.path.join(self._folder, unit_id), encoding="utf-8", errors="surrogateescape") as file:
                 return _result(json.load(file), target)
@@ -54,12 +53,12 @@ class Pending:
             return None
 
     def drop(self, unit_id: str) -> None:
-        """Forget one unit, also where it is done for one history only."""
+        """Remove a unit's result, even if the unit is done for only one history."""
         with contextlib.suppress(OSError):
             os.unlink(os.path.join(self._folder, unit_id.partition("@")[0]))
 
     def clear_others(self) -> None:
-        """Forget what other policies left."""
+        """Remove the results of other policies."""
         above, own = os.path.split(self._folder)
         with contextlib.suppress(OSError):
             for name in os.listdir(above):
@@ -67,7 +66,7 @@ class Pending:
                     shutil.rmtree(os.path.join(above, name), ignore_errors=True)
 
     def clear(self) -> None:
-        """Forget everything, of all policies."""
+        """Remove the results of all policies."""
         shutil.rmtree(os.path.dirname(self._folder), ignore_errors=True)
 
 
@@ -75,7 +74,7 @@ def _plain(result: UnitResult) -> dict[str, Any]:
     redacted_matches = []
     for redacted in result.redacted_matches:
         values = redacted._asdict()
-        # Without what only this run needs, what is kept has one form in all versions.
+        # Leave out the fields that only this run needs, so that the stored form is the same in all versions.
         del values["characters"], values["unix_hash"]
         for name in _BYTES:
             values[name] = values[name].hex()

@@ -1,7 +1,7 @@
-"""How fast one endpoint is asked, and when no more. Pure: times are seconds of a steady clock, and given.
+"""Rate-limits verification requests to one endpoint, and decides when to stop. Callers pass monotonic times.
 
-Most old keys are dead, and a row of refusals looks like an attack: GitHub then answers 403 to good tokens of that user
-and address, too (docs.github.com, "Authenticating to the REST API", "Failed login limit").
+Most old keys are revoked, and a series of refusals looks like an attack: GitHub then answers 403 even to valid tokens
+of that user and address (docs.github.com, "Authenticating to the REST API", "Failed login limit").
 """
 
 from __future__ import annotations
@@ -14,34 +14,34 @@ from gossip.engine.retry import Backoff, retry_after
 from gossip.schemas.live import WORKING, Said, unclear
 
 REFUSALS_MAX = 5
-"""After so many in a row, requests are SLOWER times as far apart, until a secret works."""
+"""After this many refusals in a row, requests are SLOWER times as far apart, until a secret works."""
 SLOWER = 10
 WAIT_SECONDS_MAX = 60.0
 """A provider that wants a longer pause is left to the next run."""
 REST_SECONDS = 3600.0
 REST_SECONDS_MAX = 86400.0
 FAILURES_MAX = 3
-"""Of requests in a row that were throttled, or got no answer."""
+"""Most requests in a row that may be throttled or unanswered before the endpoint is left to a later run."""
 UNCONNECTED = frozenset({"offline", "certificate", "proxy", "private address"})
 """Reasons that hold for every secret of an endpoint."""
 _SILENT = frozenset({"timeout", "cut off", "server error"})
 
 
 class Pace:
-    """The permits of one endpoint in one run. Not for several threads at once."""
+    """The rate limiter of one endpoint in one run. Not thread-safe."""
 
     def __init__(self, rate: float) -> None:
         self.closed = ""
-        """Why nothing more is sent, as a reason of `unclear`."""
+        """The reason (as for `unclear`) why no more requests are sent; empty while they are."""
         self.rest = 0.0
-        """Seconds for which later runs are to leave it alone, too."""
+        """Seconds for which later runs must not contact the endpoint either."""
         self._interval = 1 / rate
         self._backoff = Backoff(2 * self._interval, WAIT_SECONDS_MAX)
         self._last = self._not_before = -math.inf
         self._refusals = self._failures = 0
 
     def take(self, now: float) -> float:
-        """0, and the permit for one request; or how long it is until one is to be had."""
+        """Take the permit for one request and return 0, or return the seconds until one is available."""
         interval = self._interval * (SLOWER if self._refusals >= REFUSALS_MAX else 1)
         wait = max(self._last + interval, self._not_before) - now
         if wait > 0:
@@ -50,7 +50,7 @@ class Pace:
         return 0.0
 
     def heard(self, said: Said, pause: float | None, now: float) -> Said:
-        """Learn from an answer, and say what it comes to. `pause`: the seconds that the provider has asked for."""
+        """Adjust the pace to a response and return its final status. `pause`: the wait that the provider requested."""
         self._failures = self._failures + 1 if said.reason == "throttled" or said.reason in _SILENT else 0
         if said.status in WORKING:
             self._refusals = 0

@@ -1,8 +1,8 @@
-"""The one way to make a child process.
+"""Starts and ends child processes. No other module forks.
 
-A child is forked, so it starts in milliseconds and shares the rules with its parent. It ignores the signals that a
-terminal or a service manager sends to all processes: the parent decides what they mean. And it ends with its parent,
-however that ends: it reads from a pipe that only the parent could write to.
+A forked child starts in milliseconds and shares the compiled rules with its parent. It ignores the signals that a
+terminal or a service manager sends to all processes, because the parent decides what they mean. It exits when its
+parent does, however that happens: it blocks on a pipe whose only writer is the parent.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ X = TypeVar("X")
 
 _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 _THREADS = Path("/proc/self/task")
-_SETTLE_SECONDS, _LOOK_SECONDS = 2.0, 0.0005
+_SETTLE_SECONDS, _POLL_SECONDS = 2.0, 0.0005
 
 
 def start_child(name: str, work: Callable[[], object], failed: Callable[[BaseException], None]) -> BaseProcess:
-    """Do `work` in a new process. `failed` is called there with what it raises; the exit code is 1 then."""
+    """Run `work` in a new process. If it raises, the child passes the exception to `failed` and exits with 1."""
     arguments = (work, failed, _lifeline(os.getpid()))
     process = multiprocessing.get_context("fork").Process(target=_main, args=arguments, name=name, daemon=True)
     _let_threads_end()
-    # A signal between the fork and the child's own handlers would be taken for the parent's: it waits.
+    # Block signals during the fork: until the child has set its own handlers, it would run the parent's.
     before = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
     try:
         try:
@@ -41,7 +41,7 @@ def start_child(name: str, work: Callable[[], object], failed: Callable[[BaseExc
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, before)
     except BaseException:
-        # The handler of a signal that has waited raises here, and the caller cannot end what it never got.
+        # The handler of a blocked signal raises here. The caller never gets the process, so it cannot end it.
         if process.pid is not None:
             end_child(process)
         raise
@@ -49,7 +49,7 @@ def start_child(name: str, work: Callable[[], object], failed: Callable[[BaseExc
 
 
 def end_child(process: BaseProcess, seconds: float = 0) -> None:
-    """Give a child so long to end by itself, then kill it: no child has anything to save."""
+    """Wait up to `seconds` for a child to exit, then kill it. No child has state to save."""
     process.join(seconds)
     process.kill()
     process.join()
@@ -57,7 +57,7 @@ def end_child(process: BaseProcess, seconds: float = 0) -> None:
 
 @contextmanager
 def child(name: str, work: Callable[[], object], failed: Callable[[BaseException], None]) -> Iterator[BaseProcess]:
-    """A child, as `start_child` makes it, that lives no longer than the block."""
+    """Start a child as `start_child` does, and kill it when the block ends."""
     process = start_child(name, work, failed)
     try:
         yield process
@@ -66,10 +66,10 @@ def child(name: str, work: Callable[[], object], failed: Callable[[BaseException
 
 
 def run_in_child(work: Callable[[], X], meanwhile: Callable[[], object] = lambda: None) -> X:
-    """Do something in a child, something else `meanwhile`, and wait for the child's result.
+    """Run `work` in a child while `meanwhile` runs here, and return the child's result.
 
-    For work that starts threads of libraries, which a process that forks workers later must not have. Raises
-    ClusterError with what the work raises.
+    Use it for work that starts library threads, which a process must not have if it forks workers later. Raises
+    ClusterError if the work raises.
     """
     ours, theirs = multiprocessing.Pipe(duplex=False)
 
@@ -86,32 +86,32 @@ def run_in_child(work: Callable[[], X], meanwhile: Callable[[], object] = lambda
             result, failure = ours.recv()
         except EOFError:
             process.join()
-            raise ClusterError(f"a process beside ended with status {process.exitcode}") from None
+            raise ClusterError(f"a child process ended with status {process.exitcode}") from None
     if failure is not None:
         raise failure
     return cast("X", result)
 
 
 def _let_threads_end() -> None:
-    """Wait, for a while, until no thread is at work that Python does not know.
+    """Wait, up to a limit, until no thread that is unknown to Python is running.
 
     Before Python 3.13, `Thread.join` returns while the thread still runs the destructors of libraries (CPython,
-    gh-110829). OpenSSL's takes a lock, which nobody would ever release in a child that is forked at that moment.
+    gh-110829). OpenSSL's takes a lock, which would never be released in a child that is forked at that moment.
     """
     deadline = time.monotonic() + _SETTLE_SECONDS
-    while any(map(_at_work, _unknown_threads())) and time.monotonic() < deadline:
-        time.sleep(_LOOK_SECONDS)
+    while any(map(_is_busy, _unknown_threads())) and time.monotonic() < deadline:
+        time.sleep(_POLL_SECONDS)
 
 
 def _unknown_threads() -> list[Path]:
     known = {str(thread.native_id) for thread in threading.enumerate()} | {str(threading.get_native_id())}
-    with suppress(OSError):  # no Linux
+    with suppress(OSError):  # not Linux
         return [thread for thread in _THREADS.iterdir() if thread.name not in known]
     return []
 
 
-def _at_work(thread: Path) -> bool:
-    """Whether it runs, or waits for a processor or for the kernel; its state follows its name (proc_pid_stat(5))."""
+def _is_busy(thread: Path) -> bool:
+    """Whether a thread is runnable or waits in the kernel. Its state follows its name in proc_pid_stat(5)."""
     with suppress(OSError):  # it has gone
         return (thread / "stat").read_bytes().rpartition(b") ")[2].startswith((b"R", b"D"))
     return False
@@ -119,7 +119,7 @@ def _at_work(thread: Path) -> bool:
 
 @cache
 def _lifeline(_parent: int) -> tuple[int, int]:
-    """One pipe for all children of a process: with one each, later children would hold those of earlier ones open."""
+    """The pipe that all children of a process share. With one each, later children would hold the earlier ones open."""
     return os.pipe()
 
 
@@ -136,7 +136,7 @@ def _main(work: Callable[[], object], failed: Callable[[BaseException], None], l
     except BaseException as err:
         failed(err)
     finally:
-        # Skips the threads of libraries, which have nothing left to do and may not end by themselves.
+        # Do not wait for library threads: they have nothing left to do, and may never end.
         os._exit(code)
 
 

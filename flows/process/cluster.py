@@ -1,4 +1,4 @@
-"""A local cluster: the flow on N processes of this machine, watched by the one that started them.
+"""Runs a flow in this process, or as a local cluster of child processes that this one supervises.
 
 Each child has a pipe on which it reports its results, its error, or its regular end. When one child dies the others
 would panic or wait for ever, so the parent ends all of them.
@@ -36,28 +36,29 @@ if TYPE_CHECKING:
     from gossip.schemas.results import Result
 
 _PORTS = range(10240, 32000)
-"""Below the range from which systems hand out ports of their own accord."""
+"""Below the range from which systems assign ephemeral ports."""
 _END_SECONDS, _LISTEN_SECONDS = 5.0, 2.0
 _EPOCH = timedelta(days=365_000)
-"""At its end all that is under way has to be done before sources are asked again, for a snapshot that nobody takes.
-A worker ends it by the wall clock, and would wait for those that missed a step of that clock: so it never ends.
+"""An epoch that never ends. At the end of one, Bytewax stops polling sources until all work in flight is done, for a
+snapshot that is not used. And workers end epochs by the wall clock, so they would wait for one that missed a clock
+step.
 """
 _PANIC = "PanicException"
-"""What the runtime raises where it fails itself, as in processes that lost another one. It is no `Exception`."""
+"""Raised when Bytewax itself fails, for example after losing a peer process. It is not a subclass of `Exception`."""
 TICK_SECONDS = 0.5
 _LOOPBACK = "127.0.0.1"
 
 FlowFactory = Callable[[Callable[[], ResultWriter], int], Dataflow]
-"""Makes the flow, given a factory of result writers and the number of the process it is for."""
+"""Builds the flow, given a factory of result writers and the number of the process that will run it."""
 
 
 class ExitReport(NamedTuple):
-    """The last words of a child."""
+    """Data that each worker sends to the parent when it finishes."""
 
-    say: Callable[[int], Any]
-    """Called in the child, with its number, when its flow has ended."""
-    hear: Callable[[Any], None]
-    """Called in the parent with what a child said."""
+    make: Callable[[int], Any]
+    """Called in the child, with its number, when its flow has ended; returns the data."""
+    receive: Callable[[Any], None]
+    """Called in the parent with each child's data."""
 
 
 @dataclass(slots=True)
@@ -75,22 +76,20 @@ class PipeWriter:
         self._pipe = pipe
 
     def write(self, result: Result) -> None:
-        """Blocks while the parent is behind: an output that is slow slows the scan, memory stays bounded."""
+        """Send a result. Blocks while the parent is behind, so memory stays bounded and a slow output slows the scan."""
         self._pipe.send(("result", result))
 
     def failed(self, err: BaseException) -> None:
-        """Say at once what went wrong: the runtime hides it behind the panic of its own threads."""
+        """Send an error at once, before Bytewax hides it behind a panic of its own threads."""
         with contextlib.suppress(OSError):
             self._pipe.send(("error", error_of(err)))
 
     def close(self) -> None:
-        """The end is reported by the process, not by its writer."""
+        """Do nothing: the process reports its end itself."""
 
 
 def run_single(flow: Dataflow) -> None:
-    """Run the flow in this process. Raises what its code raised, without the runtime's wrapping; Interrupted on
-    signals.
-    """
+    """Run the flow in this process. Raises the flow's own error, unwrapped, and Interrupted on a signal."""
     from bytewax._bytewax import run_main
 
     settle_heap()
@@ -114,14 +113,13 @@ def run_cluster(
     tick: Callable[[], None] | None = None,
     exit_report: ExitReport | None = None,
 ) -> None:
-    """Run the flow on `processes` processes; every result is handed to `on_result` in this one.
+    """Run the flow on `processes` child processes, and pass every result to `on_result` in this one.
 
-    `started` is called once the children run: threads of the caller must not exist before, or they would not survive.
-    `tick` is called about every second; with it, signals are the caller's, and what it raises ends the run.
-    `exit_report`: what each child says when its work is done, and what is made of it here.
+    `started` is called once the children run; the caller must not start threads earlier, as they do not survive a fork.
+    `tick` is called about twice a second. If it is given, the caller handles signals, and what it raises ends the run.
 
-    Returns when all of them ended well. Raises ClusterError with the error of the first child that failed, Interrupted
-    on SIGINT and SIGTERM, and whatever `on_result` raises; in each case no child is left.
+    Returns when all children have succeeded. Raises ClusterError with the error of the first child that failed,
+    Interrupted on SIGINT and SIGTERM, and whatever `on_result` raises. In each case no child is left running.
     """
     settle_heap()
     addresses = [f"{_LOOPBACK}:{port}" for port in free_ports(processes)]
@@ -138,15 +136,15 @@ def run_cluster(
 
 @contextlib.contextmanager
 def _quiet_runtime() -> Iterator[None]:
-    """Keep the runtime's own words off the terminal.
+    """Keep what Bytewax writes to stderr off the terminal.
 
-    It prints a backtrace for every exception that passes through it, also for those that are no errors here: a reader
-    that left, an interruption. What Python code writes to `sys.stderr` still arrives.
+    It prints a backtrace for every exception that passes through it, even for a closed pipe or an interruption, which
+    are not errors here. What Python code writes to `sys.stderr` still arrives.
     """
     sys.stderr.flush()
     kept, python_stderr = os.dup(2), sys.stderr
-    with _scratch() as words, open(kept, "w", buffering=1, closefd=False) as direct:
-        os.dup2(words.fileno(), 2)
+    with _scratch() as captured, open(kept, "w", buffering=1, closefd=False) as direct:
+        os.dup2(captured.fileno(), 2)
         sys.stderr = direct
         try:
             yield
@@ -157,7 +155,7 @@ def _quiet_runtime() -> Iterator[None]:
 
 
 def _scratch() -> IO[bytes]:
-    """A file for what is said while nobody listens: in memory, for there may be no folder that can be written."""
+    """A temporary file for captured output; in memory if possible, as there may be no writable folder."""
     with contextlib.suppress(AttributeError, OSError):
         return open(os.memfd_create("gossip"), "w+b")
     import tempfile
@@ -166,7 +164,7 @@ def _scratch() -> IO[bytes]:
 
 
 def free_ports(count: int) -> list[int]:
-    """Loopback ports that nothing listens on now, all different."""
+    """Distinct loopback ports on which nothing is listening at the moment."""
     found: list[int] = []
     with contextlib.ExitStack() as held:
         first = random.randrange(len(_PORTS))  # noqa: S311 - only so that two scans do not try the same ones
@@ -192,20 +190,20 @@ def _start(
         for pipe in (ours, *(child.pipe for child in before)):
             pipe.close()
         os.dup2(stderr.fileno(), 2)
-        # The runtime writes there when a process comes late; the parent's findings go to the same place.
+        # Bytewax writes to stdout when a process connects late, which would mix with the parent's findings.
         os.dup2(stderr.fileno(), 1)
         _child_main(number, addresses, make_flow, PipeWriter(theirs))
-        theirs.send(("end", exit_report.say(number) if exit_report else None))
+        theirs.send(("end", exit_report.make(number) if exit_report else None))
 
     with theirs:
         return _Child(start_child(f"gossip-{number}", work, PipeWriter(theirs).failed), ours, stderr)
 
 
 def _await_listener(address: str, seconds: float) -> None:
-    """Wait until a child listens: one that comes too early to its predecessors sleeps a whole second before it retries.
+    """Wait until a child listens at `address`. Bytewax sleeps a whole second after a connection that is refused.
 
-    A test connection would be taken for a worker. But an address on which somebody listens cannot be bound, while one
-    that is only bound by two sockets that allow it can.
+    A test connection would be mistaken for a worker, so this tries to bind instead: with SO_REUSEADDR on both sockets,
+    that fails only once the other one listens.
     """
     host, _, port = address.rpartition(":")
     deadline = time.monotonic() + seconds
@@ -235,7 +233,7 @@ def _follow(
     tick: Callable[[], None] | None,
     exit_report: ExitReport | None,
 ) -> None:
-    """Until every child reported its end."""
+    """Handle the children's messages until each has reported its end. Raises ClusterError if one fails."""
     due = time.monotonic()
     while any(not child.ended for child in children):
         if tick is not None and time.monotonic() >= due:
@@ -255,7 +253,7 @@ def _follow(
             elif kind == "end":
                 child.ended = True
                 if exit_report is not None:
-                    exit_report.hear(value)
+                    exit_report.receive(value)
             else:
                 raise _first_error(value, child, children)
 
@@ -296,7 +294,7 @@ def _death(child: _Child) -> str:
 
 
 def _end(children: list[_Child]) -> None:
-    """Nothing is left behind: children that still run are killed, for they have no state to save."""
+    """Kill the children that still run (they have no state to save), and close all pipes and files."""
     for child in children:
         if child.process.is_alive() and not child.ended:
             child.process.kill()
@@ -307,7 +305,7 @@ def _end(children: list[_Child]) -> None:
 
 
 def supported() -> bool:
-    """Whether this system can fork workers safely, and has room in /dev/shm for their two locks: not all have one."""
+    """Whether this system can fork workers safely, and has a /dev/shm with room for their two locks."""
     with contextlib.suppress(OSError):
         lock = multiprocessing.get_context("fork").Lock
         return sys.platform == "linux" and bool((lock(), lock()))

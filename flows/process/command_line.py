@@ -11,7 +11,7 @@ from gossip.schemas.credentials import without_credentials
 
 
 def command(*words: str) -> str:
-    """A command line of this very Gossip, which need not be on the PATH. Logins in URLs are left out."""
+    """A shell line that runs this installation of Gossip, even if it is not on the PATH. Logins in URLs are removed."""
     return shell_line(*_program(), *map(without_credentials, words))
 
 

@@ -1,9 +1,8 @@
-"""Who is at the other end of a local cluster's connections.
+"""Checks that the connections of a local cluster lead to processes of the same user.
 
-The runtime connects its processes over loopback, and what arrives there is unpickled. Any user of the machine can
-connect to such a port while a worker waits for the others, or listen on one before it does. So each worker looks, once
-it is connected and before it takes anything from a connection, whether both ends belong to its own user. Nobody can
-connect after that: the runtime has stopped to listen.
+Bytewax connects its processes over loopback and unpickles what arrives. Any user of the machine can connect to such a
+port while a worker waits for the others, or listen on one first. So each worker checks who owns both ends, after it has
+connected and before it reads anything. Nobody can connect later, because Bytewax has stopped listening.
 """
 
 from __future__ import annotations
@@ -27,8 +26,8 @@ if TYPE_CHECKING:
 _TABLE = "/proc/net/tcp"
 _ESTABLISHED = "01"
 _SOCKET = "socket:["
-_NOBODY = "0"
-"""The inode of an end that the other process has not accepted yet."""
+_UNACCEPTED = "0"
+"""The inode of a socket that the other process has not accepted yet."""
 _ACCEPT_SECONDS = 30.0
 
 
@@ -42,7 +41,7 @@ class _End(NamedTuple):
 
 
 class _Guard(DynamicSource[None], StatelessSourcePartition[None]):
-    """A source of nothing, for the moment at which it is built: between connecting and receiving."""
+    """An empty source whose `build` runs the check: Bytewax calls it after connecting and before receiving."""
 
     def __init__(self, addresses: Sequence[str], failed: Callable[[BaseException], None]) -> None:
         self._addresses = addresses
@@ -58,9 +57,9 @@ class _Guard(DynamicSource[None], StatelessSourcePartition[None]):
 
 
 def guarded(flow: Dataflow, addresses: Sequence[str], failed: Callable[[BaseException], None]) -> Dataflow:
-    """The flow of a worker, with a first step that checks its connections to the processes at these addresses.
+    """Return the flow with a first step that checks the worker's connections to the processes at `addresses`.
 
-    `failed` is told at once what is wrong: the runtime waits for the stranger before it lets an error through.
+    `failed` is called with the error at once, because Bytewax waits for the foreign peer before it raises anything.
     """
     op.input("guard", flow, _Guard(addresses, failed))
     flow.substeps.insert(0, flow.substeps.pop())
@@ -68,9 +67,7 @@ def guarded(flow: Dataflow, addresses: Sequence[str], failed: Callable[[BaseExce
 
 
 def check(addresses: Sequence[str], user: int | None = None) -> None:
-    """Raise RetryableError unless this process has a connection to every other one of the cluster, and the other ends
-    are open sockets of `user`, by default its own.
-    """
+    """Raise RetryableError unless all peers are connected through open sockets of `user` (by default our own)."""
     deadline = time.monotonic() + _ACCEPT_SECONDS
     while (trusted := _trusted(addresses, os.geteuid() if user is None else user)) is None:
         if time.monotonic() > deadline:
@@ -84,7 +81,7 @@ def check(addresses: Sequence[str], user: int | None = None) -> None:
 
 
 def _trusted(addresses: Sequence[str], user: int) -> bool | None:
-    """Whether all is as it should be; None while another process, busy with something else, has yet to accept."""
+    """Whether all peers are connected and belong to `user`; None while a busy peer has not accepted yet."""
     with open(_TABLE, encoding="ascii") as file:
         ends = [
             _End(line[1], line[2], int(line[7]), line[9]) for line in map(str.split, file) if line[3] == _ESTABLISHED
@@ -92,14 +89,14 @@ def _trusted(addresses: Sequence[str], user: int) -> bool | None:
     wanted = set(map(_listed, addresses))
     own = _own_sockets()
     ours = {(end.here, end.there) for end in ends if end.inode in own and {end.here, end.there} & wanted}
-    if ours & {(end.there, end.here) for end in ends if end.inode == _NOBODY}:
+    if ours & {(end.there, end.here) for end in ends if end.inode == _UNACCEPTED}:
         return None
-    others = {(end.there, end.here) for end in ends if end.user == user and end.inode != _NOBODY}
+    others = {(end.there, end.here) for end in ends if end.user == user and end.inode != _UNACCEPTED}
     return len(ours) == len(addresses) - 1 and ours <= others
 
 
 def _listed(address: str) -> str:
-    """An address as the table writes it."""
+    """An address in the format of /proc/net/tcp."""
     host, _, port = address.rpartition(":")
     return f"{int.from_bytes(socket.inet_aton(host), sys.byteorder):08X}:{int(port):04X}"
 

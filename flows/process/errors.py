@@ -1,4 +1,4 @@
-"""How the failure of a flow, or of another process, is put into one line."""
+"""Turns exceptions of a flow or a child process into one-line errors, and signals into exceptions."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from gossip.schemas.errors import GossipError, Interruption, is_permanent
 
 
 class ClusterError(GossipError):
-    """A process of the cluster failed. The text is that process's own error.
+    """A child process failed. The message is that process's own error.
 
-    `permanent`: it says of itself that the same would happen again. `kind`: the class of its error, if that was one of
-    ours; a process that was killed or ran into a bug has none.
+    `permanent`: `is_permanent` of that error. `kind`: the name of its class if it is a GossipError; empty if the
+    process was killed or met an unforeseen error.
     """
 
     def __init__(self, text: str, *, permanent: bool = False, kind: str = "") -> None:
@@ -24,7 +24,7 @@ class ClusterError(GossipError):
 
 
 class Interrupted(Interruption):
-    """A signal asked the run to stop."""
+    """SIGINT or SIGTERM arrived, and the run has to stop."""
 
     def __init__(self, number: int) -> None:
         super().__init__(signal.Signals(number).name)
@@ -32,7 +32,7 @@ class Interrupted(Interruption):
 
 
 def describe(err: BaseException) -> str:
-    """One line for an exception of a flow: what our own code raised, not the runtime's wrapping of it."""
+    """A one-line message for an exception of a flow, without the wrapping that Bytewax adds."""
     err = root_cause(err)
     text = str(err) if isinstance(err, GossipError) else f"{type(err).__name__}: {err}"
     return " ".join(text.split())
@@ -48,7 +48,7 @@ def error_of(err: BaseException) -> ClusterError:
 
 
 def root_cause(err: BaseException) -> BaseException:
-    """What our own code raised, under the layers that the runtime put around it."""
+    """The exception that our own code raised, beneath those that Bytewax wrapped around it."""
     while err.__cause__ is not None and not isinstance(err, GossipError):
         err = err.__cause__
     return err
@@ -56,7 +56,7 @@ def root_cause(err: BaseException) -> BaseException:
 
 @contextmanager
 def interruptible() -> Iterator[None]:
-    """SIGINT and SIGTERM raise Interrupted in the main thread; elsewhere signals are the caller's."""
+    """Make SIGINT and SIGTERM raise Interrupted within the block. Does nothing outside the main thread."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return

@@ -1,4 +1,4 @@
-"""What a server of ours has whatever it shows: a place to listen at, and answers to GET and HEAD alone."""
+"""The base of Gossip's HTTP servers: a listening socket, and a handler that answers only GET and HEAD."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 REQUEST_SECONDS = 10.0
-"""How long a client may take to ask."""
+"""Time that a client has to send its request."""
 
 
 def parse_place(place: str, option: str) -> tuple[str, int]:
-    """(host, port) of `HOST:PORT`, `[IPV6]:PORT` or `:PORT`, which is this machine alone. Raises MisuseError.
+    """Split `HOST:PORT`, `[IPV6]:PORT` or `:PORT` (loopback) into host and port. Raises MisuseError.
 
     >>> parse_place(":9464", "--metrics"), parse_place("[::1]:0", "--metrics")
     (('127.0.0.1', 9464), ('::1', 0))
@@ -32,7 +32,7 @@ def parse_place(place: str, option: str) -> tuple[str, int]:
 
 
 def listen(place: str, option: str) -> socket.socket:
-    """A socket that listens at a place. Raises MisuseError where that is not possible."""
+    """A socket that listens at `place`, the value of `option`. Raises MisuseError if that is not possible."""
     host, port = parse_place(place, option)
     try:
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)[0]
@@ -46,13 +46,13 @@ def listen(place: str, option: str) -> socket.socket:
 
 
 def url_of(listener: socket.socket) -> str:
-    """Where a browser finds it."""
+    """The URL of a listening socket."""
     host, port = listener.getsockname()[:2]
     return f"http://[{host}]:{port}" if ":" in host else f"http://{host}:{port}"
 
 
 class Server(ThreadingHTTPServer):
-    """Serves on a socket that listens already; a thread a client."""
+    """Serves on a socket that is already listening, with one thread for each client."""
 
     daemon_threads = True
 
@@ -62,27 +62,27 @@ class Server(ThreadingHTTPServer):
         self.socket = listener
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A client that left is nobody's business."""
+        """Ignore the error: it comes from a client that disconnected."""
 
 
 class Handler(BaseHTTPRequestHandler):
-    """Answers what `respond` says to GET, and the same without its body to HEAD."""
+    """Answers GET with the result of `respond`, and HEAD with the same but no body."""
 
     timeout = REQUEST_SECONDS
     server_version, sys_version = "gossip", ""
 
     def respond(self) -> tuple[int, bytes, Mapping[str, str]]:
-        """Status, body, and headers beyond those that all answers have. `self.path` is what was asked for."""
+        """Status, body and additional headers of the response to `self.path`."""
         raise AssertionError("every server has its own")
 
     def do_GET(self) -> None:
-        """Answer."""
+        """Send the response."""
         self._answer(*self.respond())
 
     do_HEAD = do_GET  # noqa: N815 - the library's name
 
     def do_POST(self) -> None:
-        """Refuse: nothing can be changed here."""
+        """Refuse the request: these servers are read-only."""
         self.close_connection = True
         self._answer(405, b"only GET and HEAD\n", {"Allow": "GET, HEAD"})
 
@@ -99,4 +99,4 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(body)
 
     def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the library's name
-        """Nothing: whoever asks may log."""
+        """Log nothing; that is left to clients."""

@@ -1,4 +1,4 @@
-"""The standard streams as they may be given: closed, full, or read by somebody who leaves."""
+"""Uses the standard streams safely, even if they are closed or full, or their reader exits."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ if TYPE_CHECKING:
 
 _TICK_SECONDS = 0.25
 _OPENED = (os.O_WRONLY, os.O_RDONLY, os.O_WRONLY)
-"""How the null device stands in for stdin, stdout and stderr. The first two the wrong way round: to read or write what
-is not there is an error, where an empty input or a report that went nowhere would look like success."""
+"""Modes in which the null device replaces a closed stdin, stdout and stderr. The first two are reversed so that using
+them fails: an empty input or a discarded report would look like success.
+"""
 
 
 def hold_streams() -> None:
-    """Occupy the numbers of closed standard streams: the next file to be opened would get one, and others' output."""
+    """Fill the descriptors of closed standard streams, or the next file opened would get one, and stray output too."""
     for number, flags in enumerate(_OPENED):
         try:
             os.fstat(number)
@@ -30,7 +31,7 @@ def hold_streams() -> None:
 
 
 def is_terminal(stream: IO[Any] | None) -> bool:
-    """Whether somebody watches the stream; nobody watches a closed one."""
+    """Whether a stream is open and a terminal."""
     return stream is not None and stream.isatty()
 
 
@@ -40,7 +41,7 @@ def is_pipe(target: str) -> bool:
 
 
 def say(text: str) -> None:
-    """Write text, line end included, to stderr. Words that nobody can read change no result: errors are dropped."""
+    """Write text, with its own line end, to stderr. Errors are ignored: a lost message changes no result."""
     try:
         sys.stderr.write(text)
         sys.stderr.flush()
@@ -49,7 +50,7 @@ def say(text: str) -> None:
 
 
 def tell(text: str) -> None:
-    """Say sentences, on a terminal broken between words. Indented lines hold commands and paths, and stay whole."""
+    """Write to stderr, word-wrapped on a terminal. Indented lines hold commands and paths, and are not wrapped."""
     from gossip.connectors.report.terminal import columns_of, wrapped
 
     columns = columns_of(sys.stderr)
@@ -58,7 +59,7 @@ def tell(text: str) -> None:
 
 @contextmanager
 def say_compiling() -> Iterator[None]:
-    """Count the seconds on a terminal while rules are compiled. The thread is gone afterwards: a scan forks."""
+    """Count the seconds on a terminal while rules are compiled. The thread is joined afterwards, as a scan forks."""
     if not is_terminal(sys.stderr):
         yield
         return
@@ -81,7 +82,7 @@ def say_compiling() -> Iterator[None]:
 
 
 def silence(stream: IO[Any] | None) -> None:
-    """Send a stream that failed to nowhere: Python flushes what is left at exit, and would complain a second time."""
+    """Redirect a failed stream to the null device, or Python would report the error again when it flushes at exit."""
     if stream is not None:
         with suppress(OSError, ValueError):
             os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
@@ -89,7 +90,7 @@ def silence(stream: IO[Any] | None) -> None:
 
 @contextmanager
 def reader_may_leave() -> Iterator[None]:
-    """End the process quietly, with 0, when the reader of stdout has seen enough. Click would end it with 1."""
+    """Exit quietly with 0 if the reader of stdout closes the pipe. Click would exit with 1."""
     try:
         yield
     except BrokenPipeError:

@@ -1,4 +1,4 @@
-"""How a process that scans is set up: what Python and the runtime do besides must cost little."""
+"""Tunes garbage collection, thread switching and memory allocation for scans and streams."""
 
 from __future__ import annotations
 
@@ -9,40 +9,74 @@ import sys
 from pathlib import Path
 
 _GARBAGE_OBJECTS = 50_000
-"""More objects made than dropped before young ones are looked at; by default 700."""
+"""Net allocations between two collections of the youngest generation; Python's default is 700."""
 _SWITCH_SECONDS = 0.25
 _SLACK_NANOSECONDS = 20_000_000
+_STREAM_GARBAGE_OBJECTS = 2_000
+"""The threshold for streams: about as many objects as a few fetches create."""
+_STREAM_SWITCH_SECONDS = 0.001
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8
+_ARENAS = 2
+"""Arenas of glibc's malloc. By default it has eight for each processor, and each keeps its peak size."""
+_LARGE_BYTES = 128 << 10
+"""Blocks of this size or more, such as fetches and batches, go back to the system as soon as they are freed."""
 
 
 def settle_heap() -> None:
-    """Look less often for garbage in circles, and never at what was there before the scan: the rules live to its end.
+    """Collect cycles less often, and never among the objects that exist now: the rules live until the scan ends.
 
-    A scan makes millions of small objects that go at once, and hardly any circles. With the defaults, looking for them
-    takes a twelfth of a walk's time, and writes to memory that processes share. What is forked afterwards inherits it.
+    A scan creates millions of short-lived objects and hardly any cycles. With the defaults, collection takes a twelfth
+    of a history walk's time, and writes to pages that processes share. Children forked later inherit the settings.
     """
-    gc.freeze()  # what is garbage by now is little, and to look for it takes longer than to keep it
+    gc.freeze()  # there is little garbage yet, and keeping it is cheaper than collecting it
     gc.set_threshold(_GARBAGE_OBJECTS)
 
 
 def leave_worker_alone() -> None:
-    """Keep this thread from disturbing the one that scans, which the runtime starts from it.
+    """Keep this thread from slowing the scanning thread, which Bytewax starts from it.
 
-    The runtime has it wake every millisecond to look for signals, and takes the interpreter's lock for that: a tenth of
-    a scan's time. So the system may put off its waking (and that of threads that it starts: nothing here needs a better
-    clock), and it waits for the lock until the scan gives it up by itself, which it does often enough.
+    Bytewax wakes it every millisecond to check for signals, which takes the GIL and a tenth of a scan's time. So the
+    system is allowed to delay its wake-ups (and those of threads it starts; none needs a precise timer), and it waits
+    until the scan releases the GIL by itself, which happens often enough.
     """
     sys.setswitchinterval(_SWITCH_SECONDS)
-    set_slack(_SLACK_NANOSECONDS)
+    _set_slack(_SLACK_NANOSECONDS)
 
 
-def set_slack(nanoseconds: int) -> None:
-    """How much later than asked for this process's first thread may be woken, and those that it starts from now on; 0
-    for what is usual. Only on Linux.
+def tune_stream_worker() -> None:
+    """Replace the scan settings in a stream's worker, which runs for weeks. Call it before the worker has threads.
+
+    The Kafka client leaves each request and its response in a reference cycle, so fetched data stays until a
+    collection, and its network threads need the GIL promptly. Allocation is tuned only with glibc.
     """
+    import ctypes
+
+    gc.set_threshold(_STREAM_GARBAGE_OBJECTS, 10, 10)
+    sys.setswitchinterval(_STREAM_SWITCH_SECONDS)
+    _set_slack(0)
+    with contextlib.suppress(OSError, AttributeError):
+        library = ctypes.CDLL(None)
+        library.mallopt(_M_ARENA_MAX, _ARENAS)
+        # Setting the threshold pins it; otherwise it grows to the largest block that was ever freed.
+        library.mallopt(_M_MMAP_THRESHOLD, _LARGE_BYTES)
+        library.mallopt(_M_TRIM_THRESHOLD, 2 * _LARGE_BYTES)
+
+
+def release_free_memory() -> None:
+    """Return to the system the memory that compiling the rules left free, before forked workers would share it."""
+    import ctypes
+
+    gc.collect()
+    with contextlib.suppress(OSError, AttributeError):
+        ctypes.CDLL(None).malloc_trim(0)
+
+
+def _set_slack(nanoseconds: int) -> None:
+    """Set how late Linux may wake the main thread and the threads that it starts later; 0 restores the default."""
     with contextlib.suppress(OSError):
         Path("/proc/self/timerslack_ns").write_text(str(nanoseconds))
 
 
 def usable_cpus() -> int:
-    """Processors that this process may run on: at most so many processes are of use."""
+    """The number of processors that this process may run on."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1

@@ -1,1 +1,1 @@
-"""What watches and streams share: the loop, the journal, metrics."""
+"""The parts that watches and streams share: main loop, journal, log and metrics."""

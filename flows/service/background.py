@@ -1,4 +1,4 @@
-"""Work in a process beside: what loads the Delta library must not happen in one that forks workers."""
+"""Runs lake maintenance in a child process, because a process that forks workers must not load the Delta library."""
 
 from __future__ import annotations
 
@@ -14,39 +14,36 @@ if TYPE_CHECKING:
     from multiprocessing.process import BaseProcess
 
 UPKEEP_SECONDS = 300.0
-"""Between two looks whether the lake needs tidying."""
+"""Interval between checks whether the lake needs compacting."""
 
 
 class Background:
-    """One piece of work at a time, in a process of its own; its failure is a line on stderr and nothing else."""
+    """Runs one task at a time, in a child process. A failure is only logged."""
 
     def __init__(self) -> None:
         self._process: BaseProcess | None = None
 
     @property
     def running(self) -> bool:
-        """Whether something is going on."""
+        """Whether a task is running."""
         return self._process is not None and self._process.is_alive()
 
     def start(self, what: str, work: Callable[[], None]) -> bool:
-        """Begin, unless something is still going on; then False."""
+        """Start a task and return True, or return False if one is still running."""
         if self.running:
             return False
         self._process = start_child("gossip-background", work, log_failure(what))
         return True
 
     def wait(self, seconds: float) -> None:
-        """Wait for the work to end; what takes longer is ended."""
+        """Wait up to `seconds` for the task to end, then kill it."""
         if self._process is not None:
             end_child(self._process, seconds)
         self._process = None
 
 
 def measure_lake(state: State, gauges: LakeGauges) -> None:
-    """Measure what takes a look at the lake. In a process beside: what loads the Delta library must not fork workers.
-
-    Raises the lake's errors.
-    """
+    """Update the gauges from the lake. Call it in a background process. Raises the lake's errors."""
     from gossip.connectors.lake.liveness import verdict_counts
     from gossip.connectors.lake.maintain import sizes
     from gossip.connectors.lake.status import parked_units
@@ -61,7 +58,7 @@ def measure_lake(state: State, gauges: LakeGauges) -> None:
 
 
 def tidy_lake(state: State, *, vacuum: bool) -> None:
-    """Compact what needs it, and perhaps vacuum. Raises the lake's errors."""
+    """Compact the tables that need it, and vacuum them if `vacuum` is set. Raises the lake's errors."""
     from gossip.connectors.lake import maintain
     from gossip.connectors.lake.storage import LakeMissingError
 

@@ -1,6 +1,6 @@
-"""Metrics, `/healthz` and `/readyz` over HTTP: a process of its own, which reads what the watch leaves in memory.
+"""Serves `/metrics`, `/healthz` and `/readyz` from a child process, which reads a page in shared memory.
 
-A thread would not do: the watch forks workers, and a watch that hangs must still be seen to hang.
+A thread would not do: the service forks workers, and the endpoint must still answer when the service hangs.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 STALE_SECONDS = 60.0
-"""A watch that has said nothing for so long hangs: it says something every half second."""
+"""A service whose last heartbeat is this old counts as hung. It sends one every half second."""
 PAGE_BYTES_MAX = 4 << 20
 _HEAD = Struct("qdqq")
-"""Sequence (odd while it is written), monotonic time of the last sign of life, whether ready, bytes of the page."""
+"""Sequence number (odd during a write), monotonic time of the last heartbeat, readiness, length of the page."""
 _TEXT = "text/plain; version=0.0.4; charset=utf-8"
 
 
 class MetricsPage:
-    """A page in memory that forked processes share. One writes, the others read."""
+    """The metrics text, in memory that forked processes share. One process writes it, the others read."""
 
     def __init__(self) -> None:
         self._memory = shared_bytes(_HEAD.size + PAGE_BYTES_MAX)
@@ -37,7 +37,7 @@ class MetricsPage:
         self.put("", ready=False)
 
     def put(self, page: str, *, ready: bool) -> None:
-        """Show a page, which is a sign of life too. What is over PAGE_BYTES_MAX is left out."""
+        """Replace the page, cut to PAGE_BYTES_MAX. This also counts as a heartbeat."""
         data = page.encode()[:PAGE_BYTES_MAX]
         _HEAD.pack_into(self._memory, 0, self._sequence + 1, time.monotonic(), ready, len(data))
         self._memory[_HEAD.size : _HEAD.size + len(data)] = data
@@ -45,7 +45,7 @@ class MetricsPage:
         _HEAD.pack_into(self._memory, 0, self._sequence, time.monotonic(), ready, len(data))
 
     def get(self) -> tuple[bytes, float, bool]:
-        """The page, seconds since the last sign of life, whether the watch is ready."""
+        """The page, the seconds since the last heartbeat, and whether the service is ready."""
         while True:
             before, when, ready, size = _HEAD.unpack_from(self._memory, 0)
             data = bytes(self._memory[_HEAD.size : _HEAD.size + size])
@@ -57,9 +57,9 @@ class MetricsPage:
 
 @contextmanager
 def served(place: str | None, *, quiet: bool) -> Iterator[MetricsPage | None]:
-    """A page that is served at `HOST:PORT`; None for no place. Raises MisuseError where nobody can listen there.
+    """Serve a page at `HOST:PORT` and yield it; yield None if `place` is None. Raises MisuseError if listening fails.
 
-    To be entered before a state is held: a process that shares the lock would keep it for a moment after this one is
+    Enter it before locking a state folder: a child that shares the lock keeps it for a moment after its parent is
     killed.
     """
     if place is None:
@@ -84,7 +84,7 @@ class _Handler(Handler):
     server: _Server
 
     def respond(self) -> tuple[int, bytes, Mapping[str, str]]:
-        """The page of a path."""
+        """The response for the requested path."""
         page = _PAGES.get(self.path.partition("?")[0])
         code, text = (404, b"there are /metrics, /healthz and /readyz\n") if page is None else page(self.server.shown)
         return code, text, {"Content-Type": _TEXT}

@@ -1,4 +1,4 @@
-"""What a service makes of results: findings to its outputs, counts to its metrics, a line for losses and rounds."""
+"""Passes a service's results on: findings to its outputs, counts to its metrics, losses and rounds to its log."""
 
 from __future__ import annotations
 
@@ -23,25 +23,25 @@ if TYPE_CHECKING:
     from gossip.schemas.results import Result
     from gossip.schemas.summary import Loss, Summary
 
-LOSSES_SAID_MAX = 5
-"""Of one result; the others are counted."""
+LOSSES_LOGGED_MAX = 5
+"""Most losses of one result that are logged singly; the rest are counted."""
 
 
 class SharedReporter:
-    """A reporter that outlives the runs it reports for: it is closed by its owner alone."""
+    """Wraps a reporter that outlives the runs it reports for, so that only its owner closes it."""
 
     def __init__(self, reporter: Reporter) -> None:
         self._reporter = reporter
 
     def finding(self, finding: Finding, /) -> None:
-        """Hand a finding on."""
+        """Pass a finding to the reporter."""
         self._reporter.finding(finding)
 
     def close(self, _summary: Summary, /) -> None:
-        """The run ended, the output did not."""
+        """Do nothing: the output stays open after the run."""
 
     def abort(self) -> None:
-        """An output that failed is given up by its owner."""
+        """Do nothing: the owner aborts an output that failed."""
 
 
 @dataclass(slots=True)
@@ -53,18 +53,18 @@ class _Round:
 
 
 def say_losses(name: str, losses: list[Loss]) -> None:
-    """Log what was lost of a target."""
-    for loss in losses[:LOSSES_SAID_MAX]:
+    """Log the losses of the target `name`."""
+    for loss in losses[:LOSSES_LOGGED_MAX]:
         detail = f": {loss.detail}" if loss.detail else ""
         what = "not forwarded" if loss.kind in REFUSALS else "not scanned"
         whose = "" if loss.where == name else f"{name}: "
         log(f"{whose}{what}: {loss.kind} {loss.where}{detail}", "warning", target=name, kind=loss.kind)
-    for kind, more in Counter(loss.kind for loss in losses[LOSSES_SAID_MAX:]).items():
+    for kind, more in Counter(loss.kind for loss in losses[LOSSES_LOGGED_MAX:]).items():
         log(f"{name}: and {more:,} more: {kind}", "warning", target=name, kind=kind)
 
 
 class Journal:
-    """Takes the results of one cluster. A loss that lasts is reported once, not in every round."""
+    """Handles the results of one cluster. A loss that persists is reported once, not in every round."""
 
     def __init__(
         self,
@@ -82,16 +82,16 @@ class Journal:
         self._clock = clock
         self._rounds: dict[int, _Round] = {}
         self._lost: defaultdict[int, set[tuple[str, str]]] = defaultdict(set)
-        """By target: what the last round lost."""
+        """Kind and location of the losses of each target's last round."""
 
     def write(self, result: Result) -> None:
-        """Take one result. Raises what the outputs raise, once none is left."""
+        """Handle one result. Raises an output's error once no working output is left."""
         target = result.target
         current = self._rounds.setdefault(target, _Round(self._clock()))
-        lasting = self._lost[target] | current.losses
+        reported = self._lost[target] | current.losses
         if len(current.losses) < LOSSES_REMEMBERED_MAX:
             current.losses.update((loss.kind, loss.where) for loss in result.losses)
-        result.losses = [loss for loss in result.losses if (loss.kind, loss.where) not in lasting]
+        result.losses = [loss for loss in result.losses if (loss.kind, loss.where) not in reported]
         say_losses(self._names[target], result.losses)
         self._metrics.take(result)
         current.totals.add(result.totals)

@@ -1,4 +1,4 @@
-"""The lines that a watch or a stream writes on stderr, for people or as JSON."""
+"""The log that a watch or a stream writes to stderr, as text or as JSON."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ _FORM = _Form()
 
 
 def log_as_json() -> None:
-    """From now on, in this process and those that it forks, a line is a JSON object."""
+    """Log JSON objects from now on, in this process and those that it forks."""
     _FORM.json = True
 
 
 def log(text: str, level: Level = "info", **fields: str | float) -> None:
-    """One line with the time on stderr. `fields` say the same in pieces, for machines."""
+    """Write one line with a timestamp to stderr. `fields` repeat its facts as keys of the JSON form."""
     now = datetime.now(UTC)
     if _FORM.json:
         record = {"time": f"{now:%Y-%m-%dT%H:%M:%S}.{now.microsecond // 1000:03d}Z", "level": level, "message": text}
@@ -41,5 +41,5 @@ def log(text: str, level: Level = "info", **fields: str | float) -> None:
 
 
 def log_failure(what: str) -> Callable[[BaseException], None]:
-    """For a child that does `what`: its failure is a line, and nothing else."""
+    """A failure handler for a child process, which logs that it could not do `what`."""
     return lambda err: log(f"could not {what}: {describe(err)}", "error")

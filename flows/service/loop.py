@@ -1,8 +1,8 @@
-"""The loop of a watch and of a stream: one cluster after the other, until a signal.
+"""The main loop of a watch and of a stream: runs one cluster after another, until a signal arrives.
 
-The first signal drains: sources give nothing more, and what is under way is committed. The second ends at once. A
-cluster that fails is followed by another, after a pause that grows. Nothing is handed from one to the next: what was
-not committed is done again, as after a crash.
+The first signal drains the cluster: sources stop, and work in flight is committed. The second ends it at once. A
+cluster that fails is restarted with back-off. Nothing is handed from one cluster to the next: uncommitted work is done
+again, as after a crash.
 """
 
 from __future__ import annotations
@@ -28,23 +28,23 @@ RESTARTS_MAX = 10
 """Failures in a row after which a watch or a stream gives up."""
 RESTART_BACKOFF = Backoff(1.0, 60.0, 0.2)
 HEALTHY_SECONDS = 300.0
-"""A cluster that lived so long did not fail in a row with the one before."""
+"""A cluster that ran this long resets the count of failures in a row."""
 DRAIN_SECONDS = 8.0
-"""How long what is under way may take to be committed after a stop. What is not is done again by the next one."""
+"""Time allowed for committing the work in flight after a stop. The next cluster redoes what is left."""
 
 
-class _Late(Exception):
+class _DrainTimeout(Exception):
     """A drain took too long."""
 
 
 class Service(ABC):
-    """Runs the clusters that its heir makes. One object a process: it owns the signals."""
+    """Base class: runs and restarts the clusters that a subclass builds. One per process, as it handles signals."""
 
     def __init__(self, reporters: Sequence[Reporter], page: MetricsPage | None, *, quiet: bool) -> None:
         self.stopped: signal.Signals | None = None
         """The signal that ended the service."""
         self.failures = 0
-        """Of clusters, in a row."""
+        """The number of clusters that have failed in a row."""
         self.metrics = Metrics()
         self.reporters = [SharedReporter(reporter) for reporter in reporters]
         self.page = page
@@ -54,25 +54,25 @@ class Service(ABC):
 
     @abstractmethod
     def cluster(self) -> bool:
-        """Make one cluster and `supervise` it; whether another is to follow. Raises ClusterError."""
+        """Build one cluster and `supervise` it; return whether another one should follow. Raises ClusterError."""
 
     @abstractmethod
     def tick(self, now: float) -> None:
         """Called about twice a second while a cluster runs; what it raises ends the cluster."""
 
     def take_signals(self) -> None:
-        """From now on SIGINT and SIGTERM drain."""
+        """Make SIGINT and SIGTERM drain the cluster from now on."""
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, self._on_signal)
 
     def loop(self) -> None:
-        """Until a signal, or the last cluster. Raises ClusterError once restarts do not help, and errors of outputs."""
+        """Run clusters until a signal or the last one. Raises output errors, and ClusterError if restarts fail."""
         while self.stopped is None:
             began = time.monotonic()
             try:
                 if not self.cluster():
                     return
-            except _Late:
+            except _DrainTimeout:
                 self.say("not everything that was under way was committed in time; the next start goes on with it")
             except ClusterError as err:
                 self.failures = 1 if time.monotonic() - began > HEALTHY_SECONDS else self.failures + 1
@@ -96,29 +96,29 @@ class Service(ABC):
 
     @property
     def draining(self) -> bool:
-        """Whether the cluster was asked to end."""
+        """Whether the cluster has been told to stop."""
         return self._drain_until is not None
 
     def drain(self) -> None:
-        """Let the cluster end once what is under way was committed."""
+        """Stop the sources, so that the cluster ends once its work in flight is committed."""
         if self._rounds is not None and not self.draining:
             self._rounds.stop()
             self._drain_until = time.monotonic() + DRAIN_SECONDS
 
     def show(self) -> None:
-        """Put the metrics on their page, which is a sign of life too."""
+        """Publish the metrics, which also counts as a heartbeat."""
         if self.page is not None:
-            self.metrics.look()
+            self.metrics.poll()
             self.page.put(self.metrics.text(), ready=self.metrics.running)
 
     def say(self, text: str) -> None:
-        """Log a line that is no problem."""
+        """Log an informational line, unless the service is quiet."""
         if not self.quiet:
             log(text)
 
     def _on_signal(self, number: int, _frame: object) -> None:
         if self.stopped is not None:
-            raise _Late
+            raise _DrainTimeout
         self.stopped = signal.Signals(number)
         self.drain()
 
@@ -128,7 +128,7 @@ class Service(ABC):
             self.drain()
         now = time.monotonic()
         if self._drain_until is not None and now > self._drain_until:
-            raise _Late
+            raise _DrainTimeout
         self.tick(now)
 
     def _pause(self, err: ClusterError) -> None:

@@ -1,7 +1,7 @@
-"""What a watch or a stream measures of itself, in the text format of Prometheus.
+"""The metrics of a watch or a stream, in the text format of Prometheus.
 
 No label is a path, a URL or a name: targets are labelled by a short hash, which `gossip status` translates. Counters
-begin at 0 with the process; what outlives it is in the lake.
+start at 0 with the process; totals that outlive it are in the lake.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ if TYPE_CHECKING:
     from gossip.schemas.results import Result
 
 TARGETS_LABELLED_MAX = 1000
-"""Series of single targets end there: a monitoring system pays for each. Totals go on."""
+"""With more targets than this, only totals are exported, because every series costs the monitoring system."""
 LABEL_CHARS = 12
 
 
 def label_of(name: str) -> str:
-    """What stands for a target in a label: the same for the same name, wherever it is watched."""
+    """The label of a target: a short hash of its name, the same on every machine."""
     return derive(TAG_DISPLAY, name.encode("utf-8", "surrogateescape")).hex()[:LABEL_CHARS]
 
 
 class CommitClock:
-    """What commits cost, in counters that forked workers share. Each worker writes its own."""
+    """Number and duration of commits, in counters that forked workers share. Each worker writes its own."""
 
     def __init__(self, workers: int) -> None:
         self._commits, self._nanoseconds, self._last = (shared_counters(workers) for _ in range(3))
@@ -47,29 +47,29 @@ class CommitClock:
         self._commits[worker] += 1
 
     def totals(self) -> tuple[int, float, float]:
-        """Commits, the seconds that they took, and the longest of the last ones."""
+        """The number of commits, their total seconds, and the seconds of the slowest of the workers' last commits."""
         return sum(self._commits), sum(self._nanoseconds) / 1e9, max(self._last) / 1e9
 
 
 class LakeGauges:
-    """What a process beside measures of the lake from time to time, in memory that it shares with this one."""
+    """Measurements of the lake, which a background process writes to shared memory from time to time."""
 
     def __init__(self) -> None:
         self._values = shared_counters(4)
         self._verdicts = shared_counters(len(LIVE_STATUSES))
 
     def put_verdicts(self, counts: Mapping[str, int]) -> None:
-        """Open secrets by what their providers say."""
+        """Store the number of open secrets for each liveness status."""
         for number, status in enumerate(LIVE_STATUSES):
             self._verdicts[number] = counts.get(status, 0)
 
     def verdicts(self) -> dict[str, int]:
-        """What `put_verdicts` was given."""
+        """The number of open secrets for each liveness status."""
         return dict(zip(LIVE_STATUSES, self._verdicts, strict=True))
 
     def put(self, *, parked: int, files: int, size: int) -> None:
-        """Units that are parked, files of the lake's tables, and their bytes."""
-        for number, value in enumerate((parked, files, size, int(time.time()))):  # the time last: it says "measured"
+        """Store the number of parked units, and the number and total size of the lake's data files."""
+        for number, value in enumerate((parked, files, size, int(time.time()))):  # the time last: it marks them valid
             self._values[number] = value
 
     def get(self) -> tuple[int, int, int, int]:
@@ -82,7 +82,7 @@ class LakeGauges:
 class _Target:
     label: str
     began: float | None = None
-    """When the round that is under way was first seen; None between rounds."""
+    """Time at which the current round was first seen; None between rounds."""
     rounds: int = 0
     took: float = 0.0
     ended_at: float = 0.0
@@ -90,13 +90,13 @@ class _Target:
 
 @dataclass(slots=True)
 class Metrics:
-    """Counters of one watch, over all of its clusters."""
+    """Counters of one service, over all of its clusters."""
 
     clock: Callable[[], float] = time.monotonic
     wall: Callable[[], float] = time.time
     gauges: LakeGauges = field(default_factory=LakeGauges)
     running: bool = False
-    """A cluster runs."""
+    """Whether a cluster is running."""
     restarts: int = 0
     rejected_settings: int = 0
     totals: Totals = field(default_factory=Totals)
@@ -105,16 +105,16 @@ class Metrics:
     absent: int = 0
     rules: int = 0
     partitions: dict[int, tuple[int, float]] = field(default_factory=dict)
-    """Of a stream: how far each is done, and how old its last message was by then, in seconds."""
+    """For each partition of a stream: its offset, and the age in seconds of its last message when that was done."""
     _started: float = field(default_factory=time.time)
     _targets: dict[int, _Target] = field(default_factory=dict)
     _rounds: Rounds | None = None
     _commits: CommitClock | None = None
     _before: tuple[int, float] = (0, 0.0)
-    """Commits and their seconds in clusters that ended."""
+    """Number and seconds of the commits of earlier clusters."""
 
     def begin(self, names: Iterable[str], rounds: Rounds, commits: CommitClock, *, rules: int, absent: int) -> None:
-        """A cluster begins, with these targets. What a target did before is kept, by its name."""
+        """Record that a cluster starts with these targets. A target keeps its earlier counters, matched by name."""
         known = {target.label: target for target in self._targets.values()}
         self.end()
         self.rules, self.absent = rules, absent
@@ -126,7 +126,7 @@ class Metrics:
         self._rounds, self._commits, self.running = rounds, commits, True
 
     def end(self) -> None:
-        """The cluster ended."""
+        """Record that the cluster has ended."""
         self.running = False
         if self._commits is not None:
             count, seconds, _ = self._commits.totals()
@@ -134,7 +134,7 @@ class Metrics:
         self._commits = self._rounds = None
 
     def take(self, result: Result) -> None:
-        """Count what a result says of content. Findings are counted as they are reported."""
+        """Add a result's totals, losses and position. Findings are counted separately, when they are reported."""
         self.totals.add(result.totals)
         self.losses.update(loss.kind for loss in result.losses)
         if isinstance(result, StreamResult):
@@ -142,8 +142,8 @@ class Metrics:
             late = round(max(0.0, self.wall() - result.latest / 1000), 3) if result.latest else late
             self.partitions[result.position.partition] = result.position.offset, late
 
-    def look(self) -> None:
-        """See which rounds are under way. To be called about every second."""
+    def poll(self) -> None:
+        """Record which rounds have begun or ended. Call it about once a second."""
         if self._rounds is None:
             return
         now = self.clock()
@@ -224,7 +224,7 @@ def _lag(lags: Mapping[str, float]) -> Callable[[_Target], float]:
 
 
 class _Page:
-    """Families of samples as text."""
+    """Builds the text of a page from metric families."""
 
     def __init__(self) -> None:
         self._lines: list[str] = []
@@ -238,7 +238,7 @@ class _Page:
         self.add(name, "counter", what, {((label, key),): count for key, count in sorted(counts.items())})
 
     def add(self, name: str, kind: str, what: str, samples: Mapping[Any, float]) -> None:
-        """A family: value by labels. Without samples it is announced all the same: a query of it is no mistake."""
+        """Add a family from its values by labels. An empty one is declared too, so that queries for it are valid."""
         self._lines += [f"# HELP {name} {what}", f"# TYPE {name} {kind}"]
         for labels, value in samples.items():
             inner = ",".join(f'{key}="{_quoted(text)}"' for key, text in labels)

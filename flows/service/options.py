@@ -1,4 +1,4 @@
-"""The options that `gossip watch` and `gossip stream` share, as typed."""
+"""The options that `gossip watch` and `gossip stream` share, as given on the command line."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, kw_only=True)
 class ServiceOptions:
-    """One field an option; see the help of either command."""
+    """One field for each option; see the help of either command."""
 
     lake: str | None = None
     storage_options: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""`gossip stream` from its options to its exit code."""
+"""Runs `gossip stream`, from its options to its exit code."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ from gossip.schemas.units import Target
 
 
 def run_stream(options: StreamOptions) -> int:
-    """Run a stream until a signal or the end; the exit code. Raises what `StreamService.run` raises."""
+    """Run a stream until a signal or its end, and return the exit code. Raises what `StreamService.run` raises."""
     security = security_of(pairs_of(options.kafka_options), os.environ)
     target, key = Target("kafka", options.source, options.source), given_key(tenant_key_of(options.tenant_key_file))
     config = config_of(replace(options, scan_binary=True), target, tenant_key=key)
     detector = build_detector(config)
-    with served(options.metrics, quiet=options.quiet) as page, _remembering(options) as session:
+    with served(options.metrics, quiet=options.quiet) as page, _session(options) as session:
         if session is not None:
             config = replace(config, tenant_key=session.state.tenant_key)
         alone = None if options.once else why_alone(session, key_given=key is not None)
@@ -57,8 +57,8 @@ def _reporters(options: StreamOptions) -> list[Reporter]:
 
 
 @contextmanager
-def _remembering(options: StreamOptions) -> Iterator[Session | None]:
-    """Hold the state that the options name; None where they name none. Raises MisuseError."""
+def _session(options: StreamOptions) -> Iterator[Session | None]:
+    """Lock the state folder that the options name and yield its session, or None without one. Raises MisuseError."""
     if options.state is None:
         if options.lake is not None or options.storage_options:
             raise MisuseError("--lake and --storage-option are for a state: give --state DIR too")

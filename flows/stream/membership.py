@@ -1,9 +1,10 @@
-"""Which partitions this machine has, as its group says.
+"""Membership in the consumer group that divides a topic's partitions among machines.
 
-The member is a process of its own. A client has threads, and the parent forks; and in a worker a long scan would keep
-it from its heartbeats, so that it is thrown out again and again (github.com/dpkp/kafka-python/issues/1435).
+Streams share a group if they write to the same outputs with the same tenant key.
 
-With whom a stream shares its partitions: with those whose results go where its own go, under the same key.
+The member runs in a process of its own. It cannot run in the parent, because a client has threads and the parent forks.
+In a worker a long scan would delay its heartbeats, and the group would expel it again and again
+(github.com/dpkp/kafka-python/issues/1435).
 """
 
 from __future__ import annotations
@@ -31,17 +32,18 @@ if TYPE_CHECKING:
     from gossip.flows.stream.settings import StreamPlan
 
 HANDOVER_SECONDS = 5.0
-"""How long the group is kept waiting for what is under way; then the next holder fences it. Less than a session."""
-HEIR_SECONDS = 2.0
-"""A group's only member that does not answer for so long is taken for the run before this one, which was killed."""
+"""Time that the group waits for our work in flight before the next owner fences it. Shorter than a session."""
+DEAD_MEMBER_SECONDS = 2.0
+"""If a group's only member is silent this long, it is assumed to be our own previous run, which was killed."""
 JOIN_SECONDS = 2 * REBALANCE_MS / 1000
 """A member that waits longer is stuck outside of its group (github.com/dpkp/kafka-python/issues/1547)."""
 LEAVE_SECONDS = 1.5
-_LOOK_SECONDS = 0.02
+_POLL_SECONDS = 0.02
+_GROUP_HASH_DIGITS = 12
 
 
 class _Messenger:
-    """An `Attendant`, in the member's process: tells the parent."""
+    """An `Attendant` that runs in the member's process and forwards the group's events to the parent."""
 
     def __init__(self, pipe: Connection, working: memoryview) -> None:
         self._pipe = pipe
@@ -57,7 +59,7 @@ class _Messenger:
         self._pipe.send(("partitions", None))
         deadline = time.monotonic() + HANDOVER_SECONDS
         while self._working[0] and time.monotonic() < deadline:
-            time.sleep(_LOOK_SECONDS)
+            time.sleep(_POLL_SECONDS)
 
     def failed(self, err: BaseException) -> None:
         if isinstance(err, ClosedGroupError):
@@ -67,40 +69,40 @@ class _Messenger:
 
 
 class Membership:
-    """In the parent. `member` makes the member of each stay; None for a stream that has all partitions to itself."""
+    """The parent's view of the group. `member` creates a member for each join; None if the stream uses no group."""
 
     def __init__(self, member: Callable[[], Member] | None, say: Callable[[str], None]) -> None:
         self._member = member
         self._say = say
-        self._stay: tuple[Member, BaseProcess, Connection] | None = None
+        self._joined: tuple[Member, BaseProcess, Connection] | None = None
         self._working = shared_counters(1)
         self._first = True
-        """It has never had partitions."""
+        """True until this stream has worked on partitions."""
         self._given: tuple[int, ...] | None = None
-        """By the group; None while it decides."""
-        self._asked = 0.0
-        """Since when it decides."""
-        self._retry_deadline: float | None = None
-        """After so many seconds of that, all partitions are read meanwhile."""
+        """The partitions that the group assigned; None during a rebalance."""
+        self._since = 0.0
+        """Time at which the rebalance began."""
+        self._guess_after: float | None = None
+        """Seconds of rebalancing after which all partitions are read without waiting for the result."""
         self._taken: tuple[int, ...] = ()
         self._moved = False
         self.guessed = False
-        """The partitions that were taken last were not given by the group, neither before nor since."""
+        """Whether the partitions last taken were a guess that the group has not confirmed."""
 
     @property
     def joins(self) -> bool:
-        """Whether others may have some of the partitions."""
+        """Whether the stream uses a group, so that other machines may have some of the partitions."""
         return self._member is not None
 
     def partitions(self, count: int, seconds: float) -> tuple[int, ...] | None:
-        """This machine's, of a topic with `count`; None where `seconds` do not decide it. Raises ClusterError."""
-        if self._member is not None and self._stay is None:
+        """This machine's partitions out of `count`; None if still undecided after `seconds`. Raises ClusterError."""
+        if self._member is not None and self._joined is None:
             self._join(self._member())
-        self._hear(seconds)
-        waited = time.monotonic() - self._asked
+        self._receive(seconds)
+        waited = time.monotonic() - self._since
         if self._given is not None:
             return self._given
-        if self._member is None or (self._retry_deadline is not None and waited >= self._retry_deadline):
+        if self._member is None or (self._guess_after is not None and waited >= self._guess_after):
             return tuple(range(count))
         if waited > JOIN_SECONDS:
             raise ClusterError(f"the group has not handed out the partitions within {JOIN_SECONDS:.0f} s")
@@ -108,7 +110,7 @@ class Membership:
 
     @contextmanager
     def working(self, partitions: tuple[int, ...]) -> Iterator[None]:
-        """Meanwhile the group waits before it gives these to others."""
+        """Make the group wait for the end of the block before it gives these partitions to others."""
         self._taken, self._moved, self._first = partitions, False, False
         self.guessed = self.joins and self._given is None
         self._working[0] = 1
@@ -118,16 +120,18 @@ class Membership:
             self._working[0] = 0
 
     def moved(self, seconds: float = 0) -> bool:
-        """Whether the group has changed its mind since `working` began, or does so in time. Raises ClusterError."""
+        """Whether the assignment has changed since `working` began, waiting up to `seconds`. Raises ClusterError."""
         deadline = time.monotonic() + seconds
-        self._hear(0)
-        while self._stay is not None and not self._moved and (left := deadline - time.monotonic()) > 0:
-            self._hear(left)
+        self._receive(0)
+        while self._joined is not None and not self._moved and (left := deadline - time.monotonic()) > 0:
+            self._receive(left)
         return self._moved
 
     def leave(self) -> None:
-        """Let the others have the partitions at once. Where the broker is away, the end of the session does that."""
-        if self._stay is not None:
+        """Leave the group, so that others get the partitions at once. If the broker is down, the session expires
+        instead.
+        """
+        if self._joined is not None:
             end_child(start_child("gossip-leave", self._end().remove, lambda _err: None), LEAVE_SECONDS)
 
     def _join(self, member: Member) -> None:
@@ -135,37 +139,38 @@ class Membership:
         messenger = _Messenger(theirs, self._working)
         with theirs:
             process = start_child("gossip-member", lambda: member.attend(messenger), messenger.failed)
-        self._stay, self._asked = (member, process, ours), time.monotonic()
+        self._joined, self._since = (member, process, ours), time.monotonic()
 
     def _end(self) -> Member:
-        assert self._stay is not None
-        (member, process, pipe), self._stay = self._stay, None
-        self._given = self._retry_deadline = None
+        assert self._joined is not None
+        (member, process, pipe), self._joined = self._joined, None
+        self._given = self._guess_after = None
         end_child(process)
         pipe.close()
         return member
 
-    def _hear(self, seconds: float) -> None:
-        """Take all that the member has said; wait so long for its first word."""
-        while self._stay is not None and self._stay[2].poll(seconds):
+    def _receive(self, seconds: float) -> None:
+        """Handle all messages from the member's process, waiting up to `seconds` for the first."""
+        while self._joined is not None and self._joined[2].poll(seconds):
             seconds = 0
             try:
-                kind, value = self._stay[2].recv()
+                kind, value = self._joined[2].recv()
             except EOFError:
                 raise ClusterError("gossip-member: the process has ended") from None
             self._take(kind, value)
 
     def _take(self, kind: str, value: Any) -> None:
         if kind == "partitions":
-            self._given, self._asked, self._retry_deadline = value, time.monotonic(), None
+            self._given, self._since, self._guess_after = value, time.monotonic(), None
             self._moved |= value != self._taken
             self.guessed &= self._moved
         elif kind == "others":
-            # A single stream does not wait for its group: an empty one takes 3 s (group.initial.rebalance.delay.ms),
-            # and one with a dead member a session (github.com/dpkp/kafka-python/issues/941). If that is a mistake,
-            # fences keep it exact. Only at the start: two that went on guessing could fence each other for ever.
-            self._asked = time.monotonic()
-            self._retry_deadline = {0: 0.0, 1: HEIR_SECONDS}.get(value) if self._first else None
+            # A stream that seems alone does not wait for its group: joining an empty one takes 3 s
+            # (group.initial.rebalance.delay.ms), and one with a dead member a whole session
+            # (github.com/dpkp/kafka-python/issues/941). If the guess is wrong, fencing keeps the output exact. Guess
+            # only at the start: two streams that kept guessing could fence each other for ever.
+            self._since = time.monotonic()
+            self._guess_after = {0: 0.0, 1: DEAD_MEMBER_SECONDS}.get(value) if self._first else None
         elif kind == "closed":
             self._say(f"{value}; reading all partitions, without other machines")
             self._end()
@@ -174,11 +179,8 @@ class Membership:
             raise value
 
 
-_DIGITS = 12
-
-
 def why_alone(session: Session | None, *, key_given: bool) -> str | None:
-    """What keeps a stream with this state from sharing partitions; None where nothing does."""
+    """The reason why a stream with this state cannot share partitions, or None if it can."""
     if session is None:
         return None
     if session.state.lake.uri == location(os.path.join(session.state.folder, LAKE_FOLDER)).uri:
@@ -187,9 +189,10 @@ def why_alone(session: Session | None, *, key_given: bool) -> str | None:
 
 
 def members_group(plan: StreamPlan, session: Session | None) -> str:
-    """The name of the group in which it meets them. Raises ClusterError where the lake cannot be opened.
+    """The name of the group in which streams share partitions. Raises ClusterError if the lake cannot be opened.
 
-    A lake is told by its id: one path on two machines may be two lakes, each of which would lack what the other got.
+    A lake is identified by its id: one path on two machines may be two lakes, each of which would lack the other's
+    rows.
     """
     route, outputs = plan.route, plan.route.outputs
     topics = (route.source, outputs.findings, outputs.forward, outputs.dead)
@@ -199,4 +202,4 @@ def members_group(plan: StreamPlan, session: Session | None) -> str:
         from gossip.connectors.lake.stream import lake_id
 
         same.append(run_in_child(lambda: lake_id(session.state.lake)))
-    return f"{route.group}-members-{derive(TAG_DISPLAY, ' '.join(same).encode()).hex()[:_DIGITS]}"
+    return f"{route.group}-members-{derive(TAG_DISPLAY, ' '.join(same).encode()).hex()[:_GROUP_HASH_DIGITS]}"

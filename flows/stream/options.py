@@ -1,4 +1,4 @@
-"""The options of `gossip stream`, as typed."""
+"""The options of `gossip stream`, as given on the command line."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class StreamOptions(ServiceOptions, Detection):
-    """One field an option; see `gossip stream --help`."""
+    """One field for each option; see `gossip stream --help`."""
 
     source: str
     to: str | None = None

@@ -1,22 +1,11 @@
-"""One cluster after the other on one topic: each goes on where the positions say, whatever ended the one before.
+"""The stream service: runs one cluster after another on a topic, each resuming from the stored positions.
 
-A cluster has fixed partitions. When the machine's group hands them out anew, it is drained and the next one is forked.
-
-How a worker of a stream uses its memory: it runs for weeks, with the client library's threads beside its own.
-
-Scans look rarely for garbage in circles and let one thread run for long, see `flows/process/tuning.py`. Here both would
-be wrong. The client library leaves each request and its answer in a circle, so what a fetch brought stays until
-somebody looks; and its threads, which do the waiting for brokers, have to get their turn, and in time.
-
-What a stream learns by asking its cluster: that a topic has changed, or that no broker answers.
+A cluster has a fixed set of partitions. When the consumer group reassigns them or a topic changes, the cluster is
+drained and the next one is forked.
 """
 
 from __future__ import annotations
 
-import contextlib
-import ctypes
-import gc
-import sys
 import threading
 import time
 from contextlib import contextmanager
@@ -36,7 +25,7 @@ from gossip.connectors.kafka.positions import PositionStore, read_version
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError, error_of
-from gossip.flows.process.tuning import set_slack
+from gossip.flows.process.tuning import release_free_memory, tune_stream_worker
 from gossip.flows.run.report import RunReport
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log
@@ -64,43 +53,22 @@ if TYPE_CHECKING:
     from gossip.schemas.stream import StreamLedger
     from gossip.schemas.summary import Summary
 
-_GARBAGE_OBJECTS = 2_000
-"""Circles of the client library are found after so many new objects: a few fetches."""
-_SWITCH_SECONDS = 0.001
-_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8
-_ARENAS = 2
-"""Pools that the C library takes small pieces from. By default it has eight a processor, each of which keeps the most
-that its threads ever needed at once."""
-_LARGE_BYTES = 128 << 10
-"""Pieces from this size on, as fetches and batches are, go back to the system as soon as they are free."""
-
-
-def settle_stream() -> None:
-    """Call it in a worker, before it has threads. Where the C library is not glibc, memory is left as it is."""
-    gc.set_threshold(_GARBAGE_OBJECTS, 10, 10)
-    sys.setswitchinterval(_SWITCH_SECONDS)
-    set_slack(0)
-    with contextlib.suppress(OSError, AttributeError):
-        library = ctypes.CDLL(None)
-        library.mallopt(_M_ARENA_MAX, _ARENAS)
-        # Said once, it stays: else it grows to the largest piece that was ever freed.
-        library.mallopt(_M_MMAP_THRESHOLD, _LARGE_BYTES)
-        library.mallopt(_M_TRIM_THRESHOLD, 2 * _LARGE_BYTES)
-
-
-def give_back() -> None:
-    """Return to the system what compiling the rules left free, before workers are forked that would share it."""
-    gc.collect()
-    with contextlib.suppress(OSError, AttributeError):
-        ctypes.CDLL(None).malloc_trim(0)
-
-
 SILENCE_SECONDS = 10.0
-"""For so long a cluster may be away without a word: leaders change, brokers are restarted."""
+"""Brokers may be unreachable this long before a warning is logged: leaders change, and brokers are restarted."""
+STORE_SECONDS = 1.0
+WAIT_SECONDS = 0.1
+FENCED_SECONDS = 4.0
+"""Time to wait after being fenced for the group to report moved partitions: a stalled machine learns both at once."""
+TRIAGE_DELAY = timedelta(seconds=30)
+"""Longest delay before a triage decision takes effect."""
+_ALL = "all partitions"
 
 
 class Changes:
-    """A worker asks, for a client has threads and the parent forks; the parent tells. Made before the fork."""
+    """Detects changed topics and unreachable brokers. Create it before the fork.
+
+    A worker polls the brokers, because a client has threads and the parent forks. The parent logs.
+    """
 
     def __init__(self, address: Address) -> None:
         self._address = address
@@ -120,11 +88,11 @@ class Changes:
         threading.Thread(target=run, name="lookout", daemon=True).start()
 
     def answered(self) -> None:
-        """The cluster has just done so."""
+        """Record that the brokers have just answered."""
         self._answered[0] = int(time.monotonic())
 
-    def tell(self, now: float) -> None:
-        """In the parent: a line when a wait begins, and one when it ends."""
+    def log_outage(self, now: float) -> None:
+        """In the parent: log when the brokers stop answering, and when they answer again."""
         waiting = now - self._answered[0] > SILENCE_SECONDS
         if waiting != self._waiting:
             self._waiting = waiting
@@ -132,17 +100,8 @@ class Changes:
             log(f"{self._address}: {text}", "warning")
 
 
-STORE_SECONDS = 1.0
-WAIT_SECONDS = 0.1
-FENCED_SECONDS = 4.0
-"""How long after a fence the group may take to say that partitions have moved: who was away learns both at once."""
-VERDICTS_PAUSE = timedelta(seconds=30)
-"""How long a verdict may take to have an effect."""
-_ALL = "all partitions"
-
-
 def build_flow(streaming: Streaming, writer: Callable[[], ResultWriter]) -> Dataflow:
-    """Fetch, judge and commit on the worker that has the partition; results to one writer."""
+    """The flow of a stream: fetch, scan and commit on the partition's worker, then send the results to one writer."""
     flow = Dataflow("gossip_stream")
     results = stream("stream", op.input("messages", flow, StreamSource(streaming)), streaming)
     op.output("write", op.key_on("to_writer", results, lambda _result: PARTITION), ResultSink(writer))
@@ -150,7 +109,7 @@ def build_flow(streaming: Streaming, writer: Callable[[], ResultWriter]) -> Data
 
 
 class StreamService(Service):
-    """Judges the messages of a topic until a signal, or with `once` to its end."""
+    """Scans the messages of a topic until a signal arrives or, with `once`, up to the topic's end."""
 
     def __init__(
         self,
@@ -166,20 +125,20 @@ class StreamService(Service):
         self._plan = plan
         self._detector = detector
         self._session = session
-        self._keeper = PositionStore(plan.route.client, plan.route.group) if plan.keeps_positions else None
+        self._positions = PositionStore(plan.route.client, plan.route.group) if plan.keeps_positions else None
         self._store_due = 0.0
         self._changes = Changes(plan.route.source.address)
         self._fresh = True
-        """No cluster has run since the topics were looked at."""
+        """True while no cluster has run since the topic metadata was read."""
         self._deleted = False
-        """The source was not there when it was last looked at."""
-        self._membership = Membership(None if plan.once or plan.alone else self._member, self._say_of_topic)
-        self._share = _ALL
-        """What was last said of this machine's partitions."""
+        """Whether the source topic was missing at the last check."""
+        self._membership = Membership(None if plan.once or plan.alone else self._member, self._log_topic)
+        self._logged = _ALL
+        """This machine's partitions, as last logged."""
         self.report = RunReport(plan.config, self.reporters, detector.rule_set)
 
     def run(self) -> Summary:
-        """The totals of all clusters. Raises ClusterError once restarts do not help, and what an output raises."""
+        """Run and return the totals of all clusters. Raises ClusterError if restarts do not help, and output errors."""
         self.take_signals()
         if self._session is not None:
             self._session.begin(self._plan.config, self._detector)
@@ -203,7 +162,7 @@ class StreamService(Service):
             f"{plan.route.group} with {counted(len(self._detector.rule_set.rules), 'rule')}"
         ) + (f"; without other machines, for {plan.alone}" if plan.alone else "")
 
-    def _say_of_topic(self, text: str) -> None:
+    def _log_topic(self, text: str) -> None:
         self.say(f"{self._plan.route.source.address}: {text}")
 
     @cached_property
@@ -221,16 +180,16 @@ class StreamService(Service):
         return StreamShard(location, context, self._plan.judging.item.hex(), partition, read_version)
 
     def _decided(self) -> Callable[[], frozenset[str]]:
-        """What people have decided about the stream's secrets."""
+        """A function that returns the hashes of the stream's secrets that have a triage decision."""
         if self._session is None:
             return frozenset
         from gossip.connectors.lake.triage import Verdicts
 
-        verdicts = Verdicts(self._session.state.lake, self._plan.config.tenant, VERDICTS_PAUSE)
+        verdicts = Verdicts(self._session.state.lake, self._plan.config.tenant, TRIAGE_DELAY)
         return lambda: verdicts.on(self._plan.judging.item.hex())
 
     def cluster(self) -> bool:
-        """Run a cluster on this machine's partitions. One that ends because they or a topic changed is not the last."""
+        """Run a cluster on this machine's partitions. Returns True if it was stopped early, as by a change of them."""
         membership, stays = self._membership, False
         try:
             mine = self._await_partitions()
@@ -243,35 +202,35 @@ class StreamService(Service):
             if not (err.kind == FencedError.__name__ and membership.joins):
                 raise
             again = stays = self.stopped is not None or membership.guessed or membership.moved(FENCED_SECONDS)
-            if not stays:  # by one that is not in the group
+            if not stays:  # fenced by an execution outside the group
                 raise ClusterError(str(err)) from err
         finally:
             self.metrics.end()
-            # Others need not wait while this one pauses after a failure; a new member knows a topic's new shape; and
-            # whom a wrong guess has fenced learns from the group that it was no stranger.
+            # Leave the group: others need not wait during our back-off, a new member sees a topic's new partitions, and
+            # a machine that our wrong guess has fenced learns from the rebalance that we belong to its group.
             if not stays or membership.guessed:
                 membership.leave()
         return again
 
     def _await_partitions(self) -> tuple[int, ...]:
-        """Wait until this machine has some; none after a signal, or if the topic has changed. Raises ClusterError."""
+        """Wait for partitions and return them; empty after a signal or if they no longer exist. Raises ClusterError."""
         if not self._fresh:
             self._renew()
         self._fresh, given, idle = False, None, False
         while self.stopped is None and not given:
             given = self._membership.partitions(self._plan.route.source.partitions, WAIT_SECONDS)
             if given is not None:
-                self._tell_share(given)
-            # One that stands by is ready: a rollout waits for that.
+                self._report_partitions(given)
+            # A machine on standby counts as ready, because a rollout waits for readiness.
             self.metrics.running = idle = idle or given == ()
             self.show()
         if idle and given:
-            self._renew()  # nobody has looked at the topics meanwhile
+            self._renew()  # no worker has watched the topics during the standby
         self._changes.answered()
         return tuple(number for number in given or () if number < self._plan.route.source.partitions)
 
-    def _tell_share(self, mine: tuple[int, ...]) -> None:
-        """In the metrics, and in a line where it has changed."""
+    def _report_partitions(self, mine: tuple[int, ...]) -> None:
+        """Drop the metrics of partitions that this machine has lost, and log its partitions if they have changed."""
         self.metrics.partitions = {number: at for number, at in self.metrics.partitions.items() if number in mine}
         if set(mine) >= set(range(self._plan.route.source.partitions)):
             share = _ALL
@@ -279,12 +238,12 @@ class StreamService(Service):
             share = f"{'partition' if len(mine) == 1 else 'partitions'} {', '.join(map(str, mine))}"
         else:
             share = "no partition; it stands by"
-        if share != self._share:
-            self._share = share
-            self._say_of_topic(f"this machine has {share}")
+        if share != self._logged:
+            self._logged = share
+            self._log_topic(f"this machine has {share}")
 
     def _run(self, mine: tuple[int, ...]) -> bool:
-        """From the stored positions on; whether it was stopped before their end. Raises ClusterError."""
+        """Run a cluster from the stored positions; return whether it was stopped early. Raises ClusterError."""
         plan, config, rounds = self._plan, self._plan.config, Rounds(0)
         processes = plan.processes(len(mine))
 
@@ -293,7 +252,7 @@ class StreamService(Service):
             return PartitionJudge(plan.judging, partition, self._detector, maker, self._decided())
 
         def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
-            settle_stream()
+            tune_stream_worker()
             lookout = Lookout(plan.route.client, [plan.route.source, *plan.route.outputs])
             if number == 0:
                 self._changes.follow(lookout, rounds)
@@ -309,21 +268,21 @@ class StreamService(Service):
 
         def on_result(result: Result) -> None:
             journal.write(result)
-            if self._keeper is not None and isinstance(result, StreamResult):
-                self._keeper.note(Stored(result.position, result.origin))
+            if self._positions is not None and isinstance(result, StreamResult):
+                self._positions.note(Stored(result.position, result.origin))
 
-        give_back()
+        release_free_memory()
         try:
             self.supervise(processes, rounds, make_flow, on_result)
-            # Where a topic has changed it may be this one, and a group waits in vain for one that has gone.
+            # Do not insist after a topic change: if the source was deleted, storing its offsets would only time out.
             self._store(insist=self.stopped is not None or not rounds.stopping)
         finally:
-            if self._keeper is not None:
-                self._keeper.close()
+            if self._positions is not None:
+                self._positions.close()
         return rounds.stopping
 
     def _renew(self) -> None:
-        """Look at the topics again, and say what has changed. Raises ClusterError."""
+        """Read the topic metadata again, and log what has changed. Raises ClusterError."""
         before = self._plan.route.source
         with _as_failure():
             try:
@@ -333,34 +292,34 @@ class StreamService(Service):
                 raise
         self._changes.answered()
         now, deleted, self._deleted = plan.route.source, self._deleted, False
-        # Without ids it is known only by having been missed, or by having fewer partitions.
-        anew = now.id != before.id if before.id else (deleted or now.partitions < before.partitions)
-        if anew:
+        # Without topic ids, a recreated topic shows only by having been missing, or by having fewer partitions.
+        recreated = now.id != before.id if before.id else (deleted or now.partitions < before.partitions)
+        if recreated:
             plan = replace(plan, route=replace(plan.route, start="earliest"))  # all of it came after the stream began
             how = "reading it from its beginning" if now.id else "without topic ids, its first messages may be missed"
-            log(f"{now.address}: the topic was deleted and made anew; {how}", "warning")
+            log(f"{now.address}: the topic was deleted and recreated; {how}", "warning")
         elif now.partitions != before.partitions:
-            self._say_of_topic(f"has {counted(now.partitions, 'partition')} now; reading the new ones too")
+            self._log_topic(f"has {counted(now.partitions, 'partition')} now; reading the new ones too")
         self._plan = plan
 
     def tick(self, now: float) -> None:
-        """Drain once the partitions have moved. Store the positions about once a second, where nothing else does."""
+        """Drain if the partitions have moved. Store the positions about once a second, unless the workers do that."""
         if self._membership.moved():
             self.drain()
-        self._changes.tell(now)
+        self._changes.log_outage(now)
         if now >= self._store_due:
             self._store_due = now + STORE_SECONDS
             self._store(insist=False)
 
     def _store(self, *, insist: bool) -> None:
-        if self._keeper is not None:
+        if self._positions is not None:
             with _as_failure():
-                (self._keeper.store if insist else self._keeper.offer)()
+                (self._positions.store if insist else self._positions.offer)()
 
 
 @contextmanager
 def _as_failure() -> Iterator[None]:
-    """Errors of the cluster as those of a worker, which the loop answers with a pause and a new start."""
+    """Raise Kafka errors in the parent as ClusterError, so that the loop treats them like those of a worker."""
     try:
         yield
     except NoTopicError as err:

@@ -1,4 +1,4 @@
-"""What `gossip stream` was asked to do, checked against the cluster before anything is started."""
+"""Turns the options of `gossip stream` into a plan, checked against the Kafka cluster before anything starts."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ CONNECTOR = "kafka"
 
 @dataclass(frozen=True, slots=True)
 class StreamPlan:
-    """What a stream does, settled before it starts."""
+    """The checked settings of a stream."""
 
     config: ScanConfig
     route: Route
@@ -34,19 +34,19 @@ class StreamPlan:
     once: bool = False
     quiet: bool = False
     alone: str | None = None
-    """Why it shares no partitions with other machines, though it runs until it is stopped."""
+    """The reason why a continuous stream cannot share its partitions with other machines, if there is one."""
 
     def processes(self, partitions: int) -> int:
-        """As many as were asked for, or as there are processors and partitions."""
+        """The number of workers: `--jobs`, or else one for each partition, up to the number of processors."""
         return self.jobs or max(1, min(usable_cpus(), partitions))
 
     @property
     def keeps_positions(self) -> bool:
-        """Whether nothing else does: findings are only printed."""
+        """Whether the service must store positions itself, because there is neither an output topic nor a ledger."""
         return not self.route.outputs and self.route.ledger is None
 
     def renewed(self) -> StreamPlan:
-        """With its topics as they are now. Raises NoTopicError, and what else the cluster raises."""
+        """A copy with current topic metadata. Raises NoTopicError, and other errors of the Kafka cluster."""
         route, outputs = self.route, self.route.outputs
 
         def now(topic: Topic | None) -> Topic | None:
@@ -59,7 +59,7 @@ class StreamPlan:
 
 
 def stream_plan(options: StreamOptions, config: ScanConfig, security: Security) -> StreamPlan:
-    """Where messages come from and go to, and how they are judged. Raises MisuseError, and what the cluster raises."""
+    """The plan for these options, with its topics resolved. Raises MisuseError, and errors of the Kafka cluster."""
     window = option_seconds("--window", options.window)
     source = parse_address(options.source)
     named = {
@@ -107,7 +107,7 @@ def _item(topic: Topic) -> bytes:
 
 
 def _topic_beside(source: Address, name: str | None) -> Address | None:
-    """A topic of the same cluster by its bare name, or by a whole address."""
+    """The address of a topic that is given as a URL, or as a bare name in the cluster of `source`."""
     if name is None:
         return None
     return parse_address(name) if "://" in name else source.beside(name)

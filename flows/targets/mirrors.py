@@ -1,6 +1,6 @@
-"""Remote targets of a bounded scan: fetched before anything is scanned, several at once, then scanned like local ones.
+"""Fetches the remote targets of a bounded scan, several at once, so that they can be scanned like local ones.
 
-Logins stay here: no target, and so no process that scans, ever has one.
+Logins stay in this module: no target holds one, so no scanning process does.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from gossip.schemas.config import ScanConfig
 
 REMOTE = "remote"
-"""Option of a target whose location is a URL, until it has been fetched."""
+"""The option that marks a target as a URL that has not been fetched yet."""
 MIRRORS_FOLDER = "mirrors"
-"""In the state folder."""
+"""Name of the mirrors' folder within the state folder."""
 FETCHES_AT_ONCE = 4
 _TEMPORARY = "gossip-mirrors-"
 _LOCK = "lock"
@@ -48,7 +48,7 @@ def is_waiting(target: Target) -> bool:
 
 
 def remotes_of(config: ScanConfig, typed: Iterable[str]) -> dict[int, Remote]:
-    """By index: the targets that are to be fetched, with the logins of their URLs as they were `typed`."""
+    """The remotes to fetch, by target index, with the logins from the URLs in `typed`."""
     named: dict[str, Remote] = {}
     for remote in map(parse_remote, filter(is_remote, typed)):
         named.setdefault(remote.identity, remote)
@@ -62,10 +62,10 @@ def fetched(
     state: str | None,
     show: Callable[[str, Progress | None], None] = lambda _name, _progress: None,
 ) -> Iterator[ScanConfig]:
-    """The configuration with mirrors in the place of remote targets; they are kept in the state, or removed at the end.
+    """Yield the configuration with mirrors in place of remote targets. Without a state they are removed afterwards.
 
-    `typed`: the targets as they were named, for their logins. `show` is told of a fetch's progress, from any thread; of
-    its end with None. A remote that cannot be fetched becomes a loss of the scan. Raises MisuseError.
+    `typed`: the targets as the user gave them, with logins. `show` is called from any thread with a fetch's progress,
+    and with None at its end. A remote that cannot be fetched becomes a loss of the scan. Raises MisuseError.
     """
     waiting = [target for target in config.targets if is_waiting(target)]
     if not waiting:
@@ -82,7 +82,7 @@ def _fetch_all(
     folder: str,
     show: Callable[[str, Progress | None], None],
 ) -> dict[int, Target]:
-    """Fetch in threads, so that a signal ends this one at once; all are gone when this returns."""
+    """Fetch in threads, so that a signal interrupts the caller at once. Returns after all threads have ended."""
     import queue
 
     todo: queue.SimpleQueue[Target] = queue.SimpleQueue()
@@ -148,7 +148,7 @@ def _fetch(
 
 @contextmanager
 def temporary_folder() -> Iterator[str]:
-    """Where mirrors are kept without a state: for this run alone."""
+    """Yield a folder for the mirrors of a run without a state, and remove it afterwards."""
     import shutil
     import tempfile
 

@@ -196,7 +196,7 @@ def test_a_topic_that_is_made_anew_under_a_stream(apache: Kafka, rules: str, kep
         expected = sorted([*before, *(f"0/{n}" for n in range(50))])
         assert eventually(lambda: len(kept.printed()) >= len(expected), 45), running.said
         assert running.stop().code == 0
-        assert "the topic was deleted and made anew; reading it from its beginning" in running.said
+        assert "the topic was deleted and recreated; reading it from its beginning" in running.said
     assert kept.printed() == kept.durable() == expected
 
 

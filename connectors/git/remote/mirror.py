@@ -1,17 +1,10 @@
-"""A bare copy of a remote repository, kept between runs, and brought up to date by fetching what is new.
+"""A bare copy of a remote repository, kept between runs and updated by fetching what is new.
 
-A fetch first puts a whole pack in place and then moves refs, so who dies in the middle leaves a mirror that is only
-behind. What lies around half-written is removed by the next refresh. Objects are never removed.
+A fetch puts a whole pack in place before it moves refs, so an interrupted one leaves a mirror that is merely out of
+date. The next refresh removes half-written files. Objects are never removed.
 
-    mirror = Mirror(parse_remote(url), folder)
-    while True:
-        changed = mirror.refresh()      # lists refs; fetches only if one has moved
-        ...                             # scan mirror.path as any repository
-
-Keeping the number of a mirror's packs small: each fetch adds one, and each costs every reader two file handles.
-
-The smallest are merged, so that an object is written again about log2(size) times in the life of a mirror. Who has the
-old packs mapped goes on reading them.
+Each fetch adds a pack, and each pack costs every reader two file handles. So the smallest packs are merged, which
+rewrites an object about log2(size) times in a mirror's life. Readers that have mapped the old packs can go on.
 """
 
 from __future__ import annotations
@@ -44,14 +37,26 @@ if TYPE_CHECKING:
     from gossip.connectors.git.remote.urls import Remote
 
 PACKS_MAX = 32
-"""More are merged."""
+"""With more packs than this, the smallest are merged."""
 _SUFFIXES = (".pack", ".idx", ".rev", ".bitmap", ".promisor", ".mtimes")
-"""What Git writes of a pack."""
+"""The files that Git may write for one pack."""
+LOCK_WAIT_SECONDS = 30.0
+"""How long another process may hold the mirror before a refresh gives up."""
+ATTEMPTS_MAX = 3
+"""Most attempts of a refresh when the network fails."""
+BACKOFF = Backoff(0.5, 1.0)
+REFSPECS_MAX = 512
+"""Most refs that a fetch names one by one: each is compared with every ref of the server."""
+_NAME_CHARS_MAX = 60
+_HASH_CHARS = 16
+_UNSAFE = re.compile(r"[^A-Za-z0-9._-]+")
+_STALE = re.compile(r"(pack_git2_|tmp_|pack-[0-9a-f]+\.(idx|rev)\.lock)")
 
 
 def consolidate(repository: Any, folder: Path) -> int:
-    """Merge the smallest packs of a folder into one if there are many; how many were merged. The caller holds the
-    mirror. What cannot be merged stays as it is.
+    """Merge the smallest packs of a folder into one if there are too many, and return how many were merged.
+
+    The caller holds the mirror's lock. If merging fails, the packs stay as they are.
     """
     sizes = sorted((path.stat().st_size, path) for path in _packs(folder))
     if len(sizes) <= PACKS_MAX:
@@ -72,14 +77,14 @@ def consolidate(repository: Any, folder: Path) -> int:
         return 0
     (folder / "multi-pack-index").unlink(missing_ok=True)
     for path in chosen:
-        # The pack first: without its index it would look damaged to who opens it now.
+        # Remove the pack first: without its index it would look damaged to a reader that opens it now.
         for suffix in _SUFFIXES:
             path.with_suffix(suffix).unlink(missing_ok=True)
     return len(chosen)
 
 
 def _packs(folder: Path) -> set[Path]:
-    """Those that may be replaced, whatever Git called them: not what it was told to keep."""
+    """The packs that may be replaced: all, whatever their names, except those with a `.keep` file."""
     return {path for path in folder.glob("*.pack") if not path.with_suffix(".keep").exists()}
 
 
@@ -95,7 +100,7 @@ def _names(packs: list[Path]) -> set[bytes]:
 
 
 def _merge(repository: Any, folder: Path, names: set[bytes]) -> Path:
-    """Write one pack of some objects; its path."""
+    """Write the named objects into one new pack, and return its path."""
     before = _packs(folder)
     builder = pygit2.PackBuilder(repository)
     for name in sorted(names):
@@ -105,28 +110,15 @@ def _merge(repository: Any, folder: Path, names: set[bytes]) -> Path:
     return made
 
 
-LOCK_WAIT_SECONDS = 30.0
-"""How long another process may hold the mirror before a refresh gives up."""
-ATTEMPTS_MAX = 3
-"""Of a refresh, where the network fails."""
-BACKOFF = Backoff(0.5, 1.0)
-REFSPECS_MAX = 512
-"""Refs that are named one by one in a fetch: each is compared with each that the server has."""
-_NAME_CHARS_MAX = 60
-_HASH_CHARS = 16
-_UNSAFE = re.compile(r"[^A-Za-z0-9._-]+")
-_STALE = re.compile(r"(pack_git2_|tmp_|pack-[0-9a-f]+\.(idx|rev)\.lock)")
-
-
 def mirror_name(remote: Remote) -> str:
-    """The mirror's file name: readable, and its own for each identity."""
+    """The folder name of a remote's mirror: readable, and unique to the remote's identity."""
     text = _UNSAFE.sub("-", remote.identity)[-_NAME_CHARS_MAX:].strip("-.") or "repository"
     digest = blake3(remote.identity.encode("utf-8", "surrogateescape")).hexdigest()[:_HASH_CHARS]
     return f"{text}-{digest}.git"
 
 
 class Mirror:
-    """The mirror of one remote repository. Not for several threads; several processes take turns."""
+    """The mirror of one remote repository. Not thread-safe; a file lock serialises processes."""
 
     def __init__(
         self,
@@ -138,7 +130,7 @@ class Mirror:
         progress: Callable[[Progress], None] | None = None,
         cancelled: Callable[[], bool] | None = None,
     ) -> None:
-        """`folder` holds mirrors, this one under a name of its own. Nothing is touched before `refresh`."""
+        """`folder` holds all mirrors, each in its own subfolder. Nothing is written before `refresh`."""
         self.remote = remote
         self.path = os.path.join(folder, mirror_name(remote))
         """The bare repository."""
@@ -153,10 +145,10 @@ class Mirror:
         return os.path.isdir(os.path.join(self.path, "objects"))
 
     def refresh(self) -> bool:
-        """Make the mirror's refs those that the remote has and the selection wants; True if any of them changed.
+        """Update the mirror's refs to the selected refs of the remote; return True if any of them changed.
 
         Raises RetryableError (network, time-out, mirror in use), PermanentError (no repository there, login refused),
-        MisuseError (a selected ref is not there). The mirror can be read whatever happens.
+        MisuseError (a selected ref is not there). The mirror stays readable whatever happens.
         """
         with self._held():
             repository = self._opened()
@@ -179,10 +171,10 @@ class Mirror:
             self._selection.verify(self.remote.name, offered)
             wanted = self._wanted(offered, head)
             have = self._present()
-            same_head = self._turn_head(repository, head, wanted)
+            same_head = self._update_head(repository, head, wanted)
             if wanted == have:
                 return not same_head
-            # Refs that are gone go first: one of them may be a folder, or lie in one, that a new ref needs.
+            # Delete vanished refs first: `a` and `a/b` cannot both exist, so one of them may block a new ref.
             for name in sorted(have.keys() - wanted.keys()):
                 repository.references.delete(name)
             moved = sorted(name for name, oid in wanted.items() if have.get(name) != oid)
@@ -197,7 +189,7 @@ class Mirror:
         return True
 
     def _wanted(self, offered: dict[str, str], head: str) -> dict[str, str]:
-        # libgit2 fetches no ref whose name Git would not let anybody make.
+        # libgit2 does not fetch refs whose names Git considers invalid.
         valid = (name for name in offered if name.startswith("refs/") and pygit2.reference_is_valid_name(name))
         names = {name: offered[name] for name in valid if self._selection.mirrors(name, head)}
         loose = offered.get("HEAD")
@@ -206,7 +198,7 @@ class Mirror:
         return names
 
     def _present(self) -> dict[str, str]:
-        """Refs of the mirror, less HEAD, which only names one of them."""
+        """The mirror's refs and their object ids, without HEAD, which only points to one of them."""
         refs = read_refs(os.fsencode(self.path))
         if refs.losses:
             raise PermanentError(
@@ -215,8 +207,8 @@ class Mirror:
             )
         return {os.fsdecode(name): oid.hex() for name, oid in refs.ids.items() if name != b"HEAD"}
 
-    def _turn_head(self, repository: Any, head: str, wanted: dict[str, str]) -> bool:
-        """Let HEAD name what it names there; whether it did."""
+    def _update_head(self, repository: Any, head: str, wanted: dict[str, str]) -> bool:
+        """Point HEAD where the remote's HEAD points; return True if nothing had to change."""
         name = head or (DETACHED if DETACHED in wanted else "")
         if not name or repository.lookup_reference("HEAD").raw_target == os.fsencode(name):
             return True
@@ -241,9 +233,9 @@ class Mirror:
         return repository
 
     def _clean(self) -> None:
-        """Remove what a fetch that was killed left behind: parts of packs, and locks of processes that are gone.
+        """Remove what a killed fetch left behind: partial packs and stale lock files.
 
-        FETCH_HEAD too: nobody needs it, and it names the URL that the user's Git configuration puts in place of ours.
+        FETCH_HEAD goes too: it is not needed, and it holds the URL as rewritten by the user's Git configuration.
         """
         pack = Path(self.path) / "objects" / "pack"
         for path in pack.iterdir() if pack.is_dir() else ():
@@ -270,17 +262,17 @@ class Mirror:
 
 
 def _name_origin(repository: Any, url: str) -> None:
-    """Let `origin` be the remote: it gives the mirror the identity of every other clone."""
+    """Set `origin` to the remote, which gives the mirror the same identity as every other clone."""
     config = repository.config
     if "http.followRedirects" not in config or config["remote.origin.url"] != url:
         config["remote.origin.url"] = url
         config["remote.origin.tagOpt"] = "--no-tags"
-        # Of libgit2: a server may send us to another place on its host, and to no other host.
+        # For libgit2 this value allows redirects within the same host, and none to another host.
         config["http.followRedirects"] = "false"
 
 
 def _refspecs(moved: list[str], offered: dict[str, str]) -> list[str]:
-    """Refspecs for refs: each by name where they are few, else by folder, which may bring more."""
+    """Refspecs that fetch the moved refs: by name if they are few, else by wildcards, which may fetch more."""
     names = [name for name in moved if name != DETACHED]
     specs = [f"+{name}:{name}" for name in names]
     if len(specs) > REFSPECS_MAX:

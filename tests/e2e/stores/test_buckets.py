@@ -19,7 +19,7 @@ from tests.support.warm import OTHER_PYTHON
 KIND = "s3"
 LARGE = b"a line\n" * 700_000 + plain_token(5)
 """More than is read at once."""
-CHANGED = "changed while it was read; the next scan reads it anew"
+CHANGED = "changed while it was read; the next scan reads it again"
 
 
 def packed(data: bytes, *, no_transform: bool = False) -> Stored:

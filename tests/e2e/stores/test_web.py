@@ -160,7 +160,7 @@ def test_a_long_body_that_breaks_off_once(scans: Scans, same: bool) -> None:
     changed = (
         "changed",
         "large.txt",
-        f"{web.url('large.txt')}: changed while it was read; the next scan reads it anew",
+        f"{web.url('large.txt')}: changed while it was read; the next scan reads it again",
     )
     assert scans() == (Outcome(1, ["large.txt"]) if same else Outcome(3, [], [changed]))
 

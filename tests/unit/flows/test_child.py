@@ -67,7 +67,7 @@ for work in (int, lambda: fail(RetryableError("later")), lambda: fail(PermanentE
     except ClusterError as err:
         print(err, err.permanent)
 """
-    assert run(code) == (0, "0\nlater False\nnever True\na process beside ended with status 7 False\n")
+    assert run(code) == (0, "0\nlater False\nnever True\na child process ended with status 7 False\n")
 
 
 ENDING = """

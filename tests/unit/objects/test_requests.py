@@ -15,7 +15,7 @@ from gossip.connectors.objects.failures import judged
 from gossip.connectors.objects.requests import Asking
 from gossip.connectors.objects.retry_deadline import (
     FAILURES_IN_A_ROW_MAX,
-    IMPATIENT_SECONDS,
+    NO_WAIT_SECONDS,
     REQUESTS_AT_ONCE,
     RetryPolicy,
 )
@@ -135,9 +135,9 @@ CASES: list[tuple[BaseException, bool, type[GossipError], str, str]] = [
         False,
         RetryableError,
         "changed",
-        "w: changed while it was read; the next scan reads it anew",
+        "w: changed while it was read; the next scan reads it again",
     ),
-    (_Web(416), False, RetryableError, "changed", "w: changed while it was read; the next scan reads it anew"),
+    (_Web(416), False, RetryableError, "changed", "w: changed while it was read; the next scan reads it again"),
     (caused(FileNotFoundError("x"), _Web(429)), True, RetryableError, "unreadable", "w: HTTP 429; try again"),
     (caused(FileNotFoundError("x"), TimeoutError()), True, RetryableError, "unreadable", "w: TimeoutError; try again"),
     (caused(FileNotFoundError("x"), _Web(400)), False, PermanentError, "unreadable", "w: cannot be read (HTTP 400)"),
@@ -220,7 +220,7 @@ def test_retry_deadline_is_lost_once() -> None:
     assert [server(*outage)[0] for _ in range(10)] == ["x"] * 10
     server(_Web(503))
     assert (server("x"), server(*outage)) == (("x", []), (RetryableError, QUICK))
-    server.now += IMPATIENT_SECONDS
+    server.now += NO_WAIT_SECONDS
     assert server(*outage)[0] == "x"
 
 

@@ -23,7 +23,7 @@ def made(**changes: object) -> UnitResult:
         (("account", "x"),), ("base64",), ("a\udcff.zip", "b"), (Part("other", "cd" * 32, "", 1, 2, 3, 4),),
     )  # fmt: skip
     values: dict[str, object] = {
-        "sightings": [redacted],
+        "redacted_matches": [redacted],
         "totals": Totals(units=1, documents=2, bytes=3, skipped=Counter(binary=1), suppressed=Counter(entropy=4)),
     }
     return UnitResult(5, **(values | changes))  # type: ignore[arg-type]

@@ -76,7 +76,7 @@ def test_without_a_group_all_are_its_own() -> None:
 def test_who_seems_alone_does_not_wait(puppet: Puppet, others: int | None, at_once: object, later: object) -> None:
     """In an empty group not at all; for an only member a little."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("gossip.flows.stream.membership.HEIR_SECONDS", SHORT)
+        patch.setattr("gossip.flows.stream.membership.DEAD_MEMBER_SECONDS", SHORT)
         assert puppet.after("arrived", others) == at_once
     assert puppet.membership.partitions(3, 2 * SHORT) == later
 
