@@ -227,7 +227,7 @@ def judged(err: BaseException, *, listed: bool = True) -> Problem:
 
 
 def _says_missing(traces: Traces) -> bool:
-    """Whether the file system itself reports a missing file (some by a failed lookup), rather than wrapping an error."""
+    """Whether the file system itself reports a missing file (some by a failed lookup), and wraps no other error."""
     own = isinstance(traces.chain[-1], FileNotFoundError | NotADirectoryError | LookupError)
     return bool(traces.names & _MISSING) and (own or "StopIteration" in traces.names)
 

@@ -76,7 +76,7 @@ class PipeWriter:
         self._pipe = pipe
 
     def write(self, result: Result) -> None:
-        """Send a result. Blocks while the parent is behind, so memory stays bounded and a slow output slows the scan."""
+        """Send a result. Blocks while the parent is behind, so that memory stays bounded even with a slow output."""
         self._pipe.send(("result", result))
 
     def failed(self, err: BaseException) -> None:
