@@ -1,1 +1,1 @@
-"""Messages of Kafka topics in, findings and redacted messages out."""
+"""Reads messages from Kafka topics, and writes findings and redacted messages to them."""

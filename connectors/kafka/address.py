@@ -1,4 +1,4 @@
-"""Which topic of which cluster: `kafka://host[:port][,host[:port]...]/topic`."""
+"""The address of a topic: `kafka://host[:port][,host[:port]...]/topic`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _FORM = "write kafka://host[:port][,host[:port]]/topic"
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """A topic, and brokers that know its cluster. Holds no credentials, so it may be shown and stored."""
+    """A topic and the bootstrap brokers of its cluster. It holds no credentials, so it may be shown and stored."""
 
     brokers: tuple[str, ...]
     """Each `host:port`, in the order given."""
@@ -27,12 +27,12 @@ class Address:
         return f"{SCHEME}{','.join(self.brokers)}/{self.topic}"
 
     def beside(self, topic: str) -> Address:
-        """Another topic of the same cluster, by its name. Raises MisuseError."""
+        """Return the address of another topic in the same cluster. Raises MisuseError."""
         return Address(self.brokers, checked_topic(topic, topic))
 
 
 def parse_address(url: str) -> Address:
-    """An address as users write it. Raises MisuseError, which never repeats what may be a password.
+    """Parse an address. Raises MisuseError, whose message never repeats text that may be a password.
 
     >>> str(parse_address("kafka://a,b:9093/events"))
     'kafka://a:9092,b:9093/events'
@@ -55,7 +55,7 @@ def parse_address(url: str) -> Address:
 
 
 def checked_topic(topic: str, where: str) -> str:
-    """The same name. Raises MisuseError unless a topic may be called so."""
+    """Return the name unchanged, or raise MisuseError if it is not a valid topic name."""
     if _TOPIC.fullmatch(topic) is None or topic in {".", ".."}:
         raise MisuseError(f"{where}: {topic!r} is not the name of a topic: letters, digits, `.`, `_` and `-`; {_FORM}")
     return topic

@@ -1,9 +1,9 @@
-"""One partition of a topic: messages in; findings, redacted messages and the position out, all or nothing.
+"""Reads one partition of a topic, and commits its findings, redacted messages and position atomically.
 
-With something to send, each run of messages is one transaction: what was found, what is forwarded and the position
-after it, stored as the offset of a consumer group, become visible together or never (`delivery.py`).
+With output topics, each batch of messages is one transaction: the findings, the forwarded messages and the position
+after them, stored as a consumer group's offset, become visible together or not at all (`delivery.py`).
 
-With nothing to send, the ledger of the state decides where to go on, or whoever prints the findings stores positions.
+Without output topics, the position is kept in the state's ledger, or stored by the writer that prints the findings.
 """
 
 from __future__ import annotations
@@ -31,10 +31,11 @@ if TYPE_CHECKING:
 
 POLL_MS = 1
 SETTLE_SECONDS = 1.0
-"""How long a position may stay unwritten when nothing was found: so much is read again after a crash."""
+"""Longest time that a position stays uncommitted when nothing was found; this much is read again after a crash."""
 RENEW_SECONDS = 20.0
-"""A quiet partition's position is stored again so often. It expires `offsets.retention.minutes` after its own last
-commit, for the group has no members (KIP-211); that may be one minute, and few users may ask the broker for it."""
+"""Interval for storing an idle partition's position again. The group has no members, so a position expires after
+`offsets.retention.minutes` (KIP-211). That may be one minute, and few users are allowed to read the setting.
+"""
 LEDGER_SECONDS = 1.0
 LEDGER_MESSAGES = 20_000
 
@@ -43,7 +44,7 @@ Start = Literal["earliest", "latest"]
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """What the channels of a stream share."""
+    """The source, outputs and settings that all channels of a stream share."""
 
     client: Client
     source: Topic
@@ -51,13 +52,13 @@ class Route:
     start: Start
     outputs: Outputs
     ledger: Callable[[int], StreamLedger] | None = None
-    """Makes the ledger of a partition."""
+    """Creates the ledger of a partition."""
     confirm: Callable[[], None] = lambda: None
-    """Raises TopicChangedError unless the source still is that topic."""
+    """Raises TopicChangedError if the source topic was deleted or recreated."""
 
 
 class KafkaChannel:
-    """A `Channel`. Lives in one thread of one process; has a consumer and, with outputs, transactions of its own."""
+    """A `Channel` for use in one thread. It has its own consumer and, with outputs, its own transactions."""
 
     def __init__(self, route: Route, partition: int, clock: Callable[[], float] = time.monotonic) -> None:
         self._route = route
@@ -69,7 +70,7 @@ class KafkaChannel:
         read = partial(self._group_position, partition)
         self._transactions = Transactions(route.client, route.group, partition, read) if route.outputs else None
         self._known = self._ledger.resume() if self._ledger is not None else None
-        """How far the ledger came."""
+        """The ledger's latest position."""
         self._lost: tuple[Loss, ...] = ()
         with self._errors():
             self._reader = PartitionReader(self._consumer, self._address.topic, partition)
@@ -77,38 +78,38 @@ class KafkaChannel:
             self.position, self.origin = self._beginning()
             self._reader.seek(self.position.rewind)
         self._next = self.position.rewind
-        """Where the next run begins."""
+        """Offset at which the next batch begins."""
         self._held: list[Any] = []
-        """Messages that were read, and are in no run yet."""
+        """Messages that were read and are not yet part of a batch."""
         self._gap: Gap | None = None
-        """What follows them."""
-        self._told: float | None = None
-        """When the last run was given that moves or renews the position."""
+        """The gap that follows the held messages, if any."""
+        self._emitted_at: float | None = None
+        """Time of the last batch that advanced or renewed the position."""
         self._written = self._settled = clock()
         self._pending: Position | None = None
 
     def _beginning(self) -> tuple[Position, Origin]:
-        """A position that the partition has, from the one that counts. What has gone is said with the first run."""
+        """Return a valid start position and its origin. Messages that are gone become a loss of the first batch."""
         known, first = self._known, self._reader.first()
-        stored = self._counting(self._partition, lambda: known)
+        stored = self._resume_position(self._partition, lambda: known)
         origin = Origin(self._route.source.id, self._skipped(stored))
-        if known is not None and (self._of_another(known) or known.position.offset > self._last):
+        if known is not None and (self._is_stale(known) or known.position.offset > self._last):
             self._known = None
         at = first
         if stored is None:
             at = self._last if self._partition < origin.skipped else first
-        elif self._of_another(stored):
-            self._lose(stored.position.offset, "the topic was made anew; the old one was read up to here")
+        elif self._is_stale(stored):
+            self._lose(stored.position.offset, "the topic was recreated; the old one was read up to here")
         elif first <= stored.position.offset <= self._last:
             return stored.position._replace(rewind=max(first, stored.position.rewind)), origin
         else:
-            self._lose(*_meaning(Gap(stored.position.offset, first)))
+            self._lose(*_describe_gap(Gap(stored.position.offset, first)))
         return Position(self._partition, at, at), origin
 
-    def _counting(self, partition: int, known: Callable[[], Stored | None]) -> Stored | None:
-        """The position of a partition: the group's, if the stream has outputs or no ledger. `known`: the ledger's.
+    def _resume_position(self, partition: int, known: Callable[[], Stored | None]) -> Stored | None:
+        """Return the position to resume from: the group's if the stream has outputs or no ledger, else `known()`.
 
-        Outputs that have none yet get all from the start, or with `latest` what is new to the ledger.
+        New outputs get everything from the start or, with `latest`, everything after the ledger's position.
         """
         if self._ledger is not None and self._transactions is None:
             return known()
@@ -116,17 +117,17 @@ class KafkaChannel:
         return known() if found is None and self._route.start == "latest" else found
 
     def _skipped(self, own: Stored | None) -> int:
-        """`Origin.skipped`. A partition that was added learns from the first one that the stream began before it."""
+        """Return `Origin.skipped`. A new partition takes it from partition 0, where the stream began earlier."""
         if self._route.start == "earliest":
             return 0
         ledger = self._route.ledger
-        found = own if own and own.origin else self._counting(0, lambda: ledger(0).last() if ledger else None)
+        found = own if own and own.origin else self._resume_position(0, lambda: ledger(0).last() if ledger else None)
         if found is None or found.origin is None:
             return self._route.source.partitions
-        return 0 if self._of_another(found) else found.origin.skipped
+        return 0 if self._is_stale(found) else found.origin.skipped
 
-    def _of_another(self, stored: Stored) -> bool:
-        """Whether a position is that of an earlier topic of this name."""
+    def _is_stale(self, stored: Stored) -> bool:
+        """Whether a position belongs to an earlier topic of the same name."""
         then, now = stored.origin.topic if stored.origin else "", self._route.source.id
         return bool(then and now) and then != now
 
@@ -135,21 +136,21 @@ class KafkaChannel:
 
     @property
     def at_end(self) -> bool:
-        """Whether all was read that was there when the channel was opened."""
+        """Whether every message that existed when the channel was opened has been read."""
         return not self._held and self._gap is None and self._reader.next >= self._last
 
     def poll(self) -> Polled | None:
-        """Some messages; at first, after a gap and now and then a run without any. Raises errors of ours."""
-        if self._told is not None:
+        """Return the next batch. An empty one comes first, after a gap and periodically. Raises GossipError."""
+        if self._emitted_at is not None:
             if self._gap is None and len(self._held) < LEDGER_MESSAGES:
                 self._read()
             if self._held:
-                return self._run() if self._worth() else None
+                return self._take_batch() if self._batch_is_due() else None
             if self._gap is not None:
                 self._cross(self._gap)
-            elif self._clock() - self._told < RENEW_SECONDS:
+            elif self._clock() - self._emitted_at < RENEW_SECONDS:
                 return None
-        self._told, lost, self._lost = self._clock(), self._lost, ()
+        self._emitted_at, lost, self._lost = self._clock(), self._lost, ()
         self._next = self._reader.next
         at = max(self._next, self.position.offset)
         return Polled(self._partition, at, at, (), lost)
@@ -162,36 +163,36 @@ class KafkaChannel:
         else:
             self._held += found
 
-    def _worth(self) -> bool:
-        """Whether to go on with what is held: a ledger takes its commits about once a second, or when there is much."""
+    def _batch_is_due(self) -> bool:
+        """Whether to emit the held messages now. With a ledger, that is about once a second or when many are held."""
         if self._ledger is None or len(self._held) >= LEDGER_MESSAGES:
             return True
         return self._clock() - self._written >= LEDGER_SECONDS
 
-    def _run(self) -> Polled:
-        """What is held, cut where the position is, and where the ledger's last run ended."""
+    def _take_batch(self) -> Polled:
+        """Take a batch from the held messages. It does not cross the resumed position or the ledger's position."""
         start, end = self._next, self._gap.start if self._gap else self._reader.next
         for edge in (self.position.offset, self._known.position.offset if self._known else 0):
             if start < edge < end:
                 end = edge
         cut = bisect_left(self._held, end, key=lambda message: message.offset)
         found, self._held = self._held[:cut], self._held[cut:]
-        self._next, self._told = end, self._clock()
+        self._next, self._emitted_at = end, self._clock()
         return Polled(self._partition, start, end, found)
 
     def _cross(self, gap: Gap) -> None:
         self._gap = None
         if gap.end < gap.start:
-            self._lose(*_meaning(gap))
+            self._lose(*_describe_gap(gap))
             self.position, self._known = Position(self._partition, gap.end, gap.end), None
             with self._errors():
                 self._last = min(self._last, self._reader.end())
         elif gap.end > (unread := max(gap.start, self.position.offset)):
-            self._lose(*_meaning(Gap(unread, gap.end)))
+            self._lose(*_describe_gap(Gap(unread, gap.end)))
 
     def commit(self, judged: JudgedMessages) -> None:
-        """Make it durable; what cannot be sent becomes a loss of its result. Raises errors of ours, and is then of no
-        more use.
+        """Commit a batch; what cannot be sent is added to its losses. Raises GossipError, after which the channel
+        cannot be used.
         """
         result, route = judged.result, self._route
         delivery = Delivery(judged, self._address.topic, route.outputs, route.client.security.compression)
@@ -211,7 +212,7 @@ class KafkaChannel:
         result.losses += delivery.losses
 
     def _record(self, judged: JudgedMessages, delivery: Delivery) -> UnitRecord | None:
-        """What the ledger lacks of a run: its messages; of one without any, a loss, the position or the origin."""
+        """Return the batch's record unless the ledger has it. An empty batch needs a loss, new position or origin."""
         record, known, now = judged.result.record, self._known, Stored(judged.position, self.origin)
         if record is None or (known is not None and judged.start < known.position.offset):
             return None
@@ -223,15 +224,15 @@ class KafkaChannel:
         return replace(record, version=version_text(now, judged.start), losses=losses)
 
     def settle(self, *, now: bool = False) -> None:
-        """Store a position that nothing was sent with, if it is due."""
+        """Commit a position that had no output, if it is due."""
         if self._pending is None or self._transactions is None:
             return
         if now or self._clock() - self._settled >= SETTLE_SECONDS:
-            self._route.confirm()  # a group waits for ever for a topic that has gone
+            self._route.confirm()  # an offset commit for a deleted topic would wait forever
             self._transact(None)
 
     def close(self) -> None:
-        """Let go of connections."""
+        """Close the connections."""
         if self._transactions is not None:
             self._transactions.close()
         self._consumer.close(autocommit=False)
@@ -250,8 +251,8 @@ class KafkaChannel:
         return kafka_errors(self._address, self._route.client.security)
 
 
-def _meaning(gap: Gap) -> tuple[int, str]:
-    """Where a gap begins, and what has happened there."""
+def _describe_gap(gap: Gap) -> tuple[int, str]:
+    """Return the offset at which a gap begins, and a description of its cause."""
     if gap.start < gap.end:
         return gap.start, f"offsets {gap.start} to {gap.end - 1} were deleted before they were read"
-    return gap.start, f"the partition was cut back or made anew; it is read again from {gap.end}"
+    return gap.start, f"the partition was truncated or recreated; it is read again from {gap.end}"

@@ -1,4 +1,4 @@
-"""Clients of a cluster, and its errors as errors of ours: one line each, without a credential."""
+"""Creates Kafka clients, and converts the library's errors to one-line GossipErrors without credentials."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
     from gossip.connectors.kafka.security import Security
 
 BOOTSTRAP_MS = 6_000
-"""How long a cluster may take to answer for the first time."""
+"""Timeout for a cluster's first response."""
 RECONNECT_MS = 1_000
-"""Longest pause between two attempts at a broker, as Java's client has it."""
+"""Longest pause between attempts to connect to a broker; the same as in the Java client."""
 BLOCK_MS = 30_000
 DELIVERY_MS = 60_000
-"""How long a broker may be away before a transaction is given up: the run then starts it again."""
+"""Longest time that a broker may be unreachable before a transaction is abandoned; the run then retries it."""
 TRANSACTION_MS = 60_000
 FETCH_BYTES = 2 << 20
-"""What one fetch of a partition brings at most, unless one message is larger. Memory grows with it."""
+"""Most bytes in one fetch from a partition, unless a single message is larger. Memory use grows with it."""
 FETCH_WAIT_MS = 100
 POLL_MESSAGES_MAX = 4_000
 REQUEST_BYTES_MAX = 64 << 20
@@ -33,12 +33,12 @@ SEND_BATCH_BYTES = 256 << 10
 
 _INSTALL = "run: pip install 'gossip-scan[kafka]'"
 _NO_TLS = "it does not speak TLS there"
-_ANSWERED: set[tuple[str, ...]] = set()
-"""Clusters that have let this process in."""
+_CONNECTED: set[tuple[str, ...]] = set()
+"""Broker lists of the clusters that this process has connected to successfully."""
 
 
 class NoTopicError(MisuseError):
-    """The cluster says that it has no topic of this name."""
+    """The cluster has no topic of this name."""
 
     def __init__(self, address: Address) -> None:
         super().__init__(f"{address}: there is no such topic; create it first, as docs/use/stream.md shows")
@@ -47,29 +47,29 @@ class NoTopicError(MisuseError):
 
 @dataclass(frozen=True, slots=True)
 class Topic:
-    """What a cluster says of a topic."""
+    """Metadata of a topic, as its cluster reports it."""
 
     address: Address
     cluster: str
-    """Id of the cluster: the same whatever brokers are named."""
+    """Id of the cluster, which does not depend on the brokers in the address."""
     partitions: int
     message_bytes_max: int
-    """Largest batch that it takes; the largest that is ever sent, where the cluster does not tell."""
+    """Largest batch that the topic accepts; REQUEST_BYTES_MAX if the cluster does not report it."""
     id: str = ""
-    """Another one when it is made anew; empty before Kafka 2.8."""
+    """Topic id, which changes when the topic is recreated; empty before Kafka 2.8."""
     compacted: bool = False
-    """Known to refuse messages without a key."""
+    """Whether the topic is known to be compacted, and so rejects messages without a key."""
 
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """Opens clients of one cluster. Each has a thread of its own: close it before the process forks."""
+    """Opens clients of one cluster. Each has its own thread, so close it before the process forks."""
 
     address: Address
     security: Security
 
     def consumer(self, group: str | None, **settings: Any) -> Any:
-        """A consumer that commits nothing by itself and sees only what was committed. Raises errors of ours."""
+        """Open a consumer that reads only committed messages and never commits by itself. Raises GossipError."""
         with kafka_errors(self.address, self.security), _library(self) as kafka:
             from gossip.connectors.kafka.quirks import read_any_header_name
 
@@ -87,7 +87,7 @@ class Client:
             )
 
     def producer(self, transactional_id: str) -> Any:
-        """A producer of transactions; what another one of the same id had begun is ended. Raises errors of ours."""
+        """Open a transactional producer, which ends any open transaction with the same id. Raises GossipError."""
         with kafka_errors(self.address, self.security), _library(self) as kafka:
             from gossip.connectors.kafka.quirks import AsItIs, outlast_coordinators
 
@@ -113,19 +113,19 @@ class Client:
             return producer
 
     def topic(self, address: Address) -> Topic:
-        """What the cluster knows of one of its topics. Raises NoTopicError, and other errors of ours."""
+        """Return the metadata of a topic. Raises NoTopicError or another GossipError."""
         with closing(self.admin()) as admin, kafka_errors(address, self.security):
             return described(admin, address, str(admin.describe_cluster()["cluster_id"]))
 
     def admin(self) -> Any:
-        """A client for questions. Raises errors of ours."""
-        first = self.address.brokers not in _ANSWERED
+        """Open an admin client. Raises GossipError."""
+        first = self.address.brokers not in _CONNECTED
         with kafka_errors(self.address, self.security), _library(self, first=first) as kafka:
             compression = self.security.compression
             if compression and not getattr(kafka.codec, f"has_{compression}")():
                 raise MisuseError(f"compression={compression}: its package is not installed; {_INSTALL}")
             admin = kafka.KafkaAdminClient(**self._common())
-        _ANSWERED.add(self.address.brokers)
+        _CONNECTED.add(self.address.brokers)
         return admin
 
     def _common(self) -> dict[str, Any]:
@@ -139,10 +139,9 @@ class Client:
 
 
 def within(call: Callable[[], None], address: Address) -> None:
-    """Do something that ends a transaction. Raises what it raises, and RetryableError where it does not return.
+    """Run a call that ends a transaction, with a timeout. Raises the call's error, or RetryableError on timeout.
 
-    The client library waits for the end of a transaction for ever. The broker ends such a transaction itself after as
-    long as this waits.
+    The client library would wait forever. The broker aborts the transaction itself after the same timeout.
     """
     failed: list[BaseException] = []
 
@@ -162,15 +161,15 @@ def within(call: Callable[[], None], address: Address) -> None:
 
 
 def let_go(producer: Any) -> None:
-    """Close a producer without waiting for anything. What it had not committed is nowhere: the next one ends that."""
+    """Close a producer without waiting. The next producer with its id aborts any uncommitted transaction."""
     from kafka.errors import KafkaError
 
-    with suppress(KafkaError):  # that there was something to wait for
+    with suppress(KafkaError):  # raised if messages were still pending
         producer.close(timeout=0)
 
 
 def described(admin: Any, address: Address, cluster: str) -> Topic:
-    """A topic of a cluster as it is now. Raises errors of the client library."""
+    """Return the current metadata of a topic. Raises errors of the client library."""
     found = _metadata(admin, address)
     settings = _settings(admin, address.topic)
     largest = min(int(settings.get("max.message.bytes") or REQUEST_BYTES_MAX), REQUEST_BYTES_MAX)
@@ -179,7 +178,7 @@ def described(admin: Any, address: Address, cluster: str) -> Topic:
 
 
 def has_gone(admin: Any, address: Address, topic_id: str) -> bool:
-    """Whether the topic of an id was deleted, made anew or not. One request; raises errors of the client library."""
+    """Whether the topic with this id was deleted, even if recreated. One request; raises the library's errors."""
     try:
         return _id_of(_metadata(admin, address)) != topic_id
     except NoTopicError:
@@ -203,7 +202,7 @@ def _metadata(admin: Any, address: Address) -> dict[str, Any]:
 
 
 def _settings(admin: Any, topic: str) -> dict[str, str | None]:
-    """Empty where the user lacks the right `DescribeConfigs`, or the broker that request."""
+    """Return a topic's settings; empty if the user lacks `DescribeConfigs` or the broker does not support it."""
     from kafka.admin import ConfigResource, ConfigResourceType
     from kafka.errors import KafkaError, RetriableError
 
@@ -216,8 +215,8 @@ def _settings(admin: Any, topic: str) -> dict[str, str | None]:
         return {}
 
 
-class _Overheard(logging.Handler):
-    """What the library only logs: that a bootstrap fails because of a password or a certificate, for it tries on."""
+class _FailureLog(logging.Handler):
+    """Collects login and TLS failures from the library's log. The library only logs them, and keeps retrying."""
 
     def __init__(self) -> None:
         super().__init__(logging.WARNING)
@@ -226,7 +225,7 @@ class _Overheard(logging.Handler):
         self.handshake = ""
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Note the kinds that a user can do something about."""
+        """Note the kinds of failure that a user can fix."""
         text = record.getMessage()
         if "SaslAuthenticationFailed" in text or "UnsupportedSaslMechanism" in text:
             self.refused = "wrong username, password or mechanism"
@@ -241,9 +240,9 @@ class _Overheard(logging.Handler):
 
 @contextmanager
 def _library(client: Client, *, first: bool = False) -> Iterator[Any]:
-    """The client library, which is an extra. Its log says every error a second time: it is heard, not shown.
+    """Import the optional client library. Its log repeats every error, so it is captured and not shown.
 
-    `first`: nothing was ever asked of this cluster, so a broker that hangs up does not like the user, or TLS.
+    `first` marks the first contact with a cluster, when a dropped connection points to a wrong login or TLS setting.
     """
     try:
         import kafka
@@ -252,19 +251,19 @@ def _library(client: Client, *, first: bool = False) -> Iterator[Any]:
     from gossip.connectors.kafka.quirks import limit_handshakes
 
     limit_handshakes(BOOTSTRAP_MS / 1000)
-    logger, heard = logging.getLogger("kafka"), _Overheard()
+    logger, logged = logging.getLogger("kafka"), _FailureLog()
     logger.propagate = False
-    logger.handlers[:] = [heard]
+    logger.handlers[:] = [logged]
     try:
         yield kafka
     except kafka.errors.KafkaTimeoutError as err:
         brokers, user = ", ".join(client.address.brokers), client.security.username
-        if heard.refused:
-            raise _refused(brokers, user, heard.refused) from err
-        if first and heard.dropped and user:
+        if logged.refused:
+            raise _refused(brokers, user, logged.refused) from err
+        if first and logged.dropped and user:
             raise _refused(brokers, user, "wrong username, password or mechanism, or it speaks no SASL there") from err
-        if heard.handshake and (first or heard.handshake != _NO_TLS):
-            raise MisuseError(f"{brokers}: no TLS connection: {heard.handshake}") from err
+        if logged.handshake and (first or logged.handshake != _NO_TLS):
+            raise MisuseError(f"{brokers}: no TLS connection: {logged.handshake}") from err
         raise
 
 
@@ -274,20 +273,20 @@ def _refused(brokers: str, user: str | None, why: str) -> MisuseError:
 
 @contextmanager
 def kafka_errors(address: Address, security: Security | None = None) -> Iterator[None]:
-    """Turn errors of the client library into errors of ours that name the topic."""
+    """Convert errors of the client library to GossipErrors that name the topic."""
     try:
         yield
     except GossipError:
         raise
     except Exception as err:
-        found = _classed(err, address, security.username if security else None)
+        found = _converted(err, address, security.username if security else None)
         if found is None:
             raise
         raise found from err
 
 
 def fenced(address: Address) -> FencedError:
-    """The error of whoever was overtaken."""
+    """Return the error for an execution whose partition another one has taken over."""
     return FencedError(
         f"{address}: another execution took this partition over, and does not share the topic with this one (see "
         "docs/use/stream.md): stop one, or give it another --group; nothing is lost"
@@ -295,13 +294,13 @@ def fenced(address: Address) -> FencedError:
 
 
 def _names_fence(err: Exception) -> bool:
-    """Whether a producer that was fenced before refuses a call: its error has the first one in its text alone
+    """Whether the error is from a producer that was fenced earlier. Only its text shows the original error
     (kafka-python, producer/transaction_manager.py).
     """
     return "in an error state" in str(err) and ("ProducerFenced" in str(err) or "InvalidProducerEpoch" in str(err))
 
 
-def _classed(err: Exception, address: Address, user: str | None) -> GossipError | None:
+def _converted(err: Exception, address: Address, user: str | None) -> GossipError | None:
     try:
         from kafka import errors
     except ImportError:
@@ -320,8 +319,8 @@ def _classed(err: Exception, address: Address, user: str | None) -> GossipError 
     if isinstance(err, errors.KafkaTimeoutError | errors.KafkaConnectionError | errors.NodeNotReadyError):
         return RetryableError(f"{brokers}: no answer from the broker; is it running, and is this its address?")
     if isinstance(err, errors.KafkaError):
-        # A client that got confused by a broker's restart is of no more use, but the next one is: only what names the
-        # message or the broker's release lasts.
+        # A broker's restart can leave a client unusable, but a new client works. So only errors about the message or
+        # the broker's version are permanent.
         kind = PermanentError if isinstance(err, _permanent(errors)) else RetryableError
         return kind(f"{address}: {' '.join(str(err).split()) or type(err).__name__}")
     if isinstance(err, OSError):

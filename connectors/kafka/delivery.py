@@ -1,12 +1,10 @@
-"""What a run of messages sends. One that a topic refuses is set aside, and the others go on in their order.
+"""Sends the output of a batch of messages, and the position after it, in one transaction per partition.
 
-What can be foreseen is never sent. What a broker refuses spoils the transaction: the next one goes without it.
+A message that a topic rejects is set aside, and the others keep their order. A rejection that can be predicted is
+avoided by not sending the message. One from a broker aborts the transaction, which is retried without the message.
 
-The transactions of one partition of a stream: what is sent and the position after it, together or never.
-
-The transactional id is made of group, topic and partition, so whoever begins here ends what an earlier execution had
-begun, and the next commit of that execution fails (FencedError). The position is read after that: nobody can move it
-any more but this one.
+The transactional id consists of group, topic and partition. So a new execution ends the open transaction of an earlier
+one, whose next commit fails (FencedError). The position is read afterwards, when no other execution can move it.
 """
 
 from __future__ import annotations
@@ -30,13 +28,13 @@ if TYPE_CHECKING:
     from gossip.schemas.stream import JudgedMessages, Stored
 
 ANSWERS_SECONDS = 5.0
-"""How long a producer that was closed may take to fail what it still had."""
+"""Longest wait for a closed producer to fail its pending messages."""
 _EVENT, _FORWARD, _LETTER = "an event", "a message", "a dead letter"
 
 
 @dataclass(frozen=True, slots=True)
 class Outputs:
-    """Where what becomes of messages goes. All topics lie in the cluster of the source."""
+    """The output topics of a stream. All are in the cluster of the source."""
 
     findings: Topic | None = None
     forward: Topic | None = None
@@ -55,13 +53,13 @@ class _Parcel:
     topic: Topic
     message: Outgoing
     alone: bool = False
-    """It was refused with others, and nobody said for whose fault: it goes in a batch of its own."""
+    """True if its batch was rejected without naming the culprit; it is then sent in a batch of its own."""
     answer: Any = None
     """The future of the last attempt."""
 
 
 class Delivery:
-    """The events, forwarded messages and dead letters of one run. Raises PermanentError where an event is refused."""
+    """The events, forwarded messages and dead letters of one batch. Raises PermanentError if an event is rejected."""
 
     def __init__(self, judged: JudgedMessages, source: str, outputs: Outputs, compression: str | None) -> None:
         self._partition = judged.position.partition
@@ -69,7 +67,7 @@ class Delivery:
         self._outputs = outputs
         self._compression = compression
         self.losses: list[Loss] = []
-        """One for each message that was set aside."""
+        """One loss for each message that was set aside."""
         given = (
             (_EVENT, outputs.findings, map(event_of, judged.findings)),
             (_FORWARD, outputs.forward, judged.forwards),
@@ -82,7 +80,7 @@ class Delivery:
         return bool(self._parcels)
 
     def send(self, producer: Any) -> None:
-        """Hand all to an open transaction, and wait until the brokers have it. Raises errors of the client library."""
+        """Send everything in an open transaction and wait for the brokers. Raises errors of the client library."""
         waiting: list[Any] = []
         for parcel in self._parcels:
             if parcel.alone:
@@ -93,10 +91,13 @@ class Delivery:
                 _await(waiting)
         _await(waiting)
 
-    def learn(self) -> bool:
-        """After `send` has failed and its producer was closed: whether another attempt will get further."""
+    def prepare_retry(self) -> bool:
+        """After `send` failed and its producer was closed, set aside or isolate what was rejected.
+
+        Returns whether a retry can get further.
+        """
         refused = self._refused()
-        # An error of a whole batch is one object for all its messages, and for those that were given up because of it.
+        # A batch's error is one object, shared by all its messages and by those abandoned because of it.
         shared = Counter(id(parcel.answer.exception) for parcel, _ in refused)
         guilty = {id(p): refusal for p, refusal in refused if p.alone or shared[id(p.answer.exception)] == 1}
         suspects = set() if guilty else {id(parcel) for parcel, _ in refused}
@@ -107,11 +108,11 @@ class Delivery:
         return bool(refused)
 
     def _refused(self) -> list[tuple[_Parcel, Loss]]:
-        """What failed for a reason that lies in a message; nothing unless all answers are there."""
+        """Return the messages that were rejected for their content; none unless every send has finished."""
         sent = [parcel for parcel in self._parcels if parcel.answer is not None]
         deadline = time.monotonic() + ANSWERS_SECONDS
         for parcel in sent:
-            with suppress(Exception):  # looked at below
+            with suppress(Exception):  # the error is examined below
                 parcel.answer.get(max(0.0, deadline - time.monotonic()))
         if not all(parcel.answer.is_done for parcel in sent):
             return []
@@ -123,7 +124,7 @@ class Delivery:
         return parcel if refusal is None else self._aside(parcel, refusal)
 
     def _aside(self, parcel: _Parcel, refusal: Loss) -> _Parcel | None:
-        """What goes in the place of a parcel that is refused."""
+        """Return the replacement for a rejected message, or None if nothing is sent instead."""
         message, dead = parcel.message, self._outputs.dead
         where = f"{self._source}/{self._partition}/{message.offset}"
         if parcel.what == _FORWARD:
@@ -140,13 +141,13 @@ class Delivery:
 
 def _await(futures: list[Any]) -> None:
     for future in futures:
-        if not future.succeeded():  # most are done with their batch, and asking is cheaper than waiting
+        if not future.succeeded():  # most finish with their batch, and checking is cheaper than waiting
             future.get(DELIVERY_MS / 1000)
     futures.clear()
 
 
 def _plainer(letter: Outgoing, where: str, refusal: Loss) -> Outgoing:
-    """A dead letter with less to object to: first a key and today's time, then nothing but its place and reason."""
+    """Simplify a rejected dead letter: first add a key and use the current time, then keep only source and reason."""
     if refusal.kind != "oversized" and (letter.key is None or letter.timestamp >= 0):
         *own, source, reason = letter.headers
         stamp = [("gossip-timestamp", b"%d" % letter.timestamp)] if letter.timestamp >= 0 else []
@@ -156,7 +157,7 @@ def _plainer(letter: Outgoing, where: str, refusal: Loss) -> Outgoing:
 
 
 class Transactions:
-    """Has a producer of its own. `read` gives the group's position. Raises errors of ours."""
+    """The transactions of one partition, on its own producer. `read` gives the group's position. Raises GossipError."""
 
     def __init__(self, client: Client, group: str, partition: int, read: Callable[[], Stored | None]) -> None:
         self._client = client
@@ -167,7 +168,7 @@ class Transactions:
         self._stored = read()
 
     def commit(self, stored: Stored, delivery: Delivery | None = None) -> None:
-        """Send a delivery, less what is refused of it, and store the position."""
+        """Send a delivery, except for rejected messages, and store the position in the same transaction."""
         from kafka import TopicPartition
 
         address = self._client.address
@@ -184,26 +185,26 @@ class Transactions:
         self._stored = stored
 
     def close(self) -> None:
-        """An open transaction is ended by the broker, or by the next one."""
+        """Close the producer. The broker or the next producer ends any open transaction."""
         let_go(self._producer)
 
     def _begun(self, delivery: Delivery | None) -> bool:
-        """Whether the brokers have all of a delivery, in an open transaction; False where they refused some of it."""
+        """Begin a transaction and send the delivery. Returns False if the brokers rejected part of it."""
         self._producer.begin_transaction()
         if delivery is not None:
             try:
                 delivery.send(self._producer)
             except Exception:
                 self.close()
-                if delivery.learn():
+                if delivery.prepare_retry():
                     return False
                 raise
         return True
 
     def _replace_producer(self) -> None:
-        """After a refusal: the library's sequence numbers are then out of step with the broker's."""
+        """Open a new producer after a rejection, which leaves the library's sequence numbers out of step."""
         self._producer = self._new_producer()
-        if self._read() not in (None, self._stored):  # moved by whom this has just fenced in turn
+        if self._read() not in (None, self._stored):  # another execution moved it, and was just fenced by us
             raise fenced(self._client.address)
 
     def _new_producer(self) -> Any:

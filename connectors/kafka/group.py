@@ -1,7 +1,7 @@
-"""The group in which the machines of a stream meet: Kafka's group protocol says which has which partitions.
+"""The consumer group through which the machines of a stream divide its partitions.
 
-It holds no positions and fetches nothing. The group with the positions stays without members, for a broker refuses the
-offsets of whoever is not a member of a group that has some.
+This group stores no positions and fetches nothing. The group that stores the positions must stay without members,
+because a broker rejects offsets from non-members once a group has any.
 """
 
 from __future__ import annotations
@@ -19,47 +19,49 @@ if TYPE_CHECKING:
     from gossip.connectors.kafka.client import Client
 
 SESSION_MS = 10_000
-"""A machine that is silent for so long loses its partitions. Brokers take 6 s to 30 min, unless told otherwise."""
+"""Time without heartbeats after which a machine loses its partitions. By default brokers allow 6 s to 30 min."""
 HEARTBEAT_MS = 500
-"""The answer to a heartbeat is how a member learns that another one has come or gone."""
+"""Heartbeat interval. A member learns from the response that another one has joined or left."""
 REBALANCE_MS = 30_000
-"""How long the group waits for a member that lives and does not join again. The library's five minutes stall all others
-(github.com/dpkp/kafka-python/issues/816)."""
+"""Time that the group waits for a live member to rejoin. The library's default of five minutes stalls all others
+(github.com/dpkp/kafka-python/issues/816).
+"""
 METADATA_MS = 5_000
-"""The leader hands out the partitions that it knows; the library would ask for new ones every five minutes."""
+"""Metadata refresh interval. The leader assigns only partitions that it knows, and the default is five minutes."""
 _POLL_MS = 3_600_000
-"""Long: where a join ends between two polls, the library drops the answer and joins again, which makes all members do
-so (kafka-python, `join_group_async`)."""
+"""Long on purpose: if a join completes between two polls, the library drops the response and joins again, which makes
+all members rejoin (kafka-python, `join_group_async`).
+"""
 
 
 class ClosedGroupError(PermanentError):
-    """The broker does not let this user into the group, or not on these terms."""
+    """The broker refuses to let this user join the group, or rejects the session timeout."""
 
 
 class Attendant(Protocol):
-    """Is told what the group decides, on a thread of the client: no heartbeat is sent meanwhile."""
+    """Callbacks for group events. They run on a thread of the client, which sends no heartbeats meanwhile."""
 
     def arrived(self, others: int | None) -> None:
-        """Before joining: how many members there are; None where that is changing, or not known."""
+        """Called before joining, with the number of members; None if that is changing or unknown."""
 
     def assigned(self, partitions: tuple[int, ...]) -> None:
-        """These are this member's now; none where there are more members than partitions."""
+        """Called with this member's partitions; empty if there are more members than partitions."""
 
     def revoked(self) -> None:
-        """It has none any more. The others get them once this returns, if they do not have them already."""
+        """Called when the member loses all partitions. Others get them when this returns, if not already."""
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One stay of a machine in a group, about the topic of `client`."""
+    """One machine's membership in a group, for the topic of `client`."""
 
     client: Client
     group: str
     name: str = field(default_factory=lambda: f"gossip-{uuid.uuid4().hex}")
-    """Its client id, by which another process finds it."""
+    """The client id, by which another process finds this member."""
 
     def attend(self, attendant: Attendant) -> None:
-        """Join, and stay for as long as the process lives. Raises ClosedGroupError, and other errors of ours."""
+        """Join the group and stay in it until the process ends. Raises ClosedGroupError or another GossipError."""
         from kafka import errors
         from kafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssignor
 
@@ -76,10 +78,10 @@ class Member:
         with kafka_errors(address, self.client.security):
             try:
                 consumer.subscribe([address.topic], listener=_listener(consumer, attendant))
-                consumer.partitions_for_topic(address.topic)  # a leader that does not know them yet hands out none
+                consumer.partitions_for_topic(address.topic)  # a leader that has not fetched them assigns none
                 attendant.arrived(self._others())
                 while True:
-                    # A poll raises while no broker answers. That is no failure yet: the workers wait for them too.
+                    # A poll raises while no broker answers. That is not a failure yet: the workers also wait.
                     with suppress(errors.RetriableError):
                         consumer.poll(timeout_ms=_POLL_MS)
                     time.sleep(HEARTBEAT_MS / 1000)
@@ -87,9 +89,9 @@ class Member:
                 raise ClosedGroupError(f"the broker refuses the group {self.group} ({type(err).__name__})") from err
 
     def remove(self) -> None:
-        """Take it out of the group once its process has ended, so that nobody waits for it. Raises errors of ours.
+        """Remove the member after its process has ended, so that the group does not wait for it. Raises GossipError.
 
-        Its own connection would not do: a broker answers nothing there while a join waits.
+        This uses a new connection, because a broker answers nothing on the member's own while a join is pending.
         """
         from kafka.admin import MemberToRemove
 

@@ -1,9 +1,7 @@
-"""Whether topics still are what they were.
+"""Detects that topics were deleted, recreated or changed, and follows a topic from its end across such changes.
 
-A consumer is told nothing: it fetches by name, so that a topic which was made anew is read from the offset that the old
-one had come to, and a deleted one is merely quiet. Topic ids tell them apart (KIP-516), from Kafka 2.8 on.
-
-Following a topic from its end, without a position.
+A consumer is not notified. It fetches by name, so it reads a recreated topic from the old one's offset, and a deleted
+topic just looks idle. From Kafka 2.8 on, topic ids distinguish them (KIP-516).
 """
 
 from __future__ import annotations
@@ -23,13 +21,14 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.client import Client, Topic
 
-LOOK_SECONDS = 2.0
+CHECK_SECONDS = 2.0
+_POLL_MS = 500
 _AGAIN_SECONDS = 0.25
 _Answer = TypeVar("_Answer")
 
 
 class Lookout:
-    """Asks the cluster about topics; the first is the one that is read. For the threads of one process."""
+    """Checks topics for changes; the first topic is the source. It may be shared by the threads of one process."""
 
     def __init__(self, client: Client, topics: Sequence[Topic]) -> None:
         self._client = client
@@ -38,25 +37,25 @@ class Lookout:
         self._lock = threading.Lock()
 
     def confirm(self) -> None:
-        """Raise TopicChangedError unless what was fetched until now came from the topic that was opened.
+        """Raise TopicChangedError unless everything fetched so far came from the topic that was opened.
 
-        Raises RetryableError where no broker answers for as long as a producer would wait.
+        Raises RetryableError if no broker answers within the producer's delivery timeout.
         """
         source = self._topics[0]
-        if self._ask_patiently(lambda admin: has_gone(admin, source.address, source.id)):
+        if self._request_with_retries(lambda admin: has_gone(admin, source.address, source.id)):
             raise TopicChangedError(f"{source.address}: the topic was deleted")
 
     def changed(self) -> bool:
-        """Whether a topic has gone, or has another id, other partitions or other limits. Raises errors of ours."""
+        """Whether a topic was deleted, or its id, partitions or limits have changed. Raises GossipError."""
         try:
-            return self._ask(lambda admin: any(described(admin, t.address, t.cluster) != t for t in self._topics))
+            return self._request(lambda admin: any(described(admin, t.address, t.cluster) != t for t in self._topics))
         except NoTopicError:
             return True
 
     def await_change(self, answered: Callable[[], None]) -> None:
-        """Return once `changed`, or once the cluster refuses to tell. No answer is no change."""
+        """Block until `changed` is true or the cluster refuses the request. A missing response is not a change."""
         while True:
-            time.sleep(LOOK_SECONDS)
+            time.sleep(CHECK_SECONDS)
             try:
                 if self.changed():
                     return
@@ -67,40 +66,37 @@ class Lookout:
             answered()
 
     def close(self) -> None:
-        """Let go of the connection; the next question makes another."""
+        """Close the connection; the next request opens a new one."""
         admin, self._admin = self._admin, None
         if admin is not None:
             admin.close()
 
-    def _ask_patiently(self, question: Callable[[Any], _Answer]) -> _Answer:
+    def _request_with_retries(self, query: Callable[[Any], _Answer]) -> _Answer:
         deadline = time.monotonic() + DELIVERY_MS / 1000
         while True:
             try:
-                return self._ask(question)
+                return self._request(query)
             except RetryableError:
                 if time.monotonic() > deadline:
                     raise
                 time.sleep(_AGAIN_SECONDS)
 
-    def _ask(self, question: Callable[[Any], _Answer]) -> _Answer:
+    def _request(self, query: Callable[[Any], _Answer]) -> _Answer:
         with self._lock:
             self._admin = self._admin or self._client.admin()
             try:
                 with kafka_errors(self._topics[0].address, self._client.security):
-                    return question(self._admin)
+                    return query(self._admin)
             except RetryableError:
-                self.close()  # the brokers that it knows may all have moved
+                self.close()  # all brokers that the client knows may have moved
                 raise
 
 
-_POLL_MS = 500
-
-
 def bodies(client: Client) -> Iterator[bytes]:
-    """Values of a topic's messages from now on, also of partitions that are added and of a topic that is made anew.
-    Raises errors of ours.
+    """Yield the values of a topic's new messages, also from added partitions and after the topic is recreated.
 
-    No position is kept: events only say where to look first, and whoever starts looks everywhere.
+    No position is stored: events only decide what is polled first, and a watch polls everything when it starts. Raises
+    GossipError.
     """
     topic, offsets = client.topic(client.address), None
     while True:
@@ -114,7 +110,7 @@ def bodies(client: Client) -> Iterator[bytes]:
 
 
 def _assigned(consumer: Any, topic: Topic, offsets: dict[Any, int] | None) -> list[Any]:
-    """All partitions: at their ends, or at these offsets, and without one at their starts."""
+    """Assign and return all partitions. Each starts at its end if `offsets` is None, else at its offset or start."""
     from kafka import TopicPartition
 
     parts = [TopicPartition(topic.address.topic, number) for number in range(topic.partitions)]
@@ -130,7 +126,7 @@ def _until_changed(consumer: Any, lookout: Lookout) -> Iterator[bytes]:
 
     with closing(lookout):
         while not lookout.changed():
-            due = time.monotonic() + LOOK_SECONDS
+            due = time.monotonic() + CHECK_SECONDS
             while time.monotonic() < due:
                 try:
                     polled = consumer.poll(timeout_ms=_POLL_MS)

@@ -1,4 +1,4 @@
-"""Positions of a stream as they are stored: beside a group's offsets, and in the versions of a ledger's rows."""
+"""Stores and parses the positions of a stream: as a group's offsets with metadata, and as versions of ledger rows."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ if TYPE_CHECKING:
     from gossip.connectors.kafka.client import Client
 
 OFFER_MS = 2_000
-"""How long the writer of findings waits for a group in between: nothing is written meanwhile."""
+"""Timeout for storing positions while the stream runs. It is short, because no findings are written meanwhile."""
 
 
 def offset_of(stored: Stored) -> Any:
-    """A position as a group stores it."""
+    """Convert a position to the offset and metadata that a group stores."""
     from kafka.structs import OffsetAndMetadata
 
     position = stored.position
@@ -25,13 +25,13 @@ def offset_of(stored: Stored) -> Any:
 
 
 def read_offset(partition: int, offset: int, metadata: str | None) -> Stored:
-    """The inverse. An offset that somebody else has set has no origin, and nothing to read again."""
+    """The inverse of `offset_of`. An offset that another program has set has no origin and no rewind."""
     said = _fields(metadata or "")
     return Stored(Position(partition, offset, min(_number(said.get("rewind", ""), offset), offset)), _origin(said))
 
 
 def group_position(consumer: Any, topic: str, partition: int) -> Stored | None:
-    """What the group of a consumer has stored. Raises errors of the client library."""
+    """Return the position that the consumer's group has stored, or None. Raises errors of the client library."""
     from kafka import TopicPartition
 
     found = consumer.committed(TopicPartition(topic, partition), metadata=True, timeout_ms=BLOCK_MS)
@@ -39,7 +39,7 @@ def group_position(consumer: Any, topic: str, partition: int) -> Stored | None:
 
 
 def version_text(stored: Stored, start: int) -> str:
-    """Which messages a ledger row is about: partition, offsets, where to read on from, and the origin.
+    """Return the version of a ledger row: the partition, the range of offsets, the rewind offset and the origin.
 
     >>> version_text(Stored(Position(3, 20, 15), Origin("a1", 0)), 10)
     '3:10-20@15 topic=a1 skipped=0'
@@ -49,7 +49,7 @@ def version_text(stored: Stored, start: int) -> str:
 
 
 def read_version(text: str) -> Stored:
-    """The position in what `version_text` gave, now or before it had origins. Raises ValueError for anything else."""
+    """Parse a result of `version_text`, also in its older form without an origin. Raises ValueError otherwise."""
     partition, _, rest = text.partition(" ")[0].partition(":")
     span, _, rewind = rest.partition("@")
     return Stored(Position(int(partition), int(span.partition("-")[2]), int(rewind)), _origin(_fields(text)))
@@ -73,9 +73,9 @@ def _number(text: str, default: int) -> int:
 
 
 class PositionStore:
-    """For a stream whose findings are printed. At least once: what came after the last `store` comes again.
+    """Stores positions for a stream that prints its findings. Messages after the last `store` may be read again.
 
-    Opens a client when it first has something to store; `close` it before the process forks.
+    It opens a client when it first has something to store; `close` it before the process forks.
     """
 
     def __init__(self, client: Client, group: str) -> None:
@@ -83,23 +83,23 @@ class PositionStore:
         self._group = group
         self._consumer: Any = None
         self._waiting: dict[int, Stored] = {}
-        self._patient_until: float | None = None
+        self._retry_until: float | None = None
 
     def note(self, stored: Stored) -> None:
-        """A position up to which everything was written."""
+        """Note a position up to which everything has been written."""
         self._waiting[stored.position.partition] = stored
 
     def offer(self) -> None:
-        """Store if the group answers soon: its broker may be changing. Raises as `store` does once that lasts."""
+        """Try `store` with a short timeout, as the group's broker may be changing. Raises only if failures persist."""
         try:
             self.store(OFFER_MS)
         except RetryableError:
-            self._patient_until = self._patient_until or time.monotonic() + DELIVERY_MS / 1000
-            if time.monotonic() > self._patient_until:
+            self._retry_until = self._retry_until or time.monotonic() + DELIVERY_MS / 1000
+            if time.monotonic() > self._retry_until:
                 raise
 
     def store(self, timeout_ms: int = BLOCK_MS) -> None:
-        """Make what was noted durable. Raises errors of ours."""
+        """Commit the noted positions. Raises GossipError."""
         if not self._waiting:
             return
         from kafka import TopicPartition
@@ -111,12 +111,12 @@ class PositionStore:
         with kafka_errors(address, self._client.security):
             self._consumer.commit(offsets, timeout_ms=timeout_ms)
         self._waiting.clear()
-        self._patient_until = None
+        self._retry_until = None
 
     def close(self) -> None:
-        """Let go of the client. What was noted and not stored comes again."""
+        """Close the client. Positions that were not stored are dropped, so their messages are read again."""
         self._waiting.clear()
-        self._patient_until = None
+        self._retry_until = None
         if self._consumer is not None:
             self._consumer.close(autocommit=False)
             self._consumer = None

@@ -1,4 +1,4 @@
-"""What Kafka does and kafka-python 3.0 stumbles over. Imported only where that library is installed."""
+"""Workarounds for defects of kafka-python 3.0. Imported only if that library is installed."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from gossip.schemas.stream import Outgoing
 
 
 class AsItIs(Serializer):
-    """Lets a producer send null headers, and messages with neither key nor value: give it the message as the value.
+    """Lets a producer send null headers, and messages with neither key nor value. Pass the message as the value.
 
-    The format has both (kafka.apache.org/documentation/#recordheader). `KafkaProducer.send` refuses them, but before it
-    calls its serializers.
+    The format allows both (kafka.apache.org/documentation/#recordheader). `KafkaProducer.send` rejects them, but it
+    checks before it calls its serializers.
     """
 
     def serialize(self, topic: str, headers: list[Any], data: Outgoing | bytes | None) -> bytes | None:
-        """The value; headers are added."""
+        """Return the message's value, and append its headers to `headers`."""
         if not isinstance(data, Outgoing):
             return data
         headers += data.headers
@@ -30,7 +30,7 @@ class AsItIs(Serializer):
 
 
 class Unmeasured(list[Any]):
-    """Headers whose sizes the producer does not add up for its statistics, where it fails at a null."""
+    """A header list that tests as false, so that the producer skips its size statistics, which fail on a null."""
 
     __slots__ = ()
 
@@ -39,10 +39,10 @@ class Unmeasured(list[Any]):
 
 
 def outlast_coordinators(producer: Any) -> None:
-    """Let a transaction go on when its coordinator is back, or another broker has taken over.
+    """Let a transaction continue after its coordinator has restarted or moved to another broker.
 
-    `Sender._maybe_send_pending_request` tries again where it is told that a broker is not ready. Where that is raised
-    instead, as it always is, the request is dropped, and its caller waits for ever.
+    `Sender._maybe_send_pending_request` retries if `await_ready` returns False. But that method always raises instead,
+    so the request is dropped and its caller waits forever.
     """
     client = producer._sender._client  # noqa: SLF001 - the library has no setting for it
     raising = client.await_ready
@@ -57,7 +57,7 @@ def outlast_coordinators(producer: Any) -> None:
 
 
 def limit_handshakes(seconds: float) -> None:
-    """Give up a broker that accepts a connection and does not answer its TLS handshake.
+    """Add a timeout for a broker that accepts a connection and never answers the TLS handshake.
 
     No timeout of the library covers `KafkaSSLTransport.handshake` (net/manager.py, `_build_transport`).
     """
@@ -78,7 +78,7 @@ def limit_handshakes(seconds: float) -> None:
 
 
 class _Lenient(bytearray):
-    """Bytes whose pieces are decoded as Java's client decodes them."""
+    """Bytes whose slices decode leniently, as in the Java client."""
 
     __slots__ = ()
 
@@ -87,7 +87,7 @@ class _Lenient(bytearray):
         return _Lenient(found) if isinstance(where, slice) else found
 
     def decode(self, encoding: str = "utf-8", errors: str = "replace") -> str:
-        """What is no UTF-8 becomes U+FFFD."""
+        """Decode, replacing invalid UTF-8 with U+FFFD."""
         return super().decode(encoding, errors)
 
 
@@ -103,5 +103,5 @@ def _read_leniently(batch: Any) -> Any:
 
 
 def read_any_header_name() -> None:
-    """Brokers take header names that are no UTF-8. The library calls their batch corrupt, and never gets past it."""
+    """Accept header names that are not UTF-8, as brokers do. The library would call the batch corrupt and stall."""
     DefaultRecordBatch._read_msg = _read_leniently  # noqa: SLF001 - as above

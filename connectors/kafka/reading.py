@@ -1,4 +1,4 @@
-"""Reading one partition by offsets, and where its log is no longer what it was."""
+"""Reads one partition by offset, and reports gaps where its log was deleted or truncated."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 
 
 class Gap(NamedTuple):
-    """The message at `start` cannot be had; reading goes on at `end`.
+    """The message at `start` is not available, and reading continues at `end`.
 
-    Later: what lies between was deleted. Earlier: the log was cut back, and its offsets name other messages now.
+    If `end` is greater, the messages between were deleted. If it is less, the log was truncated and offsets are reused.
     """
 
     start: int
@@ -16,7 +16,7 @@ class Gap(NamedTuple):
 
 
 class PartitionReader:
-    """Has a consumer to itself. Raises errors of the client library."""
+    """Reads one partition with a consumer of its own. Raises errors of the client library."""
 
     def __init__(self, consumer: Any, topic: str, partition: int) -> None:
         from kafka import TopicPartition
@@ -24,7 +24,7 @@ class PartitionReader:
         self._consumer = consumer
         self._part = TopicPartition(topic, partition)
         self.next = 0
-        """Offset from which it reads on: beyond the markers and aborted messages that it has passed."""
+        """Next offset to read; it is past any transaction markers and aborted messages that were skipped."""
         consumer.assign([self._part])
 
     def first(self) -> int:
@@ -36,12 +36,12 @@ class PartitionReader:
         return int(self._consumer.end_offsets([self._part])[self._part])
 
     def seek(self, offset: int) -> None:
-        """Read on from here."""
+        """Continue reading from this offset."""
         self._consumer.seek(self._part, offset)
         self.next = offset
 
     def read(self, wait_ms: int) -> list[Any] | Gap:
-        """The next messages, or none; or the gap that was crossed."""
+        """Return the next messages, which may be none, or the gap that was skipped."""
         from kafka.errors import LogTruncationError, OffsetOutOfRangeError
 
         try:
@@ -50,7 +50,7 @@ class PartitionReader:
             return found
         except OffsetOutOfRangeError:
             end = self.first()
-        except LogTruncationError as err:  # a leader that lacks what the one before had (KIP-320)
+        except LogTruncationError as err:  # a new leader lacks messages of the previous one (KIP-320)
             same = err.divergent_offsets.get(self._part)
             end = max(self.first(), min(self.next, same.offset if same else 0))
         gap = Gap(self.next, end)

@@ -1,4 +1,4 @@
-"""How a cluster is reached: TLS and SASL, from options and from the environment, never from an address."""
+"""TLS and SASL settings of a cluster. They come from options and the environment, never from an address."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ OPTIONS = {
     "check-hostname": "yes or no; default: yes",
     "compression": f"of what is sent: one of {', '.join(COMPRESSIONS)}; default: none",
 }
-"""What `--kafka-option` takes, and what it means."""
+"""The keys of `--kafka-option` with their descriptions."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,7 @@ class Security:
 
     @property
     def username(self) -> str | None:
-        """Who logs in; None for nobody."""
+        """The SASL user name, or None."""
         return self.client.get("sasl_plain_username")
 
 
@@ -56,12 +56,12 @@ def use_options(options: Mapping[str, str]) -> None:
 
 
 def used_security() -> Security:
-    """Of the options that were kept, and the environment."""
+    """Return the settings from the options given to `use_options` and from the environment."""
     return security_of(_used, os.environ)
 
 
 def security_of(options: Mapping[str, str], environment: Mapping[str, str]) -> Security:
-    """Settings of options and environment. Raises MisuseError."""
+    """Build the settings from options and environment. Raises MisuseError."""
     for name in options:
         if name not in OPTIONS:
             raise MisuseError(f"--kafka-option {name}: unknown; known are {', '.join(OPTIONS)}")
@@ -91,7 +91,7 @@ def security_of(options: Mapping[str, str], environment: Mapping[str, str]) -> S
 
 
 def _check_files(options: Mapping[str, str]) -> None:
-    """Raise MisuseError for certificates and keys that cannot be read: a connection would only say that it failed."""
+    """Raise MisuseError for unreadable certificates or keys; a failed connection would not name the cause."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         if "ca-file" in options:
@@ -100,7 +100,7 @@ def _check_files(options: Mapping[str, str]) -> None:
         raise MisuseError(f"--kafka-option ca-file: {options['ca-file']}: no certificates in PEM in it") from err
     try:
         if "cert-file" in options:
-            # The function stands for a password: a key that needs one must not ask on the terminal.
+            # The callback gives an empty password, so that an encrypted key does not prompt on the terminal.
             context.load_cert_chain(options["cert-file"], options.get("key-file"), lambda: "")
     except (ssl.SSLError, OSError) as err:
         raise MisuseError(

@@ -1,4 +1,4 @@
-"""Handing messages to a transaction, and what a topic refuses of them, now and later: a loss at that topic."""
+"""Sends messages in a transaction, and describes as a loss any that a topic has rejected or would reject."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
 
 RECORD_OVERHEAD_BYTES = 128
-"""Of a message that is alone in its batch."""
+"""Upper bound on the framing of a message that is alone in its batch."""
 _CODECS = {None: 0, "gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
-"""As in the attributes of a batch: kafka.apache.org/documentation/#recordbatch."""
+"""Codec numbers in the attributes of a batch: kafka.apache.org/documentation/#recordbatch."""
 
 
 def event_of(finding: Finding) -> Outgoing:
-    """A finding as it is sent: its id as the key, so that compaction keeps the last event of each."""
+    """Return a finding's event. Its key is the finding id, so that compaction keeps the last event of each."""
     value = json.dumps(finding.to_record(), separators=(",", ":"))
     return Outgoing(finding.finding_id.encode(), value.encode(), EVENT_HEADERS, -1)
 
 
 def send(producer: Any, topic: Topic, message: Outgoing, number: int) -> Any:
-    """Hand a message to an open transaction, for the partition that a number of any size means; gives its future."""
+    """Send a message in an open transaction, to partition `number` modulo the partition count. Returns its future."""
     value: Outgoing | bytes | None = message.value
     headers = list(message.headers)
     if value is None or (headers and any(data is None for _, data in headers)):
@@ -45,7 +45,7 @@ def send(producer: Any, topic: Topic, message: Outgoing, number: int) -> Any:
 
 
 def foreseen(topic: Topic, message: Outgoing, compression: str | None) -> Loss | None:
-    """What the settings of a topic say against a message. Timestamps are left to the broker: its clock decides."""
+    """Return a loss if the topic's settings rule the message out. Timestamps are left to the broker and its clock."""
     if topic.compacted and message.key is None:
         name = topic.address.topic
         return Loss("refused", name, f"it has no key, and {name} is compacted")
@@ -58,18 +58,18 @@ def foreseen(topic: Topic, message: Outgoing, compression: str | None) -> Loss |
 
 
 def answered(topic: Topic, message: Outgoing, err: BaseException) -> Loss | None:
-    """What a broker's error says against a message; None where it is about something else."""
+    """Return a loss if a broker's error is a rejection of this message, else None."""
     from kafka import errors
 
     name = topic.address.topic
     if isinstance(err, errors.MessageSizeTooLargeError | errors.RecordListTooLargeError):
         return _oversized(topic, message)
-    # Of several invalid messages in a batch the library tells only the broker's words.
+    # If several messages of a batch are invalid, the library passes on only the broker's text.
     invalid = isinstance(err, errors.InvalidRecordError)
     if isinstance(err, errors.InvalidTimestampError) or (invalid and "timestamp" in str(err).lower()):
         settings = "message.timestamp.after.max.ms and before.max.ms"
         return Loss("refused", name, f"its timestamp is further from the broker's time than {name} allows ({settings})")
-    # Before KIP-467, and so Kafka 2.4, a message without a key was called corrupt.
+    # Before KIP-467 (Kafka 2.4), a message without a key was reported as corrupt.
     if invalid or (isinstance(err, errors.CorruptRecordError) and message.key is None):
         hint = "; it has no key: is the topic compacted?" if message.key is None else ""
         return Loss("refused", name, f"{name} refuses it ({getattr(err, 'message', '')}){hint}")
@@ -77,12 +77,12 @@ def answered(topic: Topic, message: Outgoing, err: BaseException) -> Loss | None
 
 
 def permanent(topic: Topic, what: str, refusal: Loss) -> PermanentError:
-    """The error where what is refused cannot be set aside."""
+    """Return the error for a rejected message that cannot be set aside."""
     return PermanentError(f"{topic.address}: {what} cannot be sent: {refusal.detail}")
 
 
 def size_of(message: Outgoing) -> int:
-    """About how many bytes a message takes in a batch of its own, never less."""
+    """Return an upper estimate of a message's bytes in a batch of its own."""
     size = RECORD_OVERHEAD_BYTES + len(message.key or b"") + len(message.value or b"")
     for name, value in message.headers:
         size += len(name.encode()) + len(value or b"") + 10
@@ -90,7 +90,7 @@ def size_of(message: Outgoing) -> int:
 
 
 def _batch_bytes(message: Outgoing, compression: str | None) -> int:
-    """What `max.message.bytes` is about: the batch, after compression."""
+    """Return the size that `max.message.bytes` limits: that of the batch after compression."""
     from kafka.record import MemoryRecordsBuilder
 
     batch = MemoryRecordsBuilder(2, _CODECS[compression], 0)

@@ -1,7 +1,7 @@
-"""A topic as it is now, for `gossip scan` and `gossip watch`: each message is a document, read once and remembered.
+"""The source for a topic's current messages, used by `gossip scan` and `gossip watch`. Each message is a document.
 
-Units are runs of offsets that begin at multiples of UNIT_MESSAGES, so what was scanned is known again by topic id,
-partition and offsets alone; only the last unit of a partition is another one when messages have come.
+Units are ranges of offsets that begin at multiples of UNIT_MESSAGES, so topic id, partition and offsets are enough to
+recognise what was scanned. New messages change only the last unit of a partition.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ if TYPE_CHECKING:
 
 UNIT_MESSAGES = 2_000
 WAIT_SECONDS = 30.0
-"""Without a message, where there must be one."""
+"""Longest wait for a message that must exist."""
 _POLL_MS = 200
 KIND = "messages"
 
 
 class _Range(NamedTuple):
-    """Offsets of a partition, half-open. `mark` names them in every run."""
+    """A half-open range of offsets. `mark` is the multiple of UNIT_MESSAGES that identifies it in every run."""
 
     partition: int
     mark: int
@@ -50,7 +50,7 @@ class TopicSource:
 
     connector = "kafka"
     reach = ""
-    """Every message has its place."""
+    """Empty, because every message has a location."""
 
     def __init__(self, target: Target) -> None:
         self._target = target
@@ -59,11 +59,11 @@ class TopicSource:
 
     @property
     def instance(self) -> bytes:
-        """Cluster and topic, whatever brokers are named: as `gossip stream` has it. Asks the cluster."""
+        """Cluster id and topic, as in `gossip stream`, whichever brokers are named. Sends a request to the cluster."""
         return f"{self._topic().cluster}/{self._address.topic}".encode()
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """Partition by partition, in the order of offsets."""
+        """Yield the units of each partition in offset order."""
         units = 0
         for partition, (first, end) in enumerate(self._bounds()):
             for mark in range(first - first % UNIT_MESSAGES, end, UNIT_MESSAGES):
@@ -73,32 +73,32 @@ class TopicSource:
         yield PlanReport(self._target.index, units, 0, 0)
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """As `plan`: a unit's key says whether it is new."""
+        """Same as `plan`; the content keys of the units show what is new."""
         return self.plan()
 
     def fresh(self) -> TopicSource:
-        """Nothing is remembered of a plan."""
+        """Return this source, since it keeps no state from planning."""
         return self
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Never: messages are not covered."""
+        """Always False: a topic has no history to cover."""
         return False
 
     def fingerprint(self) -> bytes:
-        """The topic's id and the ends of all partitions: no message is read."""
+        """Return the topic id and the first and end offsets of all partitions. No message is read."""
         return repr((self._topic().id, self._bounds())).encode()
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """Topic id, partition and offsets. What retention deletes at its beginning does not make it another one."""
+        """Return partition, offsets and topic id. The key stays the same if retention deletes the first messages."""
         what = _range(unit)
         return f"{what.partition}:{what.mark}-{what.end} {what.topic}".rstrip().encode()
 
     def head(self) -> Head:
-        """Messages come and go by time, and none replaces another: nothing is said of what is still there."""
+        """Always raises: messages expire by age and never replace each other, so their presence is not tracked."""
         raise PermanentError(f"{self._address}: a topic has no head")
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """The messages of a unit; a loss where some were deleted meanwhile."""
+        """Yield the messages of a unit, and a loss for any that were deleted since it was planned."""
         what = _range(unit)
         if self._gone(what):
             yield self._vanished(what, Gap(what.start, what.end))
@@ -113,7 +113,7 @@ class TopicSource:
                     yield from (self._document(what.partition, found, name, data) for name, data in _parts(found))
 
     def _messages(self, reader: PartitionReader, what: _Range) -> Iterator[Any]:
-        """Those of a range, and its gaps. Raises RetryableError where they do not come."""
+        """Yield the messages and gaps of a range. Raises RetryableError if they do not arrive."""
         deadline = time.monotonic() + WAIT_SECONDS
         while (start := reader.next) < what.end:
             found = reader.read(_POLL_MS)
@@ -128,7 +128,7 @@ class TopicSource:
                 deadline = time.monotonic() + WAIT_SECONDS
 
     def _gone(self, what: _Range) -> bool:
-        """Whether the topic was deleted since it was planned: a consumer would wait for it, or read the next one."""
+        """Whether the topic was deleted since planning. A consumer would wait for it, or read its successor."""
         client = self._client()
         with closing(client.admin()) as admin, kafka_errors(self._address, client.security):
             return has_gone(admin, self._address, what.topic)
@@ -150,7 +150,7 @@ class TopicSource:
         )
 
     def _bounds(self) -> list[tuple[int, int]]:
-        """First offset and the one after the last committed message, by partition."""
+        """Return the first offset and the offset after the last committed message, for each partition."""
         from kafka import TopicPartition
 
         parts = [TopicPartition(self._address.topic, number) for number in range(self._topic().partitions)]
@@ -168,7 +168,7 @@ class TopicSource:
 
     @contextmanager
     def _consumer(self) -> Iterator[Any]:
-        """One for a unit: it has a thread, and nobody says when a source is no longer needed."""
+        """Open a consumer for one use and close it afterwards: it has a thread, and sources are never closed."""
         client = self._client()
         consumer = client.consumer(None)
         try:
@@ -184,7 +184,7 @@ def _range(unit: ScanUnit) -> _Range:
 
 
 def _parts(message: Any) -> Iterator[tuple[str, bytes]]:
-    """What of a message is content, named as in the paths of a stream's findings."""
+    """Yield the value, key and headers of a message, each with the path suffix that a stream's findings use."""
     if message.value is not None:
         yield "", message.value
     if message.key:

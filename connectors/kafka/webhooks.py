@@ -1,6 +1,6 @@
-"""Push events: which repository the body of a webhook is about.
+"""Finds the repository that the body of a push webhook refers to.
 
-Of GitHub, GitLab, Gitea, Forgejo, Bitbucket Cloud and Data Center, and Azure DevOps. No header says which it is.
+Supports GitHub, GitLab, Gitea, Forgejo, Bitbucket Cloud and Data Center, and Azure DevOps, without using headers.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import unquote_plus
 
 BODY_BYTES_MAX = 25 << 20
-"""GitHub sends no larger ones."""
+"""Largest body that GitHub sends."""
 _REPOSITORIES = (
     "repository",
     "project",  # GitLab
@@ -27,13 +27,13 @@ _URLS = (
     *("links.html.href", "links.clone.href", "remoteUrl", "sshUrl"),
 )
 _NAMES = (("full_name",), ("path_with_namespace",), ("project.key", "slug"), ("project.name", "name"))
-"""The fields that make a full name; the first that a repository has all of."""
+"""Sets of fields that form a full name; the first set that a repository has completely is used."""
 _FORM = re.compile(r"(?:\w+=[^&]*&)*payload=([^&]*)")
-"""GitHub's and Gitea's other content type, and that of hooks made by GitHub's API unless it is told otherwise."""
+"""A form-encoded body: the alternative to JSON in GitHub and Gitea, and the default for hooks made by GitHub's API."""
 
 
 def repository_names(body: bytes) -> tuple[tuple[str, ...], tuple[str, ...]] | None:
-    """(URLs, full names) of the repository that a webhook's body is about; None where it names none.
+    """Return (URLs, full names) of the repository in a webhook's body, or None if it names none.
 
     >>> repository_names(b'{"repository": {"full_name": "a/b", "clone_url": "https://h/a/b.git"}}')
     (('https://h/a/b.git',), ('a/b',))
@@ -46,7 +46,7 @@ def repository_names(body: bytes) -> tuple[tuple[str, ...], tuple[str, ...]] | N
 
 
 def _parsed(body: bytes) -> Any:
-    # What relays a hook may write it anew, with a BOM or in UTF-16; a commit's message may be in no encoding at all.
+    # A relay may re-encode the body with a BOM or as UTF-16, and a commit message may not be valid in any encoding.
     text = body.decode(json.detect_encoding(body), "replace")
     form = _FORM.match(text)
     try:
@@ -56,7 +56,7 @@ def _parsed(body: bytes) -> Any:
 
 
 def _at(value: Any, path: str) -> Iterable[Any]:
-    """What lies at a path of fields; of a list on the way, each item's."""
+    """Return the values at a dotted path of fields. A list along the path is followed into each item."""
     found = [value]
     for field in path.split("."):
         values = [each[field] for each in found if isinstance(each, dict) and field in each]
@@ -65,7 +65,7 @@ def _at(value: Any, path: str) -> Iterable[Any]:
 
 
 def _texts(value: Any, path: str) -> Iterator[str]:
-    """Only those that can be names: what is no URL is looked up as a path, where a NUL is an error."""
+    """Yield the printable strings at a path. A name that is not a URL is used as a file path, where a NUL raises."""
     return (text for text in _at(value, path) if isinstance(text, str) and text and text.isprintable())
 
 

@@ -1,1 +1,1 @@
-"""Objects in stores and on servers: whatever fsspec reads."""
+"""The source for objects in cloud stores and on servers: anything that fsspec can read."""

@@ -1,6 +1,6 @@
-"""Logins and options of object stores, kept in this process and the ones that are forked from it.
+"""Credentials and options of object stores, held in this process and inherited by its forks.
 
-They are in no target, so they are neither stored, nor hashed, nor shown; a process that is started anew is told again.
+They are not part of any target, so they are never stored, hashed or shown. A spawned process must set them again.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _NAMES = MappingProxyType(
         "GOOGLE_SERVICE_ACCOUNT": "token",
     }
 )
-"""Names that the lake's store understands, and fsspec's for the same."""
+"""Maps the option names of the lake's store to those of fsspec."""
 _REGIONS = frozenset({"AWS_DEFAULT_REGION", "AWS_REGION"})
 _TRUTH = MappingProxyType({"false": False, "true": True})
 CONNECT_SECONDS = 10
@@ -42,7 +42,7 @@ READ_SECONDS = 30
 
 
 def remember_login(place: Place) -> None:
-    """Keep the login that a URL carried for the sources that open it."""
+    """Keep the credentials of a URL for the sources that open it later."""
     if place.login is not None:
         _logins[place.url] = place.login
 
@@ -54,7 +54,7 @@ def use_options(options: Mapping[str, str]) -> None:
 
 
 def endpoint_of(place: Place) -> str:
-    """What tells a store from others of its kind: its server, where that is not the provider's own."""
+    """Return the host and port of a custom S3 endpoint, which is part of a store's identity; else an empty string."""
     if place.protocol != "s3":
         return ""
     named = {_NAMES.get(key.upper(), key): value for key, value in _options.items()}.get("endpoint_url")
@@ -63,7 +63,7 @@ def endpoint_of(place: Place) -> str:
 
 
 def storage_options(place: Place, permits: int) -> dict[str, Any]:
-    """What fsspec is to be told to read a place. Holds secrets."""
+    """Return the fsspec options for reading a place, with up to `permits` connections. They include secrets."""
     protocol = place.protocol
     found: dict[str, Any] = {}
     for key, value in _options.items():
@@ -77,7 +77,7 @@ def storage_options(place: Place, permits: int) -> dict[str, Any]:
             found[_NAMES.get(upper, key)] = _TRUTH.get(value.lower(), value)
     if protocol == "s3":
         timeouts = {"connect_timeout": CONNECT_SECONDS, "read_timeout": READ_SECONDS}
-        # Retries are ours: two layers of them would multiply.
+        # Gossip retries by itself, and two layers of retries would multiply.
         found["config_kwargs"] = {**timeouts, "max_pool_connections": permits, "retries": {"max_attempts": 0}}
     elif protocol in ("http", "https"):
         found.setdefault("client_kwargs", {}).update(_http_client(place))

@@ -1,7 +1,7 @@
-"""Stores whose objects come as answers of HTTP, which need not be what was asked for.
+"""Base class for stores that read objects as HTTP responses, which may differ from what was requested.
 
-A server may ignore a range, unpack what it has stored, or end an answer early without a sign: lengths are those of what
-really comes.
+A server may ignore a range, decompress a stored object, or end a response early without an error. So lengths are
+checked against the bytes that actually arrive.
 """
 
 from __future__ import annotations
@@ -21,26 +21,26 @@ _RANGE = re.compile(r"bytes (\d+)-(\d+)/(\d+|\*)")
 
 
 class Answer(NamedTuple):
-    """One whose body is still to come. It belongs to the event loop of the file system."""
+    """An HTTP response whose body has not been read yet. It belongs to the file system's event loop."""
 
     headers: Mapping[str, str]
-    """By names in small letters."""
+    """Headers by lower-case name."""
     read: Callable[[int], Awaitable[bytes]]
     close: Callable[[], object]
 
     @property
     def framed(self) -> bool:
-        """Whether its end is known: else a connection that is closed too early looks like the end."""
+        """Whether the end of the body is marked. If not, a connection that closes early looks like the end."""
         return "content-length" in self.headers or "chunked" in self.headers.get("transfer-encoding", "").lower()
 
     @property
     def part(self) -> tuple[int, int, int] | None:
-        """Start and end of the range that it holds, and the size of the whole, or -1."""
+        """The `Content-Range` as (start, end, total size or -1); None if there is none."""
         found = _RANGE.fullmatch(self.headers.get("content-range", "").strip())
         return None if found is None else (int(found[1]), int(found[2]) + 1, int(found[3].replace("*", "-1")))
 
     async def up_to(self, most: int) -> bytes:
-        """The next bytes of the body; fewer only at its end."""
+        """Read the next `most` bytes of the body; fewer only at its end."""
         parts = []
         while most and (part := await self.read(most)):
             parts.append(part)
@@ -48,7 +48,7 @@ class Answer(NamedTuple):
         return b"".join(parts)
 
     async def peek(self, most: int) -> tuple[bytes, Answer]:
-        """The first bytes of the body, and the answer that still has them."""
+        """Return the first bytes of the body, and a response from which they can be read again."""
         start = await self.up_to(most)
         kept = io.BytesIO(start)
 
@@ -59,14 +59,14 @@ class Answer(NamedTuple):
 
 
 class AnswerStore(Store):
-    """Reads by the answers that its heir asks for."""
+    """A store that reads objects from the HTTP responses that a subclass requests."""
 
     @abstractmethod
     async def _answer(self, fs: Any, entry: Entry, span: str | None) -> Answer:
-        """For the listed version of an object; `span` is the value of `Range`."""
+        """Request the listed version of an object; `span` is the value of the `Range` header."""
 
     def _run(self, work: Callable[..., Awaitable[Any]], *given: Any) -> Any:
-        """The result of a coroutine that takes the file system first."""
+        """Run a coroutine function on the file system's event loop, with the file system as its first argument."""
         from fsspec.asyn import sync
 
         return sync(self.fs.loop, work, self.fs, *given)
@@ -95,7 +95,7 @@ class AnswerStore(Store):
 
     def _body(self, entry: Entry) -> Generator[bytes, None, None]:
         came = 0
-        with self._coming(entry) as answer:
+        with self._response(entry) as answer:
             while piece := self._run(lambda _fs: answer.up_to(STREAM_BYTES)):
                 came += len(piece)
                 yield piece
@@ -104,7 +104,7 @@ class AnswerStore(Store):
             raise CutShortError(f"{came} of {wanted} bytes came")
 
     @contextmanager
-    def _coming(self, entry: Entry) -> Iterator[Answer]:
+    def _response(self, entry: Entry) -> Iterator[Answer]:
         answer: Answer = self._run(self._answer, entry, None)
         try:
             yield answer

@@ -1,4 +1,4 @@
-"""`az://`, `abfs://`. adlfs finds credentials and account; the requests are made with Azure's own client."""
+"""Azure Blob Storage (`az://`, `abfs://`). adlfs finds credentials and account; Azure's own client sends requests."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ class AzureStore(BucketStore):
     def _path(self) -> str:
         from adlfs import AzureBlobFileSystem
 
-        path: str = AzureBlobFileSystem._strip_protocol(self.place.url)  # noqa: SLF001 - it knows `container@account`
+        path: str = AzureBlobFileSystem._strip_protocol(self.place.url)  # noqa: SLF001 - parses `container@account`
         return path
 
     def _with(self, container: str, work: Callable[[Any, dict[str, Any]], Awaitable[Any]]) -> Any:
-        """The result of `work`, which gets the client of a container and the options of a request."""
+        """Run `work` with the container's client and the request options, and return its result."""
         from fsspec.asyn import sync
 
         fs = self.fs
         options = {"connection_timeout": CONNECT_SECONDS, "read_timeout": READ_SECONDS}
-        options |= fs._timeout_kwargs  # noqa: SLF001 - what the user has named
+        options |= fs._timeout_kwargs  # noqa: SLF001 - the user's timeouts
 
         async def request() -> Any:
             async with fs.service_client.get_container_client(container=container) as client:
-                # Retries are ours: two layers of them would multiply.
+                # Gossip retries by itself, and two layers of retries would multiply.
                 return await work(client, {**options, "retry_total": 0, "raw_response_hook": _refuse_others})
 
         return sync(fs.loop, request)
@@ -67,7 +67,7 @@ def _entry(blob: Any) -> Entry:
 
 
 def _refuse_others(exchange: Any) -> None:
-    """Each answer of the service has an id. What else says "here it is" or "not there" is not believed."""
+    """Reject a success or "not found" response that lacks Azure's request id: it is not from the service."""
     answer = exchange.http_response
     headers = lowered(answer.headers)
     if "x-ms-request-id" not in headers and (answer.status_code < 300 or answer.status_code in (404, 410)):
@@ -76,7 +76,7 @@ def _refuse_others(exchange: Any) -> None:
 
 
 def _once() -> Callable[[Any], None]:
-    """Refuses a second request: a download that breaks off is begun again by the client, whatever it was told."""
+    """Return a hook that rejects a second request. The client restarts a broken download even with retries off."""
     made: list[None] = []
 
     def before(_request: Any) -> None:

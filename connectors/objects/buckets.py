@@ -1,4 +1,4 @@
-"""Buckets: their own paged listings, which come in key order, and flat keys, of which one may be another's prefix."""
+"""Base class for buckets: paged listings in key order, and flat keys, where one key may be a prefix of another."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from gossip.connectors.objects.stores import Store
 from gossip.schemas.errors import GossipError, PermanentError
 
 PAGE_KEYS = 1000
-"""The most that S3 gives at once."""
+"""Largest page that S3 returns."""
 NOT_THE_STORE = "the answer is not the store's"
 
 Page = tuple[list[Entry], str | None]
-"""Objects by their full names, and what asks for the next ones."""
+"""Objects with their full names, and the token of the next page."""
 
 
 class BucketStore(Store):
     """A bucket and a prefix. The prefix is a folder, one object, or both."""
 
     def entries(self) -> Iterator[Listed]:
-        """Page after page, one in memory at a time; then the object that the prefix names itself."""
+        """Yield the objects, one page in memory at a time, and then the object that has the prefix as its name."""
         bucket, prefix = self._parts
         if not bucket:
             raise NotThereError(f"{self.place.shown}: name a bucket")
@@ -31,7 +31,7 @@ class BucketStore(Store):
         empty = True
         for entry in self._pages(folder):
             empty = False
-            if not (entry.key.endswith("/") and entry.size == 0):  # what consoles make to show an empty folder
+            if not (entry.key.endswith("/") and entry.size == 0):  # consoles create such keys to show empty folders
                 yield entry._replace(key=entry.key[len(folder) :])
         if prefix and empty:
             yield self._one()
@@ -55,35 +55,35 @@ class BucketStore(Store):
             raise NotThereError(f"{self.place.shown}: nothing there; check the name") from err
 
     def _beside(self) -> Iterator[Listed]:
-        """The object `logs` beside `logs/...`. An empty one is how some stores show the folder."""
+        """Yield the object `logs` if it exists beside `logs/...`. An empty one is a folder marker and is skipped."""
         try:
             if (entry := self.info("")).size:
                 yield entry
         except GoneError:
             return
-        except DeniedError:  # as to all who may read `logs/*` alone, whether there is such an object or not
+        except DeniedError:  # users who may read only `logs/*` get this whether or not the object exists
             yield Note("beside-prefix")
         except GossipError as err:
             yield self.lost("", err)
 
     def info(self, key: str) -> Entry:
-        """What the bucket tells of an object now."""
+        """Return the current size and version of an object."""
         return self.ask(key, lambda: self._head(*self._named(key))._replace(key=key), listed=True)
 
     def namesakes(self, name: str) -> tuple[str, ...]:
-        """There may be both. Who may read one object may not ask for others below it, so the listing is asked first."""
+        """Both may exist. The listing comes first: a user who may read one object may not request keys below it."""
         prefix = self._parts[1]
         if not prefix:
             return (name,)
         return ("", name) if next(self._pages(f"{prefix}/"), None) else ("",)
 
     def _path(self) -> str:
-        """Bucket and prefix. A key may hold what fsspec takes for a pattern or a version."""
+        """Return `bucket/prefix`. fsspec is not used, since it would read some keys as patterns or versions."""
         return self.place.url.partition("://")[2]
 
     @cached_property
     def _parts(self) -> tuple[str, str]:
-        """Bucket, and prefix without a slash at its end."""
+        """The bucket, and the prefix without a trailing slash."""
         bucket, _, prefix = self._path().rstrip("/").partition("/")
         return bucket, prefix
 
@@ -93,8 +93,8 @@ class BucketStore(Store):
 
     @abstractmethod
     def _page(self, bucket: str, prefix: str, token: str | None) -> Page:
-        """Of the objects whose names begin so."""
+        """Return one page of the objects whose names start with `prefix`."""
 
     @abstractmethod
     def _head(self, bucket: str, name: str) -> Entry:
-        """One object. A 404 is passed on only with the store's own code: a proxy says it of anything."""
+        """Return one object's entry. A 404 counts only with the store's error code, since a proxy can send one too."""

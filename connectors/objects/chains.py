@@ -1,6 +1,6 @@
-"""An archive in a store, as in `zip://::s3://bucket/backup.zip`: fsspec reads the archive, and the store is ours.
+"""An archive in a store, as in `zip://::s3://bucket/backup.zip`. fsspec parses it, and a `Store` reads its bytes.
 
-So its bytes are of one version, come with our retry deadline, and fail with their true cause.
+So all bytes come from one version, the retry deadline applies, and errors report their real cause.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from gossip.connectors.objects.stores import Store
 from gossip.schemas.errors import PermanentError
 
 ARCHIVES = frozenset({"tar", "zip"})
-"""Whose file systems take an open file."""
+"""Archive protocols whose file systems accept an open file."""
 
 
 class ArchiveStore(Store):
-    """The members of an archive, which is the one object of another store."""
+    """The members of an archive that is itself an object in another store."""
 
     def __init__(self, place: Place, policy: RetryPolicy | None, inner: Store) -> None:
         super().__init__(place, policy)

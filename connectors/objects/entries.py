@@ -1,4 +1,4 @@
-"""Objects as a listing tells of them, and what says that one is still the same."""
+"""The entries of an object listing, and the versions that show whether an object has changed."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ STRONG = "="
 WEAK = "~"
 
 _STRONG_KEYS = ("VersionId", "version_id", "generation", "ETag", "etag", "sha", "md5Hash", "content_md5", "Content-MD5")
-"""Of what fsspec's file systems tell: each changes whenever the content does."""
+"""Keys of fsspec's object info whose values change whenever the content does."""
 _WEAK_KEYS = ("LastModified", "last_modified", "mtime", "modified", "updated", "created", "Last-Modified", "date_time")
 
 
 class Entry(NamedTuple):
-    """One object. Travels in units by the hundred, so it is small."""
+    """One object in a listing. It is kept small, because a unit carries hundreds."""
 
     key: str
     """Relative to the target; empty where the target is this object."""
     size: int
-    """In bytes; -1 where the store does not say."""
+    """Size in bytes; -1 if the store does not report it."""
     version: str
-    """STRONG or WEAK and the version; empty where the store says nothing that could tell a change."""
+    """The prefix STRONG or WEAK, then the version; empty if the store reports nothing that would show a change."""
 
     @property
     def strong(self) -> bool:
@@ -33,7 +33,7 @@ class Entry(NamedTuple):
 
 
 class Note(NamedTuple):
-    """What a listing met that is worth knowing, and no loss."""
+    """A remark from a listing for the summary. It is not a loss."""
 
     kind: str
 
@@ -42,7 +42,7 @@ Listed = Entry | Loss | Note
 
 
 def version_of(info: Mapping[str, Any]) -> str:
-    """The version in what a file system tells of an object.
+    """Return the version of an object from its fsspec info.
 
     >>> version_of({"size": 3, "ETag": '"ab"', "mtime": 5}), version_of({"size": 3, "mtime": 5}), version_of({})
     ('="ab"', '~3,5', '')
@@ -52,7 +52,7 @@ def version_of(info: Mapping[str, Any]) -> str:
         if found not in (None, "", "null"):
             text = str(found)
             return STRONG + text if not text.startswith("W/") else WEAK + text
-    crc = info.get("CRC")  # of a member of a zip: 32 bits and a size are strong enough against chance, not malice
+    crc = info.get("CRC")  # of a zip member: 32 bits and a size detect accidental changes, not deliberate ones
     for name in _WEAK_KEYS:
         found = info.get(name)
         if found not in (None, ""):
@@ -62,13 +62,13 @@ def version_of(info: Mapping[str, Any]) -> str:
 
 
 def _stamp(found: object) -> str:
-    """A time, in whichever form it came: a listing and a look at one object may differ in that."""
+    """Return a time as text in one form, because a listing and a request for one object may use different types."""
     if isinstance(found, datetime):
         found = (found if found.tzinfo else found.replace(tzinfo=UTC)).timestamp()
     return str(found)
 
 
 def size_of(info: Mapping[str, Any]) -> int:
-    """Bytes of an object; -1 where nobody says."""
+    """Return an object's size in bytes, or -1 if it is unknown."""
     size = info.get("size")
     return int(size) if isinstance(size, int | float) else -1

@@ -1,7 +1,7 @@
-"""`github://org:repo@ref/path`, by the Git database of GitHub's API: a tree a folder, a blob a file.
+"""`github://org:repo@ref/path`, read through GitHub's Git database API: trees are folders and blobs are files.
 
-The requests are ours. Those of fsspec take a tree that was cut short for a whole one, and a repository that may not be
-seen for a file that is not there.
+The requests are built here, because fsspec mistakes a truncated tree for a complete one, and an inaccessible repository
+for a missing file.
 """
 
 from __future__ import annotations
@@ -30,13 +30,13 @@ from gossip.schemas.errors import PermanentError, RetryableError
 
 API = "https://api.github.com"
 SECONDARY_SECONDS = 60.0
-"""What GitHub asks for at least where an answer names no time."""
+"""Shortest wait that GitHub requires after a secondary rate limit whose response gives no time."""
 _TYPES = {"blob": "file", "tree": "directory"}
 _PAGE = "the answer is not GitHub's"
 
 
 class GithubStore(Store):
-    """One ref as it was when its tree was first asked for. Blobs are asked for by their ids, so none can change."""
+    """One ref, as it was when its tree was first requested. Blobs are requested by id, so they cannot change."""
 
     @cached_property
     def _options(self) -> dict[str, Any]:
@@ -50,7 +50,7 @@ class GithubStore(Store):
 
     @cached_property
     def _trees(self) -> dict[str, dict[str, dict[str, Any]]]:
-        """By folder of the repository. All are kept: each has cost one of few requests."""
+        """Cache of trees by folder. None is evicted, because each one costs a rate-limited request."""
         return {}
 
     def _token(self) -> str | None:
@@ -58,7 +58,7 @@ class GithubStore(Store):
         return self._options.get("token") or (own and (os.getenv("GITHUB_TOKEN") or os.getenv("GH_TOKEN"))) or None
 
     def _request(self, path: str, accept: str) -> Any:
-        """An answer that is no error; its body is still to come."""
+        """Send a GET and return the response with its body unread. An error status raises."""
         import requests
 
         org, repo, token = self._options.get("org"), self._options.get("repo"), self._token()
@@ -67,32 +67,32 @@ class GithubStore(Store):
         headers = {"Accept": accept} | ({"Authorization": f"Bearer {token}"} if token else {})
         url = f"{API}/repos/{quote(org)}/{quote(repo)}{path}"
         answer = requests.get(url, headers=headers, timeout=(CONNECT_SECONDS, READ_SECONDS), stream=True)
-        told = lowered(answer.headers)
-        if answer.status_code == 200 and not told.get("content-type", "").startswith("text/html"):
+        received = lowered(answer.headers)
+        if answer.status_code == 200 and not received.get("content-type", "").startswith("text/html"):
             return answer
         with answer:
             if answer.status_code == 200:
                 raise ForeignError(f"{_PAGE} (a web page)")
-            if answer.status_code == 404:  # also of what is there, to those who may not see it
+            if answer.status_code == 404:  # also sent for an existing repository that the user may not see
                 raise NotThereError(f"{self.place.shown}: no such repository or ref, or no token that may read it")
             if answer.status_code == 409:
                 raise RetryableError(f"{self.place.shown}: the repository is empty, or is still being made")
-            raise _limit(answer, told, token=bool(token)) or StatusError(answer.status_code, told)
+            raise _limit(answer, received, token=bool(token)) or StatusError(answer.status_code, received)
 
-    def _described(self, path: str, field: str) -> dict[str, Any]:
+    def _get_json(self, path: str, field: str) -> dict[str, Any]:
         with self._request(path, "application/vnd.github+json") as answer, suppress(ValueError):
             if isinstance(found := answer.json(), dict) and field in found:
                 return found
         raise ForeignError(_PAGE)
 
     def _tree(self, folder: str, where: str) -> dict[str, dict[str, Any]]:
-        """What is in a folder of the repository, by name; nothing where there is no such folder."""
+        """Return the entries of a folder by name; empty if there is no such folder."""
         if folder not in self._trees:
             above, _, name = folder.rpartition("/")
             node = self._tree(above, where).get(name, {}) if folder else {"type": "directory", "sha": self._ref()}
             if node.get("type") != "directory":
                 return {}
-            found = self.ask(where, lambda: self._described(f"/git/trees/{quote(node['sha'])}", "tree"))
+            found = self.ask(where, lambda: self._get_json(f"/git/trees/{quote(node['sha'])}", "tree"))
             if found.get("truncated"):
                 raise PermanentError(f"{self.shown(where)}: GitHub lists only a part of it; scan a clone")
             known = (one for one in found["tree"] if one["type"] in _TYPES)
@@ -101,7 +101,7 @@ class GithubStore(Store):
 
     def _ref(self) -> str:
         return str(
-            self._options.get("sha") or self.ask("", lambda: self._described("", "default_branch"))["default_branch"]
+            self._options.get("sha") or self.ask("", lambda: self._get_json("", "default_branch"))["default_branch"]
         )
 
     def _full(self, key: str) -> str:
@@ -134,13 +134,13 @@ class GithubStore(Store):
 
 
 def _limit(answer: Any, headers: dict[str, str], *, token: bool) -> RateLimitError | None:
-    """The rate limit that an answer tells of."""
+    """Return the error for a rate-limited response, or None for any other response."""
     if answer.status_code not in (403, 429):
         return None
     seconds = seconds_asked(headers)
     advice = "scan a clone, which has no such limit" if token else "a token in GITHUB_TOKEN raises it"
     if headers.get("x-ratelimit-remaining") == "0" and seconds is not None:
-        return RateLimitError("GitHub's rate limit", seconds + 1, advice)  # its times are whole seconds
+        return RateLimitError("GitHub's rate limit", seconds + 1, advice)  # GitHub gives whole seconds
     if seconds is not None or answer.status_code == 429 or "rate limit" in answer.text:
         return RateLimitError("GitHub's secondary rate limit", seconds or SECONDARY_SECONDS, advice)
     return None

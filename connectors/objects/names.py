@@ -1,4 +1,4 @@
-"""URLs of objects: which texts are some, what they name, and the login that some carry.
+"""Recognises and parses object URLs, and separates the credentials that some of them carry.
 
 >>> place = parse_url("s3a://Logs/2026//app/")
 >>> place.url, place.protocol, place.login
@@ -24,9 +24,9 @@ _URL = re.compile(r"([a-z][a-z0-9+.-]*)://(?:([^/@]*)@)?(.*)", re.IGNORECASE | r
 _ALIASES = MappingProxyType(
     {"abfss": "abfs", "adl": "abfs", "az": "abfs", "gs": "gcs", "s3a": "s3", "s3n": "s3", "ssh": "sftp"}
 )
-"""Other names of a protocol, so that one place has one identity."""
+"""Maps protocol aliases to one name, so that a place has one identity."""
 _SHOWN = MappingProxyType({"abfs": "az", "gcs": "gs"})
-"""What people write."""
+"""The usual spellings of protocols, used in findings and messages."""
 EXTRAS = MappingProxyType(
     {
         "abfs": "azure",
@@ -39,38 +39,38 @@ EXTRAS = MappingProxyType(
         "sftp": "sftp",
     }
 )
-"""The extra of this distribution that brings a protocol's library."""
+"""The package extra that installs each protocol's library."""
 _NO_STORES = frozenset(
     {"asynclocal", "blockcache", "cached", "data", "dir", "file", "filecache", "generic", "git", "hg", "local"}
     | {"reference", "simplecache"}
 )
-"""Names of fsspec that are no place of their own."""
+"""fsspec protocols that are wrappers or local, and so do not name a store."""
 _LOGINS = frozenset({"ftp", "http", "https", "sftp", "smb", "webdav"})
-"""Protocols in whose URLs a text before an `@` is a user."""
+"""Protocols in whose URLs the text before an `@` is a user name."""
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where objects lie."""
+    """A parsed object URL."""
 
     url: str
-    """For fsspec, without a login; the protocol in its first name."""
+    """The URL for fsspec: without credentials, and with the canonical protocol name."""
     protocol: str
-    """The outermost one of a chain, such as `zip` of `zip://*::s3://bucket/x.zip`."""
+    """The protocol; in a chain the outermost one, such as `zip` in `zip://*::s3://bucket/x.zip`."""
     shown: str
-    """How findings and messages name it."""
+    """The URL as findings and messages show it."""
     login: tuple[str, str] | None = field(default=None, repr=False)
     """User and password that the URL carried."""
 
 
 def is_objects(text: str) -> bool:
-    """Whether a target names objects: by a URL that is none of Git's. A path that is there is a path."""
+    """Whether a target is an object URL: a URL that is neither a Git remote nor an existing path."""
     return _URL.fullmatch(text) is not None and not os.path.lexists(text) and not is_remote(text)
 
 
 def parse_url(text: str) -> Place:
-    """Take a URL apart. Raises MisuseError, which shows no login."""
+    """Parse an object URL. Raises MisuseError, whose message holds no credentials."""
     outer, chained, inner = text.partition("::")
     found = _URL.fullmatch(outer)
     if found is None or _CONTROL.search(text) or len(text) > URL_CHARS_MAX:
@@ -79,7 +79,7 @@ def parse_url(text: str) -> Place:
     before, rest = found[2], found[3]
     shown = _SHOWN.get(protocol, protocol)
     if chained:
-        # A login inside a chain would have to be handed on to another protocol: options are for that.
+        # Credentials inside a chain would have to be passed to another protocol; storage options do that.
         if without_credentials(inner) != inner:
             raise MisuseError(f"{without_credentials(text)}: no login fits into a chain; use --storage-option")
         return Place(f"{protocol}://{rest}::{inner}", protocol, f"{shown}://{rest}::{inner}")
@@ -91,14 +91,14 @@ def parse_url(text: str) -> Place:
         return Place(f"{protocol}://{before}@{rest}", protocol, f"{shown}://{before}@{rest}")
     user, _, password = before.partition(":")
     login = unquote(user), unquote(password)
-    if protocol == "sftp":  # its user is no secret, and says whose files these are
+    if protocol == "sftp":  # the user name is not secret, and identifies whose files these are
         name = f"{protocol}://{quote(login[0])}@{rest}"
         return Place(name, protocol, name, login if password else None)
     return Place(f"{protocol}://{rest}", protocol, f"{shown}://{rest}", login)
 
 
 def check_protocol(place: Place) -> None:
-    """Raises MisuseError for what no library here reads, and says how to get one."""
+    """Raise MisuseError, with installation advice, if no installed library reads the place's protocols."""
     from fsspec import get_filesystem_class
 
     names = [place.protocol]

@@ -1,7 +1,7 @@
-"""Reading the objects of a unit: several at once and ahead of the scanner, in bounded memory.
+"""Reads the objects of a unit concurrently and ahead of the scanner, in bounded memory.
 
-An object up to PIECE_BYTES is fetched in one request; a larger one piece by piece, with the next pieces on their way
-while one is scanned. It is never whole in memory.
+An object up to PIECE_BYTES is fetched in one request. A larger one is fetched in pieces, with the next pieces in flight
+while one is scanned, so it is never in memory as a whole.
 """
 
 from __future__ import annotations
@@ -28,47 +28,47 @@ from gossip.schemas.units import Place
 
 PIECE_BYTES = 4 * 1024 * 1024
 CHUNK_BYTES = 1024 * 1024
-"""What the scanner gets at once."""
+"""Size of the chunks that the scanner receives."""
 AHEAD_BYTES_MAX = 24 * 1024 * 1024
-"""Of objects that are fetched and not yet scanned."""
+"""Limit on the bytes that have been requested and not yet scanned."""
 AHEAD_OBJECTS_MAX = 24
 PIECES_AHEAD = 2
 BLOCK_BYTES = 1024 * 1024
 BLOCKS_KEPT = 8
-"""For formats that are read from their end: what was read last is likely to be read again."""
+"""Blocks that are cached for formats that are read from the end, since recent blocks are often read again."""
 
 
 class Reader:
-    """Opens objects of one store. For one thread; requests are made by threads of the pool."""
+    """Opens the objects of one store. Use it from one thread; the pool's threads send the requests."""
 
     def __init__(self, store: Store, pool: Executor, name: Callable[[str], bytes]) -> None:
-        """`name`: the path that a key has in findings."""
+        """`name` maps a key to the path that findings show."""
         self._store = store
         self._pool = pool
         self._name = name
 
     def documents(self, entries: Sequence[Entry]) -> Iterator[Opened]:
-        """A document for each object, or what became of it, in order. Closing it gives up what is on its way."""
+        """Yield a document or a loss for each object, in order. Closing the iterator cancels queued requests."""
         todo = deque(entries)
         ahead: deque[tuple[Entry, Future[bytes] | None, int]] = deque()
-        on_the_way = 0
+        in_flight = 0
         try:
             while todo or ahead:
-                while todo and len(ahead) < AHEAD_OBJECTS_MAX and (not ahead or on_the_way < AHEAD_BYTES_MAX):
+                while todo and len(ahead) < AHEAD_OBJECTS_MAX and (not ahead or in_flight < AHEAD_BYTES_MAX):
                     entry = todo.popleft()
                     cost = PIECE_BYTES if entry.size < 0 else min(entry.size, PIECE_BYTES)
                     ahead.append((entry, self._first(entry), cost))
-                    on_the_way += cost
+                    in_flight += cost
                 entry, first, cost = ahead.popleft()
                 yield from self._document(entry, first)
-                on_the_way -= cost
+                in_flight -= cost
         finally:
             for _, future, _ in ahead:
                 if future is not None:
                     future.cancel()
 
     def _first(self, entry: Entry) -> Future[bytes] | None:
-        """The beginning of an object whose size is known."""
+        """Start fetching the first piece of an object. Returns None if its size is unknown."""
         if entry.size < 0:
             return None
         return self._pool.submit(self._store.read, entry, 0, min(entry.size, PIECE_BYTES))
@@ -99,19 +99,18 @@ class Reader:
                 data = first.result()
                 return _Whole(data) if entry.size <= PIECE_BYTES else _Pieces(self._store, entry, data, self._pool)
         pieces = self._store.stream(entry)
-        return _Sequence(chain((next(pieces, b""),), pieces))  # what cannot be begun is no document
+        return _Sequence(chain((next(pieces, b""),), pieces))  # read one piece now: a failure is then a loss
 
 
 class Content:
-    """An object's bytes, once, and what says which bytes they were."""
+    """The bytes of an object, readable once, and their digest."""
 
     def __init__(self) -> None:
         self._hash = blake3()
-        self._over = False
         self._running: Iterator[bytes] | None = None
 
     def chunks(self) -> Iterator[bytes]:
-        """The content in chunks; the same iterator however often it is asked for. Raises errors of ours."""
+        """Return the content in chunks; every call returns the same iterator. Reading it raises GossipError."""
         if self._running is None:
             self._running = self._hashed()
         return self._running
@@ -125,16 +124,16 @@ class Content:
 
     @abstractmethod
     def _pieces(self) -> Iterator[bytes]:
-        """The content, once."""
+        """Yield the content. Called once."""
 
     def digest(self) -> bytes:
-        """32 bytes of BLAKE3 over the content; what nobody has read yet is read now."""
+        """Return the 32-byte BLAKE3 digest of the content. Any unread content is read first."""
         for _ in self.chunks():
             pass
         return self._hash.digest()
 
     def seekable(self) -> Callable[[], BinaryIO] | None:
-        """Opens the content anew; None where that would be another request for everything."""
+        """Return a function that opens the content as a seekable file; None if that would download it all again."""
         return None
 
 
@@ -192,12 +191,12 @@ class _Pieces(Content):
 
 
 def by_position(store: Store, entry: Entry) -> BinaryIO:
-    """An object of known size as a file. Raises errors of ours when it is read."""
+    """Open an object of known size as a seekable file. Reading it raises GossipError."""
     return cast("BinaryIO", io.BufferedReader(_Blocks(store, entry), 1 << 16))
 
 
 class _Blocks(io.RawIOBase):
-    """An object by position: blocks of it, the last few kept."""
+    """Random access to an object, in blocks, with a cache of the most recent ones."""
 
     def __init__(self, store: Store, entry: Entry) -> None:
         self._store = store

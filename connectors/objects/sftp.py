@@ -1,4 +1,4 @@
-"""`sftp://`: one connection, which threads take turns at, and which is made anew when it has ended."""
+"""SFTP (`sftp://`): one connection that threads use one at a time. It is reopened after it has closed."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 class SftpStore(Store):
-    """paramiko waits for ever unless it is told not to, and has no class of errors for a connection that ended."""
+    """Adds what paramiko lacks: a read timeout, and a distinct error for a closed connection."""
 
     def _connect(self) -> tuple[Any, str]:
         fs, root = super()._connect()
@@ -20,7 +20,7 @@ class SftpStore(Store):
         return fs, root
 
     def ask(self, what: str, request: Callable[[], T], *, listed: bool = False) -> T:
-        """The answer to a request about `what`, a key or nothing."""
+        """Like `Store.ask`, but an error on a closed connection counts as a ConnectionError."""
 
         def attempt() -> T:
             channel = self.fs.ftp.get_channel()

@@ -1,7 +1,4 @@
-"""A bucket, a prefix, an object, an index of a web server: whatever a URL that fsspec reads names.
-
-The table of stores: protocol to class.
-"""
+"""The source for an object URL (a bucket, a prefix, one object, a web index), and the store class of each protocol."""
 
 from __future__ import annotations
 
@@ -37,8 +34,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from gossip.schemas.protocols import Head, Opened
-
-_KINDS: MappingProxyType[str, type[Store]] = MappingProxyType(
+UNIT_BYTES = 4 * 1024 * 1024
+UNIT_OBJECTS_MAX = 256
+UNIT_OBJECTS_MEAN = 128
+READS_AT_ONCE = 16
+"""Number of threads that read from a store."""
+KIND = "objects"
+_STORES: MappingProxyType[str, type[Store]] = MappingProxyType(
     {
         "abfs": AzureStore,
         "gcs": GcsStore,
@@ -52,31 +54,23 @@ _KINDS: MappingProxyType[str, type[Store]] = MappingProxyType(
 
 
 def open_store(place: Place, policy: RetryPolicy | None = None) -> Store:
-    """The store of a place. Nothing is connected yet."""
+    """Return the store for a place. It does not connect yet."""
     _, chained, inner = place.url.partition("::")
     if not chained:
-        return _KINDS.get(place.protocol, Store)(place, policy)
+        return _STORES.get(place.protocol, Store)(place, policy)
     if place.protocol in ARCHIVES and "::" not in inner and "://" in inner:
         holder = parse_url(inner)
-        if holder.protocol in _KINDS:
+        if holder.protocol in _STORES:
             return ArchiveStore(place, policy, open_store(holder, policy))
     return Store(place, policy)
 
 
-UNIT_BYTES = 4 * 1024 * 1024
-UNIT_OBJECTS_MAX = 256
-UNIT_OBJECTS_MEAN = 128
-READS_AT_ONCE = 16
-"""Threads that wait for a store."""
-KIND = "objects"
-
-
 class ObjectSource:
-    """Every object below a prefix or folder, or one object. Nothing is connected before it is needed."""
+    """Every object below a prefix or folder, or a single object. It connects only when needed."""
 
     connector = "objects"
     reach = ""
-    """Every object has its place."""
+    """Empty, because every object has a location."""
 
     def __init__(self, target: Target, policy: RetryPolicy | None = None) -> None:
         self._target = target
@@ -88,12 +82,12 @@ class ObjectSource:
 
     @property
     def instance(self) -> bytes:
-        """Server and place: two spellings of one bucket are one target."""
+        """The endpoint and URL, so that two spellings of one bucket are one target."""
         return f"{endpoint_of(self._place)} {self._place.url.rstrip('/')}".encode("utf-8", "surrogateescape")
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """Objects in key order, batched. Some keys end a unit whatever it holds, so that a new object changes the units
-        near it and not all that follow.
+        """Yield units of objects in key order. Certain keys, chosen by hash, always end a unit, so that a new object
+        changes only the units near it and not all that follow.
         """
         losses: list[Loss] = []
         notes: Counter[str] = Counter()
@@ -115,42 +109,42 @@ class ObjectSource:
         yield PlanReport(self._target.index, units, 0, total, tuple(losses), notes=tuple(notes.items()))
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """As `plan`: whether an object has changed is for its unit's key to say."""
+        """Same as `plan`; the content keys of the units show what has changed."""
         return self.plan()
 
     def fresh(self) -> ObjectSource:
-        """Nothing is remembered of a plan."""
+        """Return this source, since it keeps no state from planning."""
         return self
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
-        """Never: objects are not covered."""
+        """Always False: objects have no history to cover."""
         return False
 
     def fingerprint(self) -> bytes:
-        """Keys, sizes and versions of all objects: the store lists them, and none is read."""
+        """Hash the keys, sizes and versions of all objects. They are listed, not read."""
         digest = blake3()
         for one in self._opened().entries():
             digest.update(_text(one) if isinstance(one, Entry) else ascii(one).encode())
         return digest.digest()
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """Keys, sizes and versions. An object without a version is another one in every run."""
+        """Return the unit's keys, sizes and versions. An object without a version counts as changed in every run."""
         return b"\0\0".join(map(_text, _entries(unit)))
 
     def head(self) -> Head:
-        """The objects as they are now."""
-        return (_WebHead if self._place.protocol in ("http", "https") else _AskedHead)(self._open_path)
+        """Return a `Head` that checks the current objects."""
+        return (_WebHead if self._place.protocol in ("http", "https") else _RemoteHead)(self._open_path)
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """The objects of a unit, read ahead."""
+        """Yield the objects of a unit, reading ahead."""
         return self._reader().documents(_entries(unit))
 
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
-        """An object as it is now."""
+        """Yield the current version of an object."""
         return self._open_path(path)
 
     def _open_path(self, path: bytes) -> Iterator[Opened]:
-        """What is at a path now."""
+        """Yield the objects that are at a path now, or losses for them."""
         store, name = self._opened(), path.decode("utf-8", "surrogateescape")
         for key in store.namesakes(name) if path == self._own_name() else (name,):
             try:
@@ -168,7 +162,7 @@ class ObjectSource:
         return key.encode("utf-8", "surrogateescape") if key else self._own_name()
 
     def _opened(self) -> Store:
-        """This process's store: connections do not survive a fork."""
+        """Return this process's store, since connections do not survive a fork."""
         if self._store is None or self._process != os.getpid():
             self._process = os.getpid()
             self._store = open_store(self._place, self._policy)
@@ -178,14 +172,14 @@ class ObjectSource:
         return Reader(self._opened(), Threads(READS_AT_ONCE), self._path)
 
 
-class _AskedHead(ReadHead):
-    """A `Head` that a server is asked for, one object after the other."""
+class _RemoteHead(ReadHead):
+    """A `Head` that requests objects from a server one by one."""
 
     asked = True
 
 
-class _WebHead(_AskedHead):
-    """A web server's 404 cannot be told from that of a proxy which has lost its way for a moment."""
+class _WebHead(_RemoteHead):
+    """The head of a web server, whose 404 cannot be distinguished from a proxy's temporary routing failure."""
 
     unsure = True
 
@@ -201,8 +195,8 @@ def _text(entry: Entry) -> bytes:
 
 
 def batched(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
-    """Entries in units of about UNIT_BYTES and at most UNIT_OBJECTS_MAX. The object that the target names itself has
-    one of its own, whether there are others or not. What was listed before an error is given too.
+    """Group entries into units of about UNIT_BYTES and at most UNIT_OBJECTS_MAX objects. The object that the target
+    itself names always gets its own unit. Entries listed before an error are yielded before it is raised.
     """
     batch: list[Entry] = []
     total = 0

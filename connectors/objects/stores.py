@@ -1,4 +1,4 @@
-"""Listing and reading through fsspec: what every kind of store has in common."""
+"""The base class of all stores: listing and reading through fsspec."""
 
 from __future__ import annotations
 
@@ -20,33 +20,30 @@ from gossip.schemas.errors import GossipError, PermanentError, RetryableError
 from gossip.schemas.summary import Loss
 
 FOLDERS_DEEP_MAX = 64
-"""Deeper than any store that people made; servers can make up folders for ever."""
+"""Depth limit, beyond any real store. A server can generate folders endlessly."""
 SHARED_BY_THREADS = frozenset({"abfs", "gcs", "github", "http", "https", "memory", "s3"})
-"""Whose file systems several threads may use at once."""
+"""Protocols whose file systems are safe to use from several threads."""
 STREAM_BYTES = 1024 * 1024
-"""Of an object that comes in one answer, so much is taken at once."""
+"""Bytes per read when an object is streamed in one response."""
 
 T = TypeVar("T")
 Children = list[tuple[str, dict[str, Any] | None]]
-"""Keys in a folder and what is told of them, in key order; None for a folder, whose key ends with a slash."""
+"""The keys in a folder with their info, in key order. A subfolder's key ends with a slash, and its info is None."""
 
-# What libraries log of an error, with its traceback, would go to stderr as long as nobody else takes it.
+# Without a handler, the errors and tracebacks that these libraries log would go to stderr.
 for _library in ("adlfs", "azure", "fsspec", "gcsfs", "google", "paramiko"):
     logging.getLogger(_library).addHandler(logging.NullHandler())
 
 
 class WholeOnlyError(RetryableError):
-    """A server gives no parts of an object, or another length than it listed: `Store.stream` reads it."""
+    """The server does not serve ranges of an object, or its length differs from the listing; use `Store.stream`."""
 
     def __init__(self, where: str) -> None:
         super().__init__(f"{where}: the server no longer gives parts of it; try again")
 
 
 class Store:
-    """One place, opened in one process. `read` may be called from several threads.
-
-    All methods raise errors of ours alone.
-    """
+    """One place, opened in one process. `read` may be called from several threads. Methods raise only GossipError."""
 
     def __init__(self, place: Place, policy: RetryPolicy | None = None) -> None:
         self.place = place
@@ -61,7 +58,7 @@ class Store:
 
     @property
     def fs(self) -> Any:
-        """The file system of fsspec, made by the first request that needs it: some connect at once."""
+        """The fsspec file system. It is created on first use, because some connect as soon as they are created."""
         return self._open()[0]
 
     def _open(self) -> tuple[Any, str]:
@@ -70,7 +67,7 @@ class Store:
                 try:
                     self._opened = self._connect()
                 except FileNotFoundError as err:
-                    # A file of credentials or an archive is missing, which says nothing of what was asked for.
+                    # A credentials file or an archive is missing, which does not mean that the requested object is.
                     problem = judged(err, listed=False)
                     if problem.transient:
                         raise
@@ -78,7 +75,7 @@ class Store:
             return self._opened
 
     def _connect(self) -> tuple[Any, str]:
-        """The file system, and the target's name inside it."""
+        """Return the file system and the target's path inside it."""
         from fsspec.core import url_to_fs
 
         options = storage_options(self.place, REQUESTS_AT_ONCE)
@@ -88,24 +85,24 @@ class Store:
         return fs, root.rstrip("/") or root[:1] or fs.root_marker
 
     def ask(self, what: str, request: Callable[[], T], *, listed: bool = False) -> T:
-        """The answer to a request about `what`, a key or nothing."""
+        """Run a request with retries and return its result. `what` is the key, or empty for the place itself."""
 
         def attempt() -> T:
             try:
                 return request()
             except Exception as err:
                 if self._alone and judged(err).transient:
-                    self._opened = None  # it has one connection, and makes no other by itself
+                    self._opened = None  # the file system has one connection and does not reconnect
                 raise
 
         return self._asking(self.shown(what), attempt, listed=listed)
 
     def shown(self, key: str) -> str:
-        """How messages name an object, or the place itself."""
+        """Return the name of an object, or of the place itself, for messages."""
         return f"{self.place.shown.rstrip('/')}/{key}" if key else self.place.shown
 
     def lost(self, key: str, err: GossipError) -> Loss:
-        """An error about a key, as a loss."""
+        """Convert an error about a key to a loss."""
         return Loss(err.loss_kind, key or self.place.shown, str(err).removeprefix(f"{self.shown(key)}: "))
 
     def _full(self, key: str) -> str:
@@ -114,8 +111,8 @@ class Store:
         return f"{root}/{key}" if key and root.strip("/") else root + key
 
     def entries(self) -> Iterator[Listed]:
-        """Every object, in key order, and what kept some from being listed. The base walks folder by folder: only those
-        on the way are in memory.
+        """Yield every object in key order, with losses for what cannot be listed. This default walks folder by folder,
+        and holds only the folders on the current path in memory.
         """
         info = self._info("", listed=False)
         if info.get("type") == "file":
@@ -149,18 +146,18 @@ class Store:
         return self.ask(key, lambda: self.fs.info(self._full(key)), listed=listed)
 
     def info(self, key: str) -> Entry:
-        """What the store tells of one object now. Raises GoneError only where it says that there is none."""
+        """Return an object's current entry. Raises GoneError only if the store reports that there is no such object."""
         info = self._info(key, listed=True)
         if info.get("type") == "directory":
             raise GoneError(f"{self.shown(key)}: a folder")
         return Entry(key, size_of(info), version_of(info))
 
     def namesakes(self, name: str) -> tuple[str, ...]:
-        """The keys of the objects whose path may be the target's own name: the target, or an object in it."""
+        """Return the keys that a path equal to the target's own name may mean: the target, or an object inside it."""
         return ("",) if self._info("", listed=False).get("type") == "file" else (name,)
 
     def read(self, entry: Entry, start: int, end: int) -> bytes:
-        """Bytes of an object of known size, from `start` up to `end`, which lies within it. Raises WholeOnlyError."""
+        """Read bytes `start` to `end` of an object of known size; `end` lies within it. Raises WholeOnlyError."""
 
         def request() -> bytes:
             data = self._get(entry, start, end)
@@ -173,7 +170,7 @@ class Store:
         return self.ask(entry.key, request, listed=True) if start < end else b""
 
     def _short(self, entry: Entry, came: int, wanted: int) -> Exception:
-        """Why less came than was asked for: an object that has shrunk is not waited for."""
+        """Return the error for a short read: ChangedError, which is not retried, if the object has shrunk."""
         if not entry.strong and size_of(self.fs.info(self._full(entry.key))) != entry.size:
             return ChangedError(f"{self.shown(entry.key)}: {CHANGED}")
         return CutShortError(f"{came} of {wanted} bytes came")
@@ -183,7 +180,7 @@ class Store:
         return data
 
     def stream(self, entry: Entry) -> Iterator[bytes]:
-        """The content in sequence, however long it is. Where it breaks off it is asked for again."""
+        """Yield the content in order, whatever its length. If the response breaks off, it is requested again."""
         body: Generator[bytes, None, None] | None = None
         came, seen = 0, blake3()
 
@@ -204,7 +201,7 @@ class Store:
                 body.close()
 
     def _after(self, entry: Entry, start: int, digest: bytes) -> Generator[bytes, None, None]:
-        """The content from `start` on, if what comes before still has that digest."""
+        """Yield the content from `start` on. Raises ChangedError unless the bytes before it have the given digest."""
         left, before = start, blake3()
         with closing(self._body(entry)) as body:
             for piece in body:
@@ -219,14 +216,12 @@ class Store:
             raise ChangedError(f"{self.shown(entry.key)}: {CHANGED}")
 
     def _body(self, entry: Entry) -> Generator[bytes, None, None]:
-        """All of the content, by one request."""
+        """Yield the whole content from one request."""
         with self.fs.open(self._full(entry.key), "rb") as file:
             while piece := file.read(STREAM_BYTES):
                 yield piece
 
     def unchanged(self, entry: Entry) -> None:
-        """Raises ChangedError for an object with a weak version that has another one now. A strong one is compared in
-        each request.
-        """
+        """Raise ChangedError if an object's weak version has changed. Strong versions are checked in each request."""
         if entry.version and not entry.strong and self.info(entry.key).version != entry.version:
             raise ChangedError(f"{self.shown(entry.key)}: {CHANGED}")

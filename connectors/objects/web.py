@@ -1,9 +1,7 @@
-"""Files and indexes of web servers: each page of links that lie below it is a folder.
+"""Files and directory indexes on web servers. An index is a page of links below its own URL, and counts as a folder.
 
-What a file is like is asked by a GET of its first bytes. Servers refuse HEAD, or answer it with a length that GET does
-not keep, most often 0.
-
-Web pages: the links of an index, and pages that come in the place of an index or a file.
+A file's size and version come from a GET of its first bytes, because servers refuse HEAD or answer it with a wrong
+length, most often 0. A login or error page that comes in place of an index or a file is detected.
 """
 
 from __future__ import annotations
@@ -30,40 +28,48 @@ from gossip.connectors.objects.requests import Threads
 from gossip.connectors.objects.stores import FOLDERS_DEEP_MAX, WholeOnlyError
 from gossip.schemas.errors import GossipError, PermanentError
 
-_WRITTEN_OUT = re.compile(r"https?://[-a-zA-Z0-9@:%_+.~#?&/=]+")
+PROBES_AT_ONCE = 16
+PROBE_BYTES = 256
+ALIKE_MAX = 3
+"""Most nested folders with identical names in them, when no file version proves that they are the same folder."""
+_PAGE_INSTEAD = "a web page came in its place"
+_DEAD = Note("dead-link")
+_Folder = tuple[tuple[str, int, str], ...]
+"""The names in a folder, with the size and version of each file."""
+_BARE_URL = re.compile(r"https?://[-a-zA-Z0-9@:%_+.~#?&/=]+")
 _LOGIN = re.compile(r"log-?[io]n|sign[-_]?in|\bsso\b|oauth|saml|\bauth\b|authorize", re.IGNORECASE)
 _INDEX = re.compile(r"index of|directory listing|parent directory", re.IGNORECASE)
 _ENDING = re.compile(r"\.([a-z][a-z0-9]*)\Z", re.IGNORECASE)
-_OF_PAGES = frozenset("action asp aspx cfm cgi do htm html jsf jsp php phtml pl shtml xhtml".split())
-"""Endings of names whose content may well be a page."""
+_PAGE_EXTENSIONS = frozenset("action asp aspx cfm cgi do htm html jsf jsp php phtml pl shtml xhtml".split())
+"""File extensions whose content may really be a web page."""
 
 
 class Page(HTMLParser):
-    """What an index is told by."""
+    """The links, text and password fields of an HTML page, from which an index is recognised."""
 
     def __init__(self, html: str) -> None:
         super().__init__()
-        self._links: list[str] = _WRITTEN_OUT.findall(html)
+        self._links: list[str] = _BARE_URL.findall(html)
         self._words: list[str] = []
         self._asks_password = False
-        with suppress(AssertionError):  # the parser's word for a declaration that it does not know
+        with suppress(AssertionError):  # the parser raises this for an unknown declaration
             self.feed(html)
             self.close()
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Take a link, or note a field for a password."""
+        """Collect a link, or note a password field."""
         given = {name: value or "" for name, value in attrs}
         if tag == "a":
             self._links.append(given.get("href", "").strip())
         self._asks_password |= tag == "input" and given.get("type", "").lower() == "password"
 
     def handle_data(self, data: str) -> None:
-        """Take text."""
+        """Collect the words of the text."""
         self._words += data.split()
 
     def names(self, *bases: str) -> list[str]:
-        """What it links to one level below any of the URLs that it has, as written, in order. Links that sort it, or
-        lead elsewhere, are none.
+        """Return the sorted names, as written, that the page links to one level below any of its URLs `bases`. Links
+        that sort the index or lead elsewhere are ignored.
 
         >>> Page('<a href="./a b"><a href=/x/c/><a href="?C=N"><a href="../"><a href="mailto:x">').names("http://h/x/")
         ['a b', 'c/']
@@ -78,8 +84,8 @@ class Page(HTMLParser):
         return sorted(found - {""})
 
     def is_index(self, url: str, *, links: bool) -> bool:
-        """Whether it lists the folder at a URL. `links`: it has some below it. An empty index says what it is of, or
-        nothing at all; a page that tells of trouble says something else.
+        """Whether the page is the index of the folder at `url`; `links` says whether it links to anything below it. An
+        empty index names its folder or has no text, whereas an error page has other text.
         """
         text, path = " ".join(self._words), unquote(urlsplit(url).path).rstrip("/")
         if _INDEX.search(text) or (path and path in text.replace("/ ", " ").rstrip("/").split()):
@@ -88,14 +94,14 @@ class Page(HTMLParser):
 
 
 def _below(path: str, folder: str) -> str:
-    """The name of what lies right in a folder, else nothing. The two may be escaped in different ways."""
+    """Return the name of a direct child of `folder`, else an empty string. The two paths may be escaped differently."""
     above, _, name = path.removesuffix("/").rpartition("/")
     inside = unquote(f"{above}/") == unquote(folder) and name and unquote(name) not in (".", "..")
     return name + "/" * path.endswith("/") if inside else ""
 
 
 def led_to_login(asked: str, final: str) -> bool:
-    """Whether redirects have ended at what looks like a login, and under another name.
+    """Whether redirects ended at a URL that has another name and looks like a login page.
 
     >>> led_to_login("http://h/a.html", "http://h/users/sign_in"), led_to_login("http://h/login", "https://h/login/")
     (True, False)
@@ -105,14 +111,14 @@ def led_to_login(asked: str, final: str) -> bool:
 
 
 def stands_in(asked: str, final: str, start: bytes | None) -> bool:
-    """Whether an answer of the type of pages is not the file that was asked for. `start`: of its body, if it is known;
-    some servers give that type to everything.
+    """Whether an HTML response came in place of the requested file. `start` is the start of its body, if known; it is
+    checked because some servers label everything as HTML.
 
     >>> [stands_in(url, url, b"<html>") for url in ("http://h/dump.sql", "http://h/a.html", "http://h/README")]
     [True, False, False]
     """
     ending = _ENDING.search(_name(urlsplit(asked).path))
-    other = ending is not None and ending[1].lower() not in _OF_PAGES and not final.endswith("/")
+    other = ending is not None and ending[1].lower() not in _PAGE_EXTENSIONS and not final.endswith("/")
     marked_up = start is None or start.lstrip(b"\xef\xbb\xbf \t\r\n").lower().startswith((b"<!", b"<h", b"<body"))
     return marked_up and (other or led_to_login(asked, final))
 
@@ -121,47 +127,36 @@ def _name(path: str) -> str:
     return unquote(path.rstrip("/").rpartition("/")[2])
 
 
-LOOKS_AT_ONCE = 16
-LOOK_BYTES = 256
-ALIKE_MAX = 3
-"""So many folders within each other may have the same names in them, where no version tells that they are one."""
-_PAGE = "a web page came in its place"
-_DEAD = Note("dead-link")
-
-_Folder = tuple[tuple[str, int, str], ...]
-"""Names in a folder, with size and version of its files."""
-
-
 class WebStore(AnswerStore):
     """`http://`, `https://`: a URL that ends with a slash is an index, every other one a file."""
 
     def _full(self, key: str) -> str:
-        """Keys are as the index writes them."""
+        """Return the URL of a key. Keys are already escaped as in the index."""
         return self.place.url + key
 
     def namesakes(self, name: str) -> tuple[str, ...]:
-        """The URL tells."""
+        """A URL that ends with a slash is an index, so the path is a file in it; any other URL is the file itself."""
         return (name,) if self.place.url.endswith("/") else ("",)
 
     def entries(self) -> Iterator[Listed]:
-        """Folder by folder; the files of one are looked at several at once."""
+        """Yield the files folder by folder; those in one folder are probed concurrently."""
         if self.place.url.endswith("/"):
-            yield from self._below("", (), Threads(LOOKS_AT_ONCE))
+            yield from self._below("", (), Threads(PROBES_AT_ONCE))
         else:
             yield from self._file("")
 
     def _below(self, folder: str, above: tuple[_Folder, ...], threads: Threads) -> Iterator[Listed]:
         names = self.ask(folder, lambda: self._run(self._index, folder), listed=bool(folder))
         files = [name for name in names if not name.endswith("/")]
-        told = dict(zip(files, threads.map(self._linked, (folder + name for name in files)), strict=True))
-        here = tuple((name, *_likeness(told.get(name, ()))) for name in names)
+        probed = dict(zip(files, threads.map(self._linked, (folder + name for name in files)), strict=True))
+        here = tuple((name, *_size_and_version(probed.get(name, ()))) for name in names)
         if above.count(here) >= (1 if any(version for *_, version in here) else ALIKE_MAX):
             raise PermanentError(f"{self.shown(folder)}: it leads back to a folder above it")
         if len(above) > FOLDERS_DEEP_MAX:
             raise PermanentError(f"{self.shown(folder)}: folders more than {FOLDERS_DEEP_MAX} deep")
         for name in names:
             try:
-                yield from told[name] if name in told else self._below(folder + name, (*above, here), threads)
+                yield from probed[name] if name in probed else self._below(folder + name, (*above, here), threads)
             except GossipError as err:
                 yield self._failed(folder + name, err)
 
@@ -172,26 +167,26 @@ class WebStore(AnswerStore):
             return (self._failed(key, err),)
 
     def _failed(self, key: str, err: GossipError) -> Listed:
-        """That nothing is behind a link is an answer, and nothing is lost there."""
+        """Convert an error about a link to a loss. A dead link is only a note, since no content was missed."""
         return _DEAD if isinstance(err, GoneError) else self.lost(key, err)
 
     def _file(self, key: str) -> tuple[Listed, ...]:
-        """A page that came in a file's place is a loss. It is scanned all the same: it may show the file."""
-        entry = self.ask(key, lambda: self._run(self._look, key), listed=bool(key))
+        """Probe a file. A page that comes in its place is a loss, but is still scanned, since it may show the file."""
+        entry = self.ask(key, lambda: self._run(self._probe, key), listed=bool(key))
         return (entry,) if entry is not None else (Entry(key, -1, ""), self.lost(key, self._no_file(key)))
 
     def info(self, key: str) -> Entry:
-        """What the headers of a file tell."""
-        entry: Entry | None = self.ask(key, lambda: self._run(self._look, key), listed=True)
+        """Return a file's entry, from its response headers."""
+        entry: Entry | None = self.ask(key, lambda: self._run(self._probe, key), listed=True)
         if entry is None:
             raise self._no_file(key)
         return entry
 
     def _no_file(self, key: str) -> GossipError:
-        return judged(ForeignError(_PAGE)).error(self.shown(key))
+        return judged(ForeignError(_PAGE_INSTEAD)).error(self.shown(key))
 
     async def _request(self, fs: Any, key: str, span: str | None = None, method: str = "GET") -> Any:
-        """An answer of aiohttp that has content. Only a whole body can be unpacked."""
+        """Send a request and return aiohttp's response, which has content. Only whole bodies are decompressed."""
         headers = {"Accept-Encoding": "identity"} | ({"Range": span} if span else {})
         session = await fs.set_session()
         options = {**fs.kwargs, "headers": headers, "auto_decompress": span is None}
@@ -215,30 +210,30 @@ class WebStore(AnswerStore):
             raise ForeignError("the answer is no index")
         return names
 
-    async def _look(self, fs: Any, key: str) -> Entry | None:
-        """A file as it is now; None where a page came in its place."""
+    async def _probe(self, fs: Any, key: str) -> Entry | None:
+        """Return a file's current entry, or None if a page came in its place."""
         try:
-            answer = await self._request(fs, key, f"bytes=0-{LOOK_BYTES - 1}")
+            answer = await self._request(fs, key, f"bytes=0-{PROBE_BYTES - 1}")
         except StatusError as err:
-            if err.status not in (400, 416, 501):  # of an empty file, or of a server that takes no ranges amiss
+            if err.status not in (400, 416, 501):  # sent for an empty file, or by a server that rejects ranges
                 raise
             answer = None
         async with answer or await self._request(fs, key) as answer:
-            told = _told(answer)
-            packed = _packed(told)
+            response = _as_answer(answer)
+            packed = _is_compressed(response)
             if answer.content_type == "text/html":
-                start = None if packed else await told.up_to(LOOK_BYTES)
+                start = None if packed else await response.up_to(PROBE_BYTES)
                 if stands_in(self._full(key), str(answer.url), start):
                     return None
-        size = -1 if packed else told.part[2] if told.part else int(told.headers.get("content-length", -1))
-        if not packed and not told.part and not told.framed:
-            size = await self._promised(fs, key)
-        named = ("ETag", "Last-Modified") if told.part else ("ETag", "Content-MD5", "Last-Modified")
+        size = -1 if packed else response.part[2] if response.part else int(response.headers.get("content-length", -1))
+        if not packed and not response.part and not response.framed:
+            size = await self._head_length(fs, key)
+        named = ("ETag", "Last-Modified") if response.part else ("ETag", "Content-MD5", "Last-Modified")
         info = {name: answer.headers.get(name) for name in named}
         return Entry(key, size, version_of({**info, "size": None if size < 0 else size}))
 
-    async def _promised(self, fs: Any, key: str) -> int:
-        """The length by HEAD, for a body whose end nothing marks: by that alone it is known to be cut short."""
+    async def _head_length(self, fs: Any, key: str) -> int:
+        """Return the length from a HEAD request, or -1. Only this reveals a truncated body whose end is unmarked."""
         try:
             async with await self._request(fs, key, method="HEAD") as answer:
                 return int(answer.content_length or -1)
@@ -249,31 +244,31 @@ class WebStore(AnswerStore):
 
     async def _answer(self, fs: Any, entry: Entry, span: str | None) -> Answer:
         answer = await self._request(fs, entry.key, span)
-        told, now = _told(answer), version_of({"ETag": answer.headers.get("ETag")})
+        response, now = _as_answer(answer), version_of({"ETag": answer.headers.get("ETag")})
         try:
-            # Of what has neither size nor version it may be known that it is a page: that was a loss of the listing.
-            if answer.content_type == "text/html" and (entry.size >= 0 or entry.version) and not told.part:
-                start, told = await told.peek(LOOK_BYTES)
+            # An entry without size or version may be a known page, which the listing has already reported as a loss.
+            if answer.content_type == "text/html" and (entry.size >= 0 or entry.version) and not response.part:
+                start, response = await response.peek(PROBE_BYTES)
                 if stands_in(self._full(entry.key), str(answer.url), start):
-                    raise ForeignError(_PAGE)
+                    raise ForeignError(_PAGE_INSTEAD)
             if entry.strong and now and now != entry.version:
                 raise ChangedError(f"{self.shown(entry.key)}: {CHANGED}")
-            if span and _packed(told):
+            if span and _is_compressed(response):
                 raise WholeOnlyError(self.shown(entry.key))
         except BaseException:
             answer.close()
             raise
-        return told
+        return response
 
 
-def _told(answer: Any) -> Answer:
+def _as_answer(answer: Any) -> Answer:
     return Answer(lowered(answer.headers), answer.content.read, answer.close)
 
 
-def _packed(answer: Answer) -> bool:
+def _is_compressed(answer: Answer) -> bool:
     return answer.headers.get("content-encoding", "identity").lower() not in ("", "identity")
 
 
-def _likeness(told: tuple[Listed, ...]) -> tuple[int, str]:
-    """Size and version of a file, as far as they are known."""
-    return next(((one.size, one.version) for one in told if isinstance(one, Entry)), (-1, ""))
+def _size_and_version(probed: tuple[Listed, ...]) -> tuple[int, str]:
+    """Return a file's size and version, as far as they are known."""
+    return next(((one.size, one.version) for one in probed if isinstance(one, Entry)), (-1, ""))

@@ -83,15 +83,15 @@ def test_who_was_overtaken_during_a_refusal_stays_so(apache: Kafka) -> None:
     route = Route(source.client, source.topic, "group", "earliest", Outputs(forward=clean.topic))
     apache.send(source.topic.address.topic, [{"value": b"a"}, {"value": b"b"}])
     good, ahead = Outgoing(None, b"a", (), -1, 0), Outgoing(None, b"b", (), 1 << 50, 1)
-    learn = Delivery.learn
+    prepare_retry = Delivery.prepare_retry
 
     def overtaken(delivery: Delivery) -> bool:
         with closing(KafkaChannel(route, 0)) as other:
             other.commit(JudgedMessages(Position(0, 1, 1), 0, UnitResult(0), [good]))
-        return learn(delivery)
+        return prepare_retry(delivery)
 
     with closing(KafkaChannel(route, 0)) as first, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Delivery, "learn", overtaken)
+        patch.setattr(Delivery, "prepare_retry", overtaken)
         with pytest.raises(FencedError, match="another execution took this partition over"):
             first.commit(JudgedMessages(Position(0, 2, 2), 0, UnitResult(0), [good, ahead]))
     assert [record.value for record in apache.read(clean.topic.address.topic)] == [b"a"]

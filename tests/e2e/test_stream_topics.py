@@ -126,7 +126,7 @@ def test_a_log_that_is_cut_back(tmp_path: Path, rules: str) -> None:
             running.resume()
             assert eventually(lambda: "0/2" in kept.printed()), running.said
             assert running.stop().code == 0
-            assert f"{topic}/0/2: the partition was cut back or made anew; it is read again from 1" in running.said
+            assert f"{topic}/0/2: the partition was truncated or recreated; it is read again from 1" in running.said
         assert kept.durable() == ["0/0", "0/1", "0/1", "0/2"]
         assert stream(kafka, topic, rules, *kept.options).code == 0
 
@@ -226,7 +226,7 @@ def test_a_ledger_knows_the_old_topic_from_the_new(apache: Kafka, rules: str, tm
     tokens(apache, topic, 0, *range(10, 10 + count))
     ran, new = stream(apache, topic, rules, *kept.options, "--start", "latest"), [f"0/{n}" for n in range(count)]
     assert (ran.code, ran.summary["losses"], paths(ran.findings)) == (3, {"expired": 1}, new)
-    assert f"{topic}/0/2: the topic was made anew; the old one was read up to here" in ran.err.decode()
+    assert f"{topic}/0/2: the topic was recreated; the old one was read up to here" in ran.err.decode()
     assert stream(apache, topic, rules, *kept.options).code == 0
     assert kept.durable() == sorted(["0/0", "0/1", *new])
 
