@@ -26,12 +26,9 @@ from gossip.connectors.git.detect import is_repository
 from gossip.engine.findings import display_path
 from gossip.flows.run.baseline import Collected, known_secrets
 from gossip.flows.run.config import config_of, scan_config
-from gossip.flows.run.detector import detector_maker
-from gossip.flows.run.report import DirectWriter, RunReport
+from gossip.flows.run.scan import Scan
 from gossip.flows.targets.sources import OpenedSources
 from gossip.operators.content import scan_unit
-from gossip.operators.novelty import new_secrets
-from gossip.operators.worker import Worker
 from gossip.schemas.detection import DETECTION_OPTIONS, Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding
@@ -67,8 +64,8 @@ class Scanned:
 class Scanner:
     """Finds secrets in what a program has in memory or names. Safe to use from several threads at once.
 
-    Building one reads the rules; the first call in a thread then makes its databases ready, which takes some 50 ms
-    where the compiled rules are cached, and seconds where they are not. Ids of findings are those of `gossip scan`
+    Building one takes about 50 ms if the compiled rules are cached, and seconds if they are not. The first call in
+    each further thread takes up to 50 ms more. Ids of findings are those of `gossip scan`
     under the same tenant key; what is no folder or repository belongs to a target named `memory`.
     """
 
@@ -98,7 +95,7 @@ class Scanner:
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(self._config.tenant_key)
-        self._worker = Worker(self._config, lambda _target: _Given(), detector_maker(self._config))
+        self._worker = Scan(self._config, sources=lambda _target: _Given()).worker
 
     def scan_bytes(self, data: bytes | bytearray | memoryview | mmap, name: str = "") -> Scanned:
         """Scan bytes as the content of a document. Its name tells what kind it may be, and counts for path rules."""
@@ -153,27 +150,15 @@ class Scanner:
         return self._scan_target(path, mode="history" if since is None else "since", since=since)
 
     def _scan_target(self, path: str | os.PathLike[str], **choice: Any) -> Scanned:
-        """Run the dataflow in this thread. Signals, standard streams and the heap stay the program's."""
-        from bytewax._bytewax import run_main
-
-        from gossip.flows.process.errors import root_cause
-        from gossip.flows.scan.dataflow import build_flow
-
+        """Scan in this thread. Signals, standard streams and the heap are left as the program has set them."""
         name = os.fspath(path)
         if not os.path.isdir(name):
             raise MisuseError(f"{name}: no such folder")
         # By its absolute path, a folder is never taken for a URL, or for standard input.
         (target,) = scan_config([os.path.abspath(name)], **choice).targets
         config = replace(self._config, targets=(replace(target, name=name),))
-        detector, collected = self._worker.tools.detector, Collected()
-        worker = Worker(config, OpenedSources(config.targets), lambda: detector)
-        report = RunReport(config, [collected], detector.rule_set, None, self._known, partial(new_secrets, worker))
-        try:
-            run_main(build_flow(worker, lambda: DirectWriter(report, owner=False)))
-        except Exception as err:
-            raise root_cause(err) from None
-        report.close()
-        summary = report.summary
+        scan = Scan(config, sources=OpenedSources(config.targets), detector=self._worker.tools.detector)
+        summary = scan.run(collected := Collected(), self._known)
         found = tuple(sorted(collected.findings, key=Finding.sort_key))
         skipped = tuple(sorted(summary.skipped))
         return Scanned(found, tuple(summary.losses_named), summary.documents, summary.bytes, skipped)

@@ -1,15 +1,14 @@
-"""What an incremental scan adds before the writer: results of a target go through its commit shard.
+"""The commit step of an incremental scan: each result is written to its target's shard before it is reported.
 
-A finding is reported after it is durable. All shards of a machine lie on one worker and commit together: about once a
-second while there is something to commit, less often where commits are slow, and in the end.
+All shards of a machine are on one worker and commit together: about once a second while there is something to commit,
+less often if commits are slow, and at the end.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime, timedelta
-from functools import partial
 
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
@@ -20,77 +19,66 @@ from gossip.engine.incremental.order import TargetProgress
 from gossip.engine.incremental.records import shard_of
 from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
-from gossip.operators.rounds import Rounds
-from gossip.operators.worker import Worker, steady_now
+from gossip.operators.rounds import Assignments
+from gossip.operators.worker import Worker
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
-from gossip.schemas.memory import Memory, News, Shard
-from gossip.schemas.observer import COMMIT, UNOBSERVED, Observer
-from gossip.schemas.protocols import Head
+from gossip.schemas.memory import News, Shard
+from gossip.schemas.observer import COMMIT
 from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
 
 COMMIT_INTERVAL = timedelta(seconds=1)
 COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX = 10, timedelta(seconds=60)
-"""After a commit, so many times as long as it took go by before the next: where a store is far, or other machines keep
-its tables busy, commits become fewer and larger."""
+"""The pause after a commit, as a multiple of its duration: a slow or busy store gets fewer and larger commits."""
 
 
 @operator
-def commit(
-    step_id: str, up: Stream[Result | Mark], worker: Worker, memory: Memory, failed: Callable[[BaseException], None]
-) -> Stream[Result]:
-    """The same results, each once what it says is durable, less findings that are not new.
+def commit(step_id: str, up: Stream[Result | Mark], logic: Callable, clock: Callable[[], datetime]) -> Stream[Result]:
+    """Emit each result once it is durable, without the findings that are not new. `logic` builds the `CommitLogic`.
 
-    `failed` is told at once what a shard raises: the runtime hides it behind the panic of its own threads.
-
-    Exactly once without recovery: what is delivered again, in this run or a later one, is told by the ids in the lake.
+    Delivery is exactly once without recovery: the ids in the lake identify results that come again, in any run.
     """
     keyed = op.key_on("to_lane", up, lambda _result: "lanes")
+    durable = op.stateful_batch("lane", keyed, lambda _state: PacedLogic(logic(), clock))
+    return op.map("results", durable, lambda pair: pair[1])
 
-    def shard(_state: None) -> PacedLogic[Result | Mark, Result]:
-        logic = CommitLogic(memory, worker.head, failed, worker.rounds, worker.steady, worker.observer)
-        logic.took = partial(worker.committed, worker.number)
-        if worker.assignments is not None:
-            logic.lease_generation = worker.assignments.lease_generation
-        return PacedLogic(logic, worker.steady)
 
-    committed = op.stateful_batch("lane", keyed, shard)
-    return op.map("results", committed, lambda pair: pair[1])
+def committed(worker: Worker, results: Iterable[Result | Mark]) -> Iterator[Result]:
+    """The commit step for a scan without a dataflow."""
+    logic = CommitLogic(worker)
+    for result in results:
+        yield from logic.on_batch([result])[0]
+    yield from logic.on_eof()[0]
 
 
 class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
-    """All shards: commits records and marks in batches, hands results on once they are durable. `clock` is steady."""
+    """Commits the records and marks of all shards in batches, and emits results once they are durable.
+
+    `failed` gets any error at once, because Bytewax hides it behind a panic of its own threads. `took` gets the
+    seconds that each commit took. `assignments` are those of a machine that shares its shards with others.
+    """
 
     def __init__(
         self,
-        memory: Memory,
-        heads: Callable[[int], Head | None],
+        worker: Worker,
         failed: Callable[[BaseException], None] = lambda _err: None,
-        rounds: Rounds | None = None,
-        clock: Callable[[], datetime] = steady_now,
-        observer: Observer = UNOBSERVED,
+        took: Callable[[float], None] = lambda _seconds: None,
+        assignments: Assignments | None = None,
     ) -> None:
-        self.took: Callable[[float], None] = lambda _seconds: None
-        """Told how many seconds each commit took."""
-        self.lease_generation: Callable[[int], int] = lambda _shard: 0
-        """Differs for a shard once another machine may have had it."""
-        self._observer = observer
-        self._memory = memory
-        self._heads = heads
-        """A target, by its index, as it is now."""
-        self._failed = failed
-        self._rounds = rounds
-        self._clock = clock
+        assert worker.memory is not None, "only an incremental scan commits"
+        self._memory, self._rounds, self._heads = worker.memory, worker.rounds, worker.head
+        self._clock, self._observer = worker.steady, worker.observer
+        self._failed, self._took, self._assignments = failed, took, assignments
         self._shards: dict[int, tuple[int, Shard]] = {}
         """By number: the lease generation for which a shard was opened, and the shard."""
         self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
         self._waiting: list[Result] = []
         self._added: list[str] = []
-        """Ids of the records since the last commit. What is pending of them is dropped once they are durable."""
+        """Ids of the records added since the last commit. Their pending matches are dropped once they are durable."""
         self._due: datetime | None = None
-        self._rested = clock()
+        self._rested = self._clock()
 
     def on_batch(self, values: list[Result | Mark]) -> tuple[Iterable[Result], bool]:
-        """Take results. Raises what the shard does, on every path: the run ends then."""
+        """Take results, and commit if a commit is due. An error of a shard is raised, and ends the run."""
         with reported(self._failed), self._observer.phase(COMMIT):
             for value in values:
                 self._take(value)
@@ -101,19 +89,19 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         return (), StatefulBatchLogic.RETAIN
 
     def on_notify(self) -> tuple[Iterable[Result], bool]:
-        """Commit: the interval is over."""
+        """Commit, because the interval is over."""
         return self._commit(), StatefulBatchLogic.RETAIN
 
     def on_eof(self) -> tuple[Iterable[Result], bool]:
-        """Commit the rest. What waits for results that will not come says nothing: the target is not complete."""
+        """Commit the rest. Marks that still wait for results are dropped, because their target is not complete."""
         return self._commit(), StatefulBatchLogic.RETAIN
 
     def notify_at(self) -> datetime | None:
-        """When the next commit is due."""
+        """The time at which the next commit is due."""
         return self._due
 
     def snapshot(self) -> None:
-        """The ledger is the truth: nothing to resume from."""
+        """There is no state to resume from: the ledger says what is done."""
 
     def _take(self, arrived: Result | Mark) -> None:
         progress = self._progress[arrived.target]
@@ -141,32 +129,35 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         return news
 
     def compare_head(self, mark: Mark) -> None:
-        """Give the mark that ends a scan its events: what has come to the target's head, or gone."""
+        """Add events to the mark that ends a scan, for occurrences that have entered or left the target's head."""
         head, record = self._heads(mark.target), mark.record
         if head is not None:
             record.events, whole = presence(head, self._shard_of(record.target_id).seen(record.target_id))
             if not whole:
-                record.version = ""  # the state of no target, so the next scan looks again
+                record.version = ""  # no target has this version, so the next scan compares again
             if losses := unanswered(head):
                 self._progress[mark.target].lost = True
                 self._waiting.append(Result(mark.target, losses=losses))
 
     def _shard_of(self, target_id: str) -> Shard:
         number = shard_of(target_id, self._memory.shards)
-        self._close_if_given(number)
+        self._close_if_released(number)
         if number not in self._shards:  # most shards have nothing to commit
-            self._shards[number] = self.lease_generation(number), self._memory.shard(number)
+            self._shards[number] = self._lease_generation(number), self._memory.shard(number)
         return self._shards[number][1]
 
-    def _close_if_given(self, number: int) -> None:
-        """Forget a shard that this machine has given back. It does that only when all of its rounds have ended."""
-        if number in self._shards and self._shards[number][0] != self.lease_generation(number):
+    def _lease_generation(self, number: int) -> int:
+        return 0 if self._assignments is None else self._assignments.lease_generation(number)
+
+    def _close_if_released(self, number: int) -> None:
+        """Close a shard that this machine has released, which it does only after all rounds in the shard have ended."""
+        if number in self._shards and self._shards[number][0] != self._lease_generation(number):
             self._shards.pop(number)[1].close()
 
     def _commit(self) -> list[Result]:
         self._due = None
         for number in list(self._shards):
-            self._close_if_given(number)
+            self._close_if_released(number)
         if self._shards:
             started = self._clock()
             with reported(self._failed), self._observer.phase(COMMIT):
@@ -174,7 +165,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             took = self._clock() - started
             self._rested = started + took + min(took * COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX)
             if self._waiting or self._added:
-                self.took(took.total_seconds())
+                self._took(took.total_seconds())
         for name in self._added:
             self._memory.pending.drop(name)
         self._added.clear()

@@ -1,10 +1,11 @@
-"""What a worker needs to scan: rules, detector, sources. Built once per thread, when first needed."""
+"""The settings of a run as its steps see them, and the tools that each thread builds from them."""
 
 from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
@@ -18,100 +19,50 @@ from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
 from gossip.schemas.protocols import Head, HistorySource, IncrementalSource, Source, SourceFactory
-from gossip.schemas.units import Place, Target
+from gossip.schemas.units import Place
 
 if TYPE_CHECKING:
     from gossip.engine.incremental.records import Records
-    from gossip.operators.rounds import Assignments, Rounds
-    from gossip.operators.spread import Spread, WorkQueue
-    from gossip.schemas.memory import LedgerState, Memory
-    from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
+    from gossip.operators.rounds import Rounds
+    from gossip.schemas.memory import Memory
 
-Precheck = Callable[[frozenset[int]], Detector]
 _PATHS_KNOWN_MAX = 16_384
 
 
-def _no_precheck(_again: frozenset[int]) -> Detector:
-    raise AssertionError("a scan that remembers nothing has no rules that look again")
+def _no_precheck(_rules: frozenset[int]) -> Detector:
+    raise AssertionError("only an incremental scan checks content against changed rules")
 
 
 def steady_now() -> datetime:
-    """The clock that never steps, as a date that says nothing but how far it is from another one."""
+    """The monotonic clock as a date. Only the difference between two such dates has a meaning."""
     return datetime.min.replace(tzinfo=UTC) + timedelta(seconds=time.monotonic())
 
 
+@dataclass(frozen=True, eq=False)
 class Worker:
-    """The tools of one run, shared by the operators of a flow.
+    """Everything that the steps of one run share. `flows.run.scan.Scan` builds it.
 
-    A detector owns a scratch space and sources own caches, so each thread gets its own set.
+    A detector owns scratch space and a source owns caches, so each thread gets its own `tools`.
     """
 
-    def __init__(  # noqa: PLR0913 - the last three are a watch's
-        self,
-        config: ScanConfig,
-        sources: SourceFactory,
-        detector: Callable[[], Detector],
-        memory: Memory | None = None,
-        precheck: Precheck = _no_precheck,
-        observer: Observer = UNOBSERVED,
-        *,
-        rounds: Rounds | None = None,
-        poll: Callable[[Target], bytes] | None = None,
-        committed: Callable[[int, float], None] = lambda _worker, _seconds: None,
-    ) -> None:
-        self.config = config
-        self.observer = observer
-        self.memory = memory
-        """What earlier runs did; None for a scan that remembers nothing."""
-        self.rounds = rounds
-        """Of targets that are scanned again and again; None where each is scanned once."""
-        self.assignments: Assignments | None = None
-        """Which of these targets are this machine's, where machines share them."""
-        self.poll = poll
-        """Gives the fingerprint of such a target, on whatever thread."""
-        self.committed = committed
-        """Is told the number of a worker, and the seconds that one of its commits took."""
-        self.recalled: dict[int, LedgerState | GossipError | OSError] = {}
-        """By target: what the ledger has answered before the run began. Each is used once, as is each of `begun`."""
-        self.begun: dict[int, Iterator[ScanUnit | HistoryUnit | PlanReport]] = {}
-        """By target: a plan of which a part was made before the run began."""
-        self.units: Spread | None = None
-        """How units are spread over processes of this machine, and walks."""
-        self.walks: Spread | None = None
-        self._queues: tuple[WorkQueue, WorkQueue] | None = None
-        self._sources = sources
-        self._detector = detector
-        self._precheck = precheck
-        """Builds the detector that tells whether some rules, by index, find anything in a document."""
-        self.number = 0
-        """Of this process in its cluster."""
-        self.clock: Callable[[], datetime] = lambda: datetime.now(UTC)
-        self.steady: Callable[[], datetime] = steady_now
-        self._tools: dict[int, Tools] = {}
-        """By thread. Not `threading.local`: the runtime's threads are new ones to Python whenever they call it."""
-
-    def for_cluster(self, processes: int) -> None:
-        """Say how many processes will be forked, each with one worker."""
-        from gossip.operators.spread import WorkQueue  # and with it the dataflow, which not every scan needs
-
-        self._queues = (WorkQueue(processes), WorkQueue(processes))
-
-    @property
-    def waiting_units(self) -> WorkQueue:
-        """The units of a cluster that no worker has taken yet."""
-        assert self._queues is not None, "shared before the fork"
-        return self._queues[0]
-
-    def in_cluster(self, number: int) -> None:
-        """Say which process of the cluster this one is."""
-        assert self._queues is not None, "shared before the fork"
-        self.number = number
-        from gossip.operators.spread import Spread
-
-        self.units, self.walks = (Spread(queue, number) for queue in self._queues)
+    config: ScanConfig
+    sources: SourceFactory
+    detector: Callable[[], Detector]
+    """Called once by each thread that scans."""
+    memory: Memory | None = None
+    """The ledger and the shards of an incremental scan; None in a scan without state."""
+    precheck: Callable[[frozenset[int]], Detector] = _no_precheck
+    """Builds the detector that tells whether some rules, given by index, find anything in a document."""
+    observer: Observer = UNOBSERVED
+    rounds: Rounds | None = None
+    """The rounds of targets that are scanned repeatedly; None if each target is scanned once."""
+    clock: Callable[[], datetime] = lambda: datetime.now(UTC)
+    steady: Callable[[], datetime] = steady_now
+    _tools: dict[int, Tools] = field(default_factory=dict, init=False)
+    """By thread id. `threading.local` would not work: Python sees a new thread each time that Bytewax calls it."""
 
     def head(self, target: int) -> Head | None:
-        """A target as it is now; None where that cannot be known, or nothing is remembered of it."""
+        """The current content of a target, or None if its source cannot tell."""
         try:
             return cast("IncrementalSource", self.tools.source(target)).head()
         except (GossipError, OSError):
@@ -119,37 +70,24 @@ class Worker:
 
     @property
     def tools(self) -> Tools:
-        """This thread's tools."""
+        """The tools of the calling thread."""
         thread = threading.get_ident()
-        found = self._tools.get(thread)
-        if found is None:
-            found = self._tools[thread] = Tools(
-                self.config, self._sources, self._detector, self._precheck, self.rounds, self.observer
-            )
-        return found
+        if thread not in self._tools:
+            self._tools[thread] = Tools(self)
+        return self._tools[thread]
 
 
 class Tools:
-    """Detector, finding maker, and the sources and item ids of the targets, by target index."""
+    """One thread's detector, finding maker and open sources, each built on first use. Targets are given by index."""
 
-    def __init__(
-        self,
-        config: ScanConfig,
-        sources: SourceFactory,
-        detector: Callable[[], Detector],
-        precheck: Precheck = _no_precheck,
-        rounds: Rounds | None = None,
-        observer: Observer = UNOBSERVED,
-    ) -> None:
-        self.observer = observer
-        self.config = config
-        self._factory = sources
-        self._build = detector
-        self._rounds = rounds
+    def __init__(self, worker: Worker) -> None:
+        self.observer = worker.observer
+        self.config = worker.config
+        self._open, self._rounds = worker.sources, worker.rounds
+        self._build, self._precheck = worker.detector, worker.precheck
         self._sources: dict[int, tuple[int, Source]] = {}
         """By target: the round that the source was opened for, and the source."""
         self._items: dict[int, bytes] = {}
-        self._precheck = precheck
         self._deltas: dict[frozenset[int], DeltaDetector] = {}
 
     @cached_property
@@ -159,43 +97,43 @@ class Tools:
 
     @cached_property
     def policy(self) -> Policy:
-        """What is opened inside documents."""
+        """The kinds of content that are opened inside documents."""
         return Policy(archives=self.config.archives, binary=self.config.scan_binary)
 
     @cached_property
     def maker(self) -> FindingMaker:
-        """Makes findings under the run's tenant."""
+        """The maker of findings for the run's tenant."""
         config = self.config
         return FindingMaker(self.detector, config.tenant, config.tenant_key, show_secrets=config.show_secrets)
 
     @cached_property
     def path_wanted(self) -> Callable[[bytes], bool]:
-        """Says whether a rule without a regex is for a path. A history names the same paths again and again."""
+        """A test of whether a rule without a regex matches a path. It is cached, because a history repeats paths."""
         return lru_cache(_PATHS_KNOWN_MAX)(lambda path: bool(self.detector.path_findings(path)))
 
     def source(self, target: int) -> Source:
-        """The source of a target. Raises what opening it raises."""
+        """The source of a target, opened again for each round. Raises the errors of opening it."""
         number = self._rounds.current(target) if self._rounds is not None else 0
         known = self._sources.get(target)
         if known is not None and known[0] == number:
             return known[1]
         if self._rounds is not None:
-            self._forget(self._rounds)
-        source = self._factory(self.config.targets[target])
+            self._drop_ended(self._rounds)
+        source = self._open(self.config.targets[target])
         if self.observer is not UNOBSERVED and isinstance(source, Observable):
             source.observe(self.observer)
         self._sources[target] = (number, source)
         return source
 
-    def _forget(self, rounds: Rounds) -> None:
-        """Let go of what belongs to rounds that ended: open files, and what a target was like."""
+    def _drop_ended(self, rounds: Rounds) -> None:
+        """Drop the sources of rounds that have ended, which releases their files and their view of the target."""
         over = [t for t, (number, _) in self._sources.items() if number != rounds.current(t) or not rounds.running(t)]
         for target in over:
             del self._sources[target]
             self._items.pop(target, None)
 
     def delta(self, again: frozenset[int]) -> DeltaDetector:
-        """The detector for content at which only some rules have to look again."""
+        """The detector for content that was scanned before, and that only the rules in `again` have yet to see."""
         if again not in self._deltas:
             self._deltas[again] = DeltaDetector(self.detector, lambda: self._precheck(again), again)
         return self._deltas[again]
@@ -212,17 +150,17 @@ class Tools:
         return self._items[target]
 
     def name(self, target: int) -> str:
-        """What the user called a target."""
+        """The name that the user gave a target."""
         return self.config.targets[target].name
 
     def records(self, target: int) -> Records:
-        """What makes the ledger's rows of a target."""
+        """The builder of a target's ledger rows."""
         from gossip.engine.incremental.records import Records
 
         return Records(self.name(target), self.item(target))
 
     def path_findings(self, target: int, path: bytes, object_id: str, place: Place | None = None) -> list[Finding]:
-        """What rules without a regex say about a document at a path."""
+        """The findings of rules without a regex for a document at a path."""
         found = []
         for rule, pending in self.detector.path_findings(path):
             redacted = self.maker.redacted_path(rule, path, object_id, pending)

@@ -14,13 +14,14 @@ from typing import TYPE_CHECKING
 from gossip.connectors.report.display import visible
 from gossip.engine.findings import display_path
 from gossip.flows.hooks.options import HookOptions
-from gossip.flows.hooks.scan import scan_target
 from gossip.flows.hooks.scope import Scope, scope_of
 from gossip.flows.hooks.script import script_options
 from gossip.flows.hooks.text import HookReporter
 from gossip.flows.process.stdio import say_compiling, tell
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
+from gossip.flows.run.scan import Scan
+from gossip.flows.targets.sources import open_source
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import options_of
@@ -52,7 +53,8 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
     reporter = HookReporter(scope.what, scope.stand, _or_else(options, scope))
     config = _config(options, scope.target)
     known = _Considered(_known_to(options, config.tenant_key), scope.named)
-    summary = scan_target(config, reporter, known, say_compiling)
+    source = open_source(scope.target)  # a wrong revision is misuse, not a loss that an option could accept
+    summary = Scan(config, sources=lambda _target: source, compiling=say_compiling).run(reporter, known)
     tell(reporter.text(summary, options.report_only, accept_incomplete=options.accept_incomplete))
     if options.report_only:
         return EXIT_CLEAN
@@ -105,9 +107,7 @@ def _known_to(options: HookOptions, tenant_key: bytes) -> KnownSecrets | None:
 
 def warm_up(options: HookOptions) -> None:
     """Compile the rules now: the first commit does not wait for it. Raises MisuseError for rules that are wrong."""
-    from gossip.flows.run.detector import build_detector
-
-    build_detector(_config(options, Target("files", ".", ".")), say_compiling)
+    Scan(_config(options, Target("files", ".", ".")), compiling=say_compiling)
 
 
 def _config(options: HookOptions, target: Target) -> ScanConfig:

@@ -4,24 +4,20 @@ from __future__ import annotations
 
 from contextlib import ExitStack, nullcontext
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import visible
-from gossip.engine.rules.model import RuleSet
 from gossip.flows.process.errors import Interrupted
 from gossip.flows.process.stdio import say, say_compiling, tell
-from gossip.flows.run.detector import build_precheck, detector_maker
 from gossip.flows.run.report import RunReport
+from gossip.flows.run.scan import Scan
 from gossip.flows.scan.execution import execute
 from gossip.flows.scan.fetch_progress import fetching
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs
-from gossip.flows.scan.settings import baseline_of, config_of_scan, remembering, topic_of, use_stores
+from gossip.flows.scan.settings import baseline_of, config_of_scan, open_session, topic_of, use_stores
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
-from gossip.operators.novelty import new_secrets
-from gossip.operators.worker import Worker
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.observer import UNOBSERVED, Observer
 from gossip.schemas.protocols import Reporter
@@ -29,6 +25,7 @@ from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL, Summary
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
+    from gossip.engine.rules.cache import Compiling
     from gossip.flows.run.session import Session
     from gossip.flows.scan.profile import Profiles
     from gossip.flows.scan.progress import ProgressBar
@@ -43,20 +40,18 @@ def run_scan(options: ScanOptions) -> int:
     check_outputs(named, options)
     known = baseline_of(options)
     to = topic_of(named, options, known)
-    with remembering(options, named, to) as session, fetching(named, options) as fetched:
+    with open_session(options, named, to) as session, fetching(named, options) as fetched:
         sources.add(target for target in fetched.targets if target not in named.targets)
         config = replace(fetched, tenant_key=session.state.tenant_key) if session else fetched
         if known is not None:
             known.check_key(config.tenant_key, options.state)
         profiles = _profiles() if options.profile else None
-        worker, rules = _worker(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
+        scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
         verifying = _verifying(config, options, session, to) if options.verify else None
         outputs = open_outputs(config, options, session, to)
-        report = RunReport(config, outputs.reporters, rules, outputs.bar, known, partial(new_secrets, worker))
-        if session is not None:
-            report.summary.policy_hash = session.context.policy_hash
+        report = scan.report(outputs.reporters, known, outputs.bar)
         _say_repeated(config, options)
-        stopped = _run_to_the_end(worker, options, report, outputs.bar, session, profiles, verifying)
+        stopped = _run_to_the_end(scan, options, report, outputs.bar, profiles, verifying)
         if stopped != EXIT_CLEAN and not options.quiet:
             from gossip.flows.scan.summary import say_summary
 
@@ -65,15 +60,15 @@ def run_scan(options: ScanOptions) -> int:
 
 
 def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
-    """Run a scan whose findings go to `reporter`, and return its totals. Raises MisuseError and what a scan raises."""
+    """Run a scan whose findings go to `reporter`, and return its totals. Raises MisuseError and errors of the scan."""
     named = config_of_scan(options)
     sources = OpenedSources(target for target in named.targets if not is_waiting(target))
     with fetching(named, options) as config:
         sources.add(target for target in config.targets if target not in named.targets)
-        worker, rules = _worker(config, options, sources, None, UNOBSERVED)
-        report = RunReport(config, [reporter], rules, new=partial(new_secrets, worker))
+        scan = _scan(config, options, sources, None, UNOBSERVED)
+        report = scan.report([reporter])
         try:
-            execute(worker, report, options.jobs)
+            execute(scan, report, options.jobs)
             report.close()
         finally:
             report.abort()
@@ -92,18 +87,17 @@ def _profiles() -> Profiles:
     return Profiles()
 
 
-def _worker(
+def _scan(
     config: ScanConfig, options: ScanOptions, sources: OpenedSources, session: Session | None, observer: Observer
-) -> tuple[Worker, RuleSet]:
-    """Compile the rules, begin the session under them, and make the worker that all processes will inherit."""
-    detector = detector_maker(config, nullcontext if options.quiet else say_compiling)(observer=observer)
-    for warning in () if options.quiet else detector.rule_set.warnings:
+) -> Scan:
+    """Build the scan, print the warnings of its rules, and send the events that an earlier run has left."""
+    compiling: Compiling = nullcontext if options.quiet else say_compiling
+    scan = Scan(config, session, sources=sources, observer=observer, compiling=compiling)
+    for warning in () if options.quiet else scan.rules.warnings:
         tell(f"gossip: {visible(warning)}\n")
     if session is not None:
-        session.begin(config, detector)
         session.send_rest()
-    memory, precheck = session.memory if session else None, partial(build_precheck, config, detector)
-    return Worker(config, sources, lambda: detector, memory, precheck, observer), detector.rule_set
+    return scan
 
 
 def _say_repeated(config: ScanConfig, options: ScanOptions) -> None:
@@ -112,36 +106,35 @@ def _say_repeated(config: ScanConfig, options: ScanOptions) -> None:
         say(f"gossip: {repeated} of {len(options.targets)} targets are named more than once; each is scanned once\n")
 
 
-def _run_to_the_end(  # noqa: PLR0913, PLR0917
-    worker: Worker,
+def _run_to_the_end(
+    scan: Scan,
     options: ScanOptions,
     report: RunReport,
     bar: ProgressBar | None,
-    session: Session | None,
     profiles: Profiles | None,
     verifying: Verifying | None,
 ) -> int | None:
-    """Run the flow and end the report; an exit code where the run did not reach its end, else None."""
+    """Run the scan and end the report. Returns an exit code if the scan was stopped early, else None."""
 
     def started() -> None:
         if bar is not None:
             bar.start()
         if not options.quiet:
-            # What the summary needs is loaded while the workers work.
+            # The summary's modules are loaded while the workers scan.
             import gossip.flows.scan.summary  # noqa: F401
 
     if verifying is not None:
         report.hold()
     try:
         try:
-            execute(worker, report, options.jobs, started, profiles)
+            execute(scan, report, options.jobs, started, profiles)
         except Interrupted as stop:
             report.interrupted(f"by {stop}")
-            _end(report, session, bar)
+            _end(report, scan.session, bar)
             return EXIT_SIGNAL + stop.number
-        _end(report, session, bar, verifying)
+        _end(report, scan.session, bar, verifying)
     except BrokenPipeError:
-        # The reader has seen enough, and nobody else wants to see more: no error.
+        # The reader of the only output has closed it, which is not an error.
         return EXIT_CLEAN
     finally:
         report.abort()
@@ -153,7 +146,7 @@ def _run_to_the_end(  # noqa: PLR0913, PLR0917
 def _end(
     report: RunReport, session: Session | None, bar: ProgressBar | None, verifying: Verifying | None = None
 ) -> None:
-    """Ask the providers, end the outputs, and write the run down; each whatever became of the step before."""
+    """Verify the secrets, close the outputs and write the run's row. Each step runs even if an earlier one fails."""
     if bar is not None:
         bar.stop()
     with ExitStack() as then:

@@ -1,77 +1,168 @@
-"""Running a scan: as a dataflow, in this process or on a cluster of forked ones; a small one without a dataflow."""
+"""How `gossip scan` runs its scan: in this process, or on forked ones if its plan shows enough work for two."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
+from importlib import import_module
+from itertools import chain
 from typing import TYPE_CHECKING
 
-from gossip.flows.process.errors import interruptible
+from gossip.flows.process.errors import ClusterError, interruptible
 from gossip.flows.process.stdio import say
-from gossip.flows.process.tuning import settle_heap
+from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
-from gossip.flows.scan.processes import needs_flow, processes_for
-from gossip.operators.content import scan_unit
-from gossip.operators.plans import planned
-from gossip.operators.worker import Worker
-from gossip.schemas.observer import OUTPUT
-from gossip.schemas.protocols import ResultWriter
-from gossip.schemas.results import PlanResult
-from gossip.schemas.units import PlanReport, ScanUnit
+from gossip.flows.targets.naming import STDIN
+from gossip.flows.targets.urls import is_elsewhere
+from gossip.operators.units import has_history, ledger_state
+from gossip.schemas.errors import GossipError
+from gossip.schemas.observer import ENUMERATE, OUTPUT
+from gossip.schemas.units import HistoryUnit, ScanUnit
 
 if TYPE_CHECKING:
     from bytewax.dataflow import Dataflow
 
+    from gossip.flows.run.scan import Scan
     from gossip.flows.scan.profile import Profiles
+    from gossip.operators.units import LedgerAnswer, Planned
+    from gossip.schemas.protocols import ResultWriter
+    from gossip.schemas.units import Target
+
+ONE_PROCESS_BYTES_MAX = 8 * 1024 * 1024
+"""The largest history or incremental scan that one process finishes before a second one would pay for its start."""
+DATAFLOW_BYTES = 12 * 1024 * 1024
+"""Content that one process scans in the time that it takes to load Bytewax and start workers."""
+LEDGER_TARGETS_MAX = 16
+"""With more targets, querying the ledger for each is enough work for several processes."""
+_PACK_INFLATION = 6
+"""A lower estimate of the content bytes in one byte of a pack."""
+_FILE_BYTES, _COMMITS_BYTES = 2048, 512 * 1024
+"""Content that takes as long to scan as it takes to open a file, and to walk one history unit."""
 
 
 def execute(
-    worker: Worker,
+    scan: Scan,
     report: RunReport,
     jobs: int | None,
     started: Callable[[], None] = lambda: None,
     profiles: Profiles | None = None,
 ) -> None:
-    """Scan all targets into the report. `started` is called once no process is forked any more: it may start threads.
+    """Scan all targets into the report. `started` is called after the last fork, so it may start threads.
 
-    Raises Interrupted, ClusterError, and what the outputs raise.
+    Raises Interrupted, ClusterError, and the errors of the outputs.
     """
     if profiles is not None:
         profiles.started()
     with interruptible():
-        processes = jobs or processes_for(worker)
-        if processes == 1 and jobs is None and profiles is None and not needs_flow(worker):
+        processes = jobs or processes_for(scan)
+        if processes == 1 and jobs is None and profiles is None and scan.session is None:
             started()
-            _run_directly(worker, report)
+            settle_heap()
+            for result in scan.results():
+                report.write(result)
             return
-    _run_flow(worker, report, processes, started, profiles)
-
-
-def _run_directly(worker: Worker, report: RunReport) -> None:
-    settle_heap()
-    for item in (item for target in worker.config.targets for item in planned(worker, target.index)):
-        if isinstance(item, ScanUnit):
-            report.write(scan_unit(worker.tools, item))
-        elif isinstance(item, PlanReport):
-            report.write(PlanResult.of(item))
+    _run_flow(scan, report, processes, started, profiles)
 
 
 def _run_flow(
-    worker: Worker, report: RunReport, processes: int, started: Callable[[], None], profiles: Profiles | None
+    scan: Scan, report: RunReport, processes: int, started: Callable[[], None], profiles: Profiles | None
 ) -> None:
     from gossip.flows.process.cluster import run_cluster, run_single, supported
-    from gossip.flows.scan.dataflow import build_flow, cluster_flow
 
     def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
         if profiles is not None:
             profiles.own.restart()
-        return cluster_flow(worker, writer, number)
+        return flows(writer, number)
 
-    if processes > 1 and supported() and not any(target.kind == "stdin" for target in worker.config.targets):
-        worker.for_cluster(processes)
-        write = worker.observer.timed(OUTPUT, report.write)
+    observer = scan.worker.observer
+    if processes > 1 and supported() and not any(target.kind == "stdin" for target in scan.config.targets):
+        flows, write = scan.cluster(processes), observer.timed(OUTPUT, report.write)
         run_cluster(processes, make_flow, write, started, exit_report=profiles.exit_report() if profiles else None)
     else:
         started()
-        run_single(build_flow(worker, lambda: DirectWriter(report, worker.observer, owner=False)))
+        run_single(scan.flow(lambda: DirectWriter(report, observer, owner=False)))
     if profiles is not None:
         say(profiles.table())
+
+
+def processes_for(scan: Scan) -> int:
+    """One process for each processor, or one in all for a small scan. Planning done here is kept in `scan.once`."""
+    cpus, targets, incremental = usable_cpus(), scan.config.targets, scan.session is not None
+    if cpus == 1 or any(target.location == STDIN for target in targets):
+        return 1
+    if any(map(is_elsewhere, targets)) or (incremental and len(targets) > LEDGER_TARGETS_MAX):
+        return cpus
+    with scan.worker.observer.phase(ENUMERATE):
+        if incremental and not _query_ledger(scan):
+            return 1
+        # N processes save N - 1 parts in N of the work.
+        break_even = DATAFLOW_BYTES * cpus // (cpus - 1)
+        left = ONE_PROCESS_BYTES_MAX if incremental or any(map(has_history, targets)) else break_even
+        for target in targets:
+            left -= _work_up_to(scan, target, left)
+            if left <= 0:
+                return cpus
+    return 1
+
+
+def _query_ledger(scan: Scan) -> bool:
+    """Query the ledger for all targets in a child, because a process that has used the Delta library cannot fork.
+
+    Returns False if the child fails, as it does if this process has used the library already.
+    """
+    from gossip.flows.process.child import run_in_child
+
+    def answer(target: int) -> LedgerAnswer:
+        try:
+            return ledger_state(scan.worker, target)
+        except (GossipError, OSError) as err:
+            return err  # the planner reports it, so that a store that is down is not waited for twice
+
+    targets = [target.index for target in scan.config.targets]
+    try:
+        scan.once.answers = run_in_child(lambda: {target: answer(target) for target in targets}, _load_libraries)
+    except ClusterError:
+        return False
+    return True
+
+
+def _load_libraries() -> None:
+    """Import the libraries that an incremental scan needs later. Importing them starts no threads."""
+    for name in ("gossip.flows.process.cluster", "gossip.flows.run.dataflow", "deltalake", "pyarrow"):
+        import_module(name)
+
+
+def _work_up_to(scan: Scan, target: Target, enough: int) -> int:
+    """The work that is left in a target, in bytes of content. Counting stops at `enough`."""
+    if has_history(target) and not getattr(scan.once.answers.get(target.index), "covered", None):
+        # The plan of whole packs is large, and no process but its planner should inherit it.
+        return _size_up_to(target.location, enough) * _PACK_INFLATION
+    rest, items, total = scan.once.plan(scan.worker, target.index), [], 0
+    for item in rest:
+        items.append(item)
+        total += _work_of(item)
+        if total >= enough:
+            break
+    scan.once.begun[target.index] = chain(items, rest)
+    return total
+
+
+def _work_of(item: Planned) -> int:
+    if isinstance(item, ScanUnit):
+        files = item.payload if item.kind == "files" and isinstance(item.payload, tuple) else ()
+        return item.bytes + _FILE_BYTES * len(files)
+    return _COMMITS_BYTES if isinstance(item, HistoryUnit) else 0
+
+
+def _size_up_to(path: str, enough: int) -> int:
+    """The total size of the files in a folder. Counting stops at `enough`."""
+    total = 0
+    for folder, _, names in os.walk(path):
+        for name in names:
+            try:
+                total += os.lstat(os.path.join(folder, name)).st_size
+            except OSError:
+                continue
+        if total >= enough:
+            break
+    return total

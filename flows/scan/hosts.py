@@ -9,7 +9,6 @@ import atexit
 import sys
 from contextlib import ExitStack, suppress
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from bytewax import operators as op
@@ -20,17 +19,13 @@ from gossip.engine.identity import scan_policy, tenant_key_id
 from gossip.flows.process.errors import describe
 from gossip.flows.process.stdio import say
 from gossip.flows.run.config import scan_config
-from gossip.flows.run.detector import build_detector, build_precheck, detector_maker, load_rules
 from gossip.flows.run.keys import KEY_VARIABLE, given_key, tenant_key_of
 from gossip.flows.run.report import DirectWriter, RunReport
-from gossip.flows.scan.dataflow import build_flow
+from gossip.flows.run.scan import Scan
 from gossip.flows.scan.options import ScanOptions
-from gossip.flows.scan.settings import remembering, use_stores
+from gossip.flows.scan.settings import open_session, use_stores
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.sources import open_source
 from gossip.operators.failures import reported
-from gossip.operators.novelty import new_secrets
-from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.results import Result, TargetEnd
 from gossip.schemas.tables import RUNS
@@ -145,7 +140,7 @@ def flow(
     if state is not None and peers().processes > 1:
         _refuse_what_would_split(typed)
     with ExitStack() as held:
-        session = held.enter_context(remembering(typed, config))
+        session = held.enter_context(open_session(typed, config))
         made = _plain(config, typed) if session is None else _incremental(config, typed, session)
         atexit.register(held.pop_all().close)
     return made
@@ -164,21 +159,18 @@ def _refuse_what_would_split(typed: ScanOptions) -> None:
         raise MisuseError("several processes need output=: Bytewax writes to stdout while it connects them")
 
 
-def _report(worker: Worker, typed: ScanOptions) -> RunReport:
-    reporter = open_reporter(typed.fmt, next(iter(typed.outputs), None))
-    return RunReport(worker.config, [reporter], load_rules(worker.config), new=partial(new_secrets, worker))
+def _report(scan: Scan, typed: ScanOptions) -> RunReport:
+    return scan.report([open_reporter(typed.fmt, next(iter(typed.outputs), None))])
 
 
 def _plain(config: ScanConfig, typed: ScanOptions) -> Dataflow:
-    worker = Worker(config, open_source, lambda: build_detector(config))
-    return build_flow(worker, lambda: DirectWriter(_report(worker, typed), owner=True))
+    scan = Scan(config)
+    return scan.flow(lambda: DirectWriter(_report(scan, typed), owner=True))
 
 
 def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dataflow:
     config, cluster = replace(named, tenant_key=session.state.tenant_key), peers()
-    detectors = detector_maker(config)
-    detector = detectors()
-    session.begin(config, detector)
+    scan = Scan(config, session)
     settings: Settings = {
         "their targets": config.targets,
         "their tenant key": tenant_key_id(config.tenant_key),
@@ -187,12 +179,11 @@ def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dat
     }
     if cluster.processes > 1:
         session.context = session.memory.context = replace(session.context, run_id=_run_id(session, settings))
-        # Matches are kept where they were found and dropped where they are committed: they would pile up.
+        # Pending matches are stored on the host that found them and dropped on the one that commits, so they pile up.
         session.pending.clear()
-    worker = Worker(config, open_source, detectors, session.memory, partial(build_precheck, config, detector))
     # Bytewax gives the one partition of the results to its first worker.
-    writer: ResultWriter = _RunWriter(_report(worker, typed), session) if cluster.me == 0 else _NoWriter()
-    made = build_flow(worker, lambda: writer)
+    writer: ResultWriter = _RunWriter(_report(scan, typed), session) if cluster.me == 0 else _NoWriter()
+    made = scan.flow(lambda: writer)
     compare(made, settings)
     return made
 
@@ -219,7 +210,6 @@ class _RunWriter(DirectWriter):
 
     def __init__(self, report: RunReport, session: Session) -> None:
         super().__init__(report, owner=False)
-        report.summary.policy_hash = session.context.policy_hash
         self._session = session
         self._unfinished = len(report.summary.targets)
 

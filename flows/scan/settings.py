@@ -89,7 +89,7 @@ def topic_of(config: ScanConfig, options: ScanOptions, known: KnownSecrets | Non
 
 
 @contextmanager
-def remembering(options: ScanOptions, config: ScanConfig, to: EventTopic | None = None) -> Iterator[Session | None]:
+def open_session(options: ScanOptions, config: ScanConfig, to: EventTopic | None = None) -> Iterator[Session | None]:
     """Hold the state that the options name; None where they name none. Raises MisuseError."""
     if options.state is None:
         if options.lake is not None:

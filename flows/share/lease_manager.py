@@ -25,8 +25,7 @@ from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord, key_of
 from gossip.engine.limits import FAILURES_BEFORE_PARK
 from gossip.flows.process.errors import error_of
-from gossip.operators.assigned import KILLS
-from gossip.operators.rounds import Assignment
+from gossip.operators.rounds import KILLS, Assignment
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:

@@ -34,7 +34,7 @@ from gossip.flows.service.log import log
 from gossip.flows.share.lease_manager import RENEWALS, LeaseManager, Work
 from gossip.flows.share.session import SCAN, SharedSession
 from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
-from gossip.operators.rounds import Assignments
+from gossip.operators.rounds import Assigned, Assignments
 from gossip.operators.shared import shared_counters
 from gossip.schemas.errors import FencedError, GossipError, MisuseError, RetryableError
 from gossip.schemas.results import TargetEnd
@@ -43,8 +43,9 @@ from gossip.schemas.tables import OCCURRENCES
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
+    from gossip.flows.run.session import Session
     from gossip.flows.targets.poller import Poller
-    from gossip.operators.worker import Worker
+    from gossip.operators.spread import WorkQueue
     from gossip.schemas.results import Result
 
 _BUSY_SECONDS, _IDLE_SECONDS, _TROUBLE_SECONDS = 0.05, 0.2, 1.0
@@ -219,13 +220,12 @@ class Machine:
 
     @contextmanager
     def leasing(
-        self, worker: Worker, poller: Poller, session: SharedSession, *, once: bool, last: Callable[[], bool]
+        self, schedule: Assigned, units: WorkQueue, poller: Poller, session: SharedSession, last: Callable[[], bool]
     ) -> Iterator[None]:
-        """Give a worker turns, and hold leases while its cluster runs in the block. `last`: whether none will follow.
+        """Hold leases and assign their targets while a cluster runs in the block. `last` says if it is the last one.
 
-        To be overtaken by another machine is a failure of that cluster alone.
+        If another machine takes over a shard, only that cluster fails.
         """
-        worker.assignments = Assignments(len(worker.config.targets), session.state.shards, once=once)
         ours, theirs = multiprocessing.Pipe()
 
         def failed(err: BaseException) -> None:
@@ -233,8 +233,8 @@ class Machine:
 
         def keep() -> None:
             ours.close()
-            member = Member(self._store, self._id, lambda: self._record(len(worker.config.targets)), self._unparked)
-            LeaseProcess(member, self._work(worker, poller, session), theirs).run(failed)
+            member = Member(self._store, self._id, lambda: self._record(len(poller.config.targets)), self._unparked)
+            LeaseProcess(member, self._work(schedule, units, poller, session), theirs).run(failed)
 
         self.standing, self._pipe, crashed = Standing(), ours, False
         with theirs:
@@ -274,14 +274,11 @@ class Machine:
         (rounds, size, findings), seconds = self._tally, time.monotonic() - self._started
         return MachineRecord(socket.gethostname(), self.settings.lease, 0, targets, rounds, size, findings, seconds)
 
-    def _work(self, worker: Worker, poller: Poller, session: SharedSession) -> Work:
-        assert worker.rounds is not None
-        assert worker.assignments is not None
-        units = worker.waiting_units
+    def _work(self, schedule: Assigned, units: WorkQueue, poller: Poller, session: SharedSession) -> Work:
         return Work(
             by_shard(poller.named.targets, session.state.shards),
-            worker.rounds,
-            worker.assignments,
+            schedule.rounds,
+            schedule.assignments,
             window=2 * units.workers + 2,
             lease=self.settings.lease,
             hungry=lambda: units.left < _UNITS_WAITING * units.workers,
@@ -290,6 +287,12 @@ class Machine:
             scanned=poller.discard,
             say=self._say,
         )
+
+
+def assigned(poller: Poller, session: Session, *, once: bool) -> Assigned:
+    """The schedule of one cluster of a machine that has joined a share. With `once`, targets are not polled again."""
+    assignments = Assignments(len(poller.config.targets), session.state.shards, once=once)
+    return Assigned(poller.schedule().rounds, poller, assignments)
 
 
 def _load_libraries() -> None:

@@ -7,7 +7,6 @@ import time
 from collections import defaultdict
 from contextlib import ExitStack
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import counted, size_of
@@ -18,25 +17,22 @@ from gossip.engine.incremental.records import TRANSIENT_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
 from gossip.flows.process.tuning import usable_cpus
-from gossip.flows.run.detector import build_detector, build_precheck
+from gossip.flows.run.detector import build_detector
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
+from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import held_state, policy_of
-from gossip.flows.scan.dataflow import cluster_flow
 from gossip.flows.scan.outputs import check_outputs, open_outputs
 from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
 from gossip.flows.service.journal import say_losses
 from gossip.flows.service.loop import Service
-from gossip.flows.share.machine import Machine
+from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
-from gossip.flows.targets.poller import Poller, clones
-from gossip.flows.targets.sources import open_source
-from gossip.operators.rounds import Rounds
-from gossip.operators.worker import Worker
+from gossip.flows.targets.poller import Poller
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL
@@ -91,6 +87,7 @@ class SharedScan(Service):
     """One machine's part of a scan. Its report is of what it scanned itself; the lake has all."""
 
     _session: SharedSession
+    _scan: Scan
     _report: RunReport
 
     def __init__(
@@ -112,8 +109,7 @@ class SharedScan(Service):
         config, options = self._poller.config, self._options
         self._join()  # before an output is made: the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
-        report = self._report = RunReport(config, outputs.reporters, self._detector.rule_set, known=known)
-        report.summary.policy_hash = self._session.context.policy_hash
+        report = self._report = self._scan.report(outputs.reporters, known)
         self.take_signals()
         try:
             self.loop()
@@ -133,21 +129,16 @@ class SharedScan(Service):
         config, detector = self._poller.config, self._detector
         policy, targets = policy_of(config, detector.rule_set).hex(), digest_of(self._poller.named.targets)
         self._session = self._machine.join(self._to, SCAN, policy, targets)
-        self._session.begin(config, detector)
+        self._scan = Scan(config, self._session, detector=detector)
 
     def cluster(self) -> bool:
         """Run a cluster; another one follows only after a failure."""
-        poller, detector, machine = self._poller, self._detector, self._machine
-        config, processes = poller.config, self._options.jobs or usable_cpus()
-        rounds = Rounds(len(config.targets), clones(config.targets, poller.remotes))
-        precheck = partial(build_precheck, config, detector)
-        worker = Worker(
-            config, open_source, lambda: detector, self._session.memory, precheck, rounds=rounds, poll=poller
-        )
-        worker.for_cluster(processes)
+        machine, processes = self._machine, self._options.jobs or usable_cpus()
+        schedule = assigned(self._poller, self._session, once=True)
+        flows, rounds = self._scan.cluster(processes, schedule), schedule.rounds
         try:
-            with machine.leasing(worker, poller, self._session, once=True, last=lambda: rounds.stopping):
-                self.supervise(processes, rounds, partial(cluster_flow, worker), self._write)
+            with machine.leasing(schedule, flows.units, self._poller, self._session, last=lambda: rounds.stopping):
+                self.supervise(processes, rounds, flows, self._write)
         finally:
             if machine.standing.completed:
                 self.failures = 0  # they are not in a row

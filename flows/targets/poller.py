@@ -1,7 +1,7 @@
-"""Looking at targets: what a planner calls, on a thread beside the dataflow, to learn whether one has changed.
+"""Polling targets, on threads beside the dataflow, to learn whether they have changed.
 
-A repository on a server is looked at by refreshing its mirror, which fetches what is new; then the mirror is scanned as
-any repository on this machine. Logins are here alone: no target has one, and so neither the lake nor any output.
+A remote repository is polled by fetching into its mirror, which is then scanned like any local repository. Logins are
+held only here: targets have none, so none can reach the lake or an output.
 """
 
 from __future__ import annotations
@@ -15,9 +15,11 @@ from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.mirror import Mirror
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE
 from gossip.flows.targets.sources import open_source
+from gossip.operators.rounds import Polled, Rounds
+from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
 
     from gossip.connectors.git.remote.urls import Remote
     from gossip.schemas.config import ScanConfig
@@ -26,10 +28,10 @@ if TYPE_CHECKING:
 
 
 class Poller:
-    """The targets of a watch or a share as they lie on this machine, and the way to look at them.
+    """The local locations of the targets of a watch or a shared scan, and the way to poll them.
 
-    `remotes`: by target index, with logins; `state`: the folder whose mirrors they have. Without `keep`, no
-    later run has that folder.
+    `remotes` holds the remote targets by index, with their logins. Their mirrors are in the folder `state`, which
+    later runs use too if `keep` is set.
     """
 
     def __init__(self, config: ScanConfig, remotes: Mapping[int, Remote], state: str, *, keep: bool = True) -> None:
@@ -38,7 +40,7 @@ class Poller:
         self._keep = keep
         self._folder = os.path.join(state, MIRRORS_FOLDER)
         self.config = replace(config, targets=tuple(map(self._here, config.targets)))
-        """With mirrors in the place of remote targets, whether they are there yet or not."""
+        """The settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
 
     def __call__(self, target: Target) -> bytes:
         """The target's fingerprint. Raises errors of ours, and of the system."""
@@ -46,12 +48,25 @@ class Poller:
             self._mirror(target).refresh()
         return cast("IncrementalSource", open_source(target)).fingerprint()
 
+    def schedule(self) -> Polled:
+        """A schedule that polls all targets. Its rounds know which targets are clones of one repository."""
+        known: dict[bytes, list[int]] = {}
+        for target in self.config.targets:
+            try:
+                remote = self.remotes.get(target.index)
+                instance = open_source(target).instance if remote is None else os.fsencode(remote.identity)
+            except (GossipError, OSError):
+                continue  # its poll will report the error
+            known.setdefault(instance, []).append(target.index)
+        clones = frozenset(index for group in known.values() if len(group) > 1 for index in group)
+        return Polled(Rounds(len(self.config.targets), clones), self)
+
     def has_mirror(self, target: Target) -> bool:
         """Whether a remote target was fetched here before."""
         return target.index in self.remotes and self._mirror(target).exists
 
     def discard(self, target: Target) -> None:
-        """A target will not be looked at again in this run."""
+        """Delete the temporary mirror of a target that this run will not poll again."""
         if not self._keep and target.index in self.remotes:
             shutil.rmtree(self._mirror(target).path, ignore_errors=True)
 
@@ -63,20 +78,3 @@ class Poller:
 
     def _mirror(self, target: Target) -> Mirror:
         return Mirror(self.remotes[target.index], self._folder, RefSelection.of(target))
-
-
-def clones(targets: Iterable[Target], remotes: Mapping[int, Remote]) -> frozenset[int]:
-    """Targets that share their identity with another one: clones of one repository."""
-    from gossip.schemas.errors import GossipError
-
-    known: dict[bytes, list[int]] = {}
-    for target in targets:
-        if target.index in remotes:
-            instance = os.fsencode(remotes[target.index].identity)
-        else:
-            try:
-                instance = open_source(target).instance
-            except (GossipError, OSError):
-                continue  # looking at it will say why
-        known.setdefault(instance, []).append(target.index)
-    return frozenset(index for group in known.values() if len(group) > 1 for index in group)

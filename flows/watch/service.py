@@ -18,24 +18,21 @@ from gossip.connectors.state.folder import unparked_of
 from gossip.flows.process.child import child
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.tuning import usable_cpus
-from gossip.flows.run.detector import build_detector, build_precheck
-from gossip.flows.run.report import RunReport
+from gossip.flows.run.detector import build_detector
+from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
-from gossip.flows.scan.dataflow import cluster_flow
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, measure_lake, tidy_lake
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log, log_failure
 from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
-from gossip.flows.share.machine import Machine
+from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import WATCH, SharedSession
-from gossip.flows.targets.poller import Poller, clones
-from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.poller import Poller
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.push_events import follow_pushes
 from gossip.flows.watch.settings import WatchSettings, load_settings
-from gossip.operators.rounds import Rounds
-from gossip.operators.worker import Worker
+from gossip.operators.rounds import Assigned, Polled
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 
 if TYPE_CHECKING:
@@ -43,9 +40,9 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
-    from gossip.engine.detect.detector import Detector
     from gossip.flows.service.endpoint import MetricsPage
     from gossip.flows.watch.verifying import BackgroundVerifier
+    from gossip.operators.spread import WorkQueue
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.results import Result
@@ -113,39 +110,30 @@ class Watch(Service):
         _use_kafka(settings)
         poller = Poller(settings.config, settings.remotes, self._state.folder)
         config = self._scanned = poller.config
-        detector = build_detector(config)
+        detector = build_detector(config)  # wrong rules are refused before a share is joined
         session = self._session(settings)
-        session.begin(config, detector)
+        scan = Scan(config, session, detector=detector)
         session.send_rest()
         session.pending.clear_others()
-        rounds = Rounds(len(config.targets), clones(config.targets, settings.remotes))
-        commits, precheck = CommitClock(self._processes), partial(build_precheck, config, detector)
-        worker = Worker(
-            config,
-            open_source,
-            lambda: detector,
-            session.memory,
-            precheck,
-            rounds=rounds,
-            poll=poller,
-            committed=commits.add,
+        schedule = poller.schedule() if self._machine is None else assigned(poller, session, once=False)
+        rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
+        flows, report = (
+            scan.cluster(self._processes, schedule, commits.add),
+            scan.report(self.reporters, settings.known),
         )
-        worker.for_cluster(self._processes)
-        report = RunReport(config, self.reporters, detector.rule_set, known=settings.known)
-        report.summary.policy_hash = session.context.policy_hash
         names = tuple(target.name for target in config.targets)
-        self.metrics.begin(names, rounds, commits, rules=len(detector.rule_set.rules), absent=len(settings.absent))
+        self.metrics.begin(names, rounds, commits, rules=rules, absent=len(settings.absent))
         self.show()
         self._signature = settings.signature()
-        self._announce(settings, detector)
+        self._announce(settings, rules)
         journal = Journal(report, names, quiet=self.quiet, metrics=self.metrics)
         pushes = partial(follow_pushes, settings, config.targets, rounds)
         try:
             with (
                 child("gossip-events", pushes, log_failure("read events")) if settings.events else nullcontext(),
-                self._sharing(worker, poller, session),
+                self._leasing(schedule, flows.units, poller, session),
             ):
-                self.supervise(self._processes, rounds, partial(cluster_flow, worker), partial(self._write, journal))
+                self.supervise(self._processes, rounds, flows, partial(self._write, journal))
         finally:
             report.close()
             self._upkeep.wait(_END_SECONDS)
@@ -160,11 +148,14 @@ class Watch(Service):
         self._state = session.state
         return session
 
-    def _sharing(self, worker: Worker, poller: Poller, session: Session) -> AbstractContextManager[None]:
+    def _leasing(
+        self, schedule: Polled, units: WorkQueue, poller: Poller, session: Session
+    ) -> AbstractContextManager[None]:
         if self._machine is None:
             return nullcontext()
         assert isinstance(session, SharedSession)
-        return self._machine.leasing(worker, poller, session, once=False, last=lambda: self.stopped is not None)
+        assert isinstance(schedule, Assigned)
+        return self._machine.leasing(schedule, units, poller, session, last=lambda: self.stopped is not None)
 
     def _write(self, journal: Journal, result: Result) -> None:
         if self._machine is not None:
@@ -182,9 +173,9 @@ class Watch(Service):
         except RetryableError as err:
             raise ClusterError(str(err)) from err
 
-    def _announce(self, settings: WatchSettings, detector: Detector) -> None:
+    def _announce(self, settings: WatchSettings, rules: int) -> None:
         targets = counted(len(settings.config.targets), "target")
-        self.say(f"watching {targets} with {counted(len(detector.rule_set.rules), 'rule')}")
+        self.say(f"watching {targets} with {counted(rules, 'rule')}")
         for name in settings.absent:
             log(f"{name}: not there; it is looked for again every {LOOK_SECONDS:.0f} s", "warning", target=name)
 

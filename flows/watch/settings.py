@@ -24,7 +24,7 @@ from gossip.flows.run.config import scan_config
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN, distinct, names_in
-from gossip.operators.follow import INTERVAL_SECONDS
+from gossip.operators.rounds import INTERVAL_SECONDS
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError

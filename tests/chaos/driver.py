@@ -27,15 +27,15 @@ from gossip.connectors.git.source import GitSource
 from gossip.connectors.kafka.events import EventTopic, ShardSender
 from gossip.connectors.lake.shard import CommitShard
 from gossip.flows.cli.main import main
-from gossip.operators import commit, follow, planners
-from gossip.operators.plans import planned
+from gossip.operators import commit, planners, units
+from gossip.operators.units import planned
 from gossip.schemas.summary import Loss
 from tests.chaos.network import enter
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from gossip.operators.planners import Planned
+    from gossip.operators.units import LedgerAnswer, Planned
     from gossip.operators.worker import Worker
     from gossip.schemas.protocols import Opened
     from gossip.schemas.units import ScanUnit
@@ -81,10 +81,10 @@ def unreadable(full: bytes, path: bytes, **options: Any) -> Iterator[Opened]:
         yield from open_file(full, path, **options)
 
 
-def planning(worker: Worker, target: int) -> Iterator[Planned]:
+def planning(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> Iterator[Planned]:
     """`planned`, with a hook."""
     hook("before-plan")
-    yield from planned(worker, target)
+    yield from planned(worker, target, answer)
 
 
 def opening(self: GitSource, unit: ScanUnit) -> Iterator[Opened]:
@@ -99,12 +99,12 @@ def opening(self: GitSource, unit: ScanUnit) -> Iterator[Opened]:
 if __name__ == "__main__":
     if network := os.environ.get("GOSSIP_TEST_NETWORK"):
         enter(network)
-    planners.planned = planning
+    units.planned = planning
     ShardSender.__init__ = sending  # type: ignore[method-assign]
     GitSource.open = opening  # type: ignore[method-assign]
     source.open_file = unreadable
     CommitShard.__init__ = hooked  # type: ignore[method-assign]
     commit.COMMIT_INTERVAL = commit.COMMIT_PAUSE_MAX = timedelta(0)
-    follow.RETRY_SECONDS = float(os.environ.get("GOSSIP_TEST_RETRY", follow.RETRY_SECONDS))
+    planners.RETRY = planners.RETRY._replace(base=float(os.environ.get("GOSSIP_TEST_RETRY", planners.RETRY.base)))
     sys.argv[0] = "gossip"
     main()

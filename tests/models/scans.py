@@ -20,8 +20,9 @@ from gossip.engine.incremental.plan import incremental_plan
 from gossip.engine.incremental.policies import Running, sheet_of
 from gossip.engine.incremental.records import Records
 from gossip.engine.rules.loader import load_file
-from gossip.operators import attribute, commit
+from gossip.operators import commit, history
 from gossip.schemas.ledger import ShardContext
+from gossip.schemas.observer import UNOBSERVED
 from gossip.schemas.results import Mark, Result, UnitResult
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import PlanReport, ScanUnit
@@ -148,29 +149,31 @@ def run(scan: Scan, library: Library) -> None:
     memory = LakeMemory(library.place, context, 1, SimpleNamespace(drop=lambda _unit: None), running=running)
     tools = _Tools(scan)
     plan = list(incremental_plan(tools.source(0), tools.records(0), memory.known(ITEM.hex(), 0)))  # type: ignore[arg-type]
-    logic = commit.CommitLogic(memory, lambda _target: tools.source(0), clock=lambda: START)  # type: ignore[arg-type]
+    worker = SimpleNamespace(memory=memory, rounds=None, head=tools.source, steady=lambda: START, observer=UNOBSERVED)
+    logic = commit.CommitLogic(worker)  # type: ignore[arg-type]
     for results in _results(scan, tools, plan):
         logic.on_batch(results)
         if library.ask(Question("choose")):
             logic.on_notify()
     logic.on_eof()
-    memory.settle()
+    memory.recover()
 
 
 def _results(scan: Scan, tools: _Tools, plan: list[Any]) -> Iterator[list[Result | Mark]]:
     """What comes to the commit step: what the plan says, which no scan of a unit holds up, and unit by unit."""
     if not scan.long:
         yield plan_results(plan[-1], ends=not scan.history)
-    collect = attribute.CollectLogic()
+    collector = history.Collector()
     for unit in plan[:-1]:
         result = _scanned(scan, tools, unit)
-        collect.on_batch([result])
+        collector.add(result)
         yield [result]
     if scan.long:
         yield plan_results(plan[-1], ends=not scan.history)
     if scan.history:
-        for gathered in collect.on_batch([plan[-1]])[0]:
-            yield attribute.resolve_units(tools, gathered, [])  # type: ignore[arg-type]
+        collector.add(plan[-1])
+        if collector.full:
+            yield history.resolve_units(tools, collector.gathered()[0], [])  # type: ignore[arg-type]
 
 
 class Executions:

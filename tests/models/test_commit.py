@@ -18,7 +18,7 @@ from gossip.connectors.lake.shard import CommitShard
 from gossip.connectors.lake.table import LakeTable
 from gossip.engine.incremental.order import TargetProgress
 from gossip.engine.incremental.target import TargetMemory
-from gossip.operators import attribute
+from gossip.operators import history
 from gossip.operators.commit import CommitLogic
 from gossip.schemas.ledger import KIND_HEAD
 from gossip.schemas.tables import LEDGER, arrow_schema
@@ -89,7 +89,7 @@ FAULTS = (
     (
         Fault(
             "tips are covered if nothing was lost",
-            attribute,
+            history,
             "Gathered",
             lambda make, *given: replace(make(*given), complete=True),
         ),

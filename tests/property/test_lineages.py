@@ -18,7 +18,7 @@ from gossip.connectors.git.packs import plan, reader
 from gossip.engine.detect.detector import Detector
 from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit
-from gossip.operators.worker import Tools
+from gossip.operators.worker import Worker
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.results import UnitResult
 from gossip.schemas.units import ScanUnit, Target
@@ -52,7 +52,7 @@ def packed(folder: Path, blobs: Iterable[bytes]) -> Target:
 def scanned(target: Target, *, whole_blobs: bool) -> UnitResult:
     """What all units of a repository hold, in one result."""
     config = ScanConfig((target,), bytes(32), show_secrets=True, whole_blobs=whole_blobs)
-    tools = Tools(config, open_source, lambda: Detector(RULES, PROGRAM))
+    tools = Worker(config, open_source, lambda: Detector(RULES, PROGRAM)).tools
     total = UnitResult(0)
     for unit in tools.source(0).plan():
         if isinstance(unit, ScanUnit):

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from gossip.connectors.kafka.events import Outbox, staged_shards
 from gossip.connectors.lake.memory import LakeMemory
+from gossip.flows.run.dataflow import Member, build_flow
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
-from gossip.flows.scan.dataflow import build_flow
-from gossip.operators.follow import FollowPartition, FollowSource
-from gossip.operators.planners import PlannerSource
-from gossip.operators.rounds import Rounds
-from gossip.operators.spread import WorkQueue
+from gossip.operators.planners import PlannerSource, PollingPlanner
+from gossip.operators.rounds import Polled, Rounds
+from gossip.operators.spread import Spread, WorkQueue
+from gossip.operators.units import Once
 from gossip.operators.worker import Worker
 from tests.simulation import rules
 from tests.simulation.bucket import Now
@@ -51,12 +51,12 @@ class Seat:
         self.execution: Execution
         self.memory = LakeMemory.__new__(LakeMemory)
         config = replace(rules.config(0), targets=targets)
-        self.worker = Worker(config, _no_source, lambda: rules.detector(0), self.memory)
-        if workers > 1:
-            self.worker.for_cluster(workers)
-            self.worker.in_cluster(me)
-        self._spreads = self.worker.units, self.worker.walks
-        self.graph = Graph(build_flow(self.worker, lambda: self))
+        self.worker = Worker(config, _no_source, lambda: rules.detector(0), self.memory, steady=self._now)
+        self.member = Member(*(Spread(WorkQueue(workers), me) for _ in range(2))) if workers > 1 else Member()
+        self.graph = Graph(build_flow(self.worker, Once(), lambda: self, self.member))
+
+    def _now(self) -> Any:
+        return self.execution.clock()
 
     @classmethod
     def take(cls, execution: Execution, workers: int, me: int) -> Seat:
@@ -73,12 +73,11 @@ class Seat:
             lambda: rules.detector(number),
             seat.memory,
             lambda again: rules.precheck(number, again),
+            rounds=execution.rounds,
+            clock=execution.clock,
+            steady=execution.clock,
         )
-        seat.worker.clock = seat.worker.steady = execution.clock
-        seat.worker.number = me
-        seat.worker.rounds, seat.worker.poll = execution.rounds, execution.poll
-        seat.worker.units, seat.worker.walks = seat._spreads
-        for spread, queue in zip(seat._spreads, execution.queues, strict=True):
+        for spread, queue in zip(seat.member[:2], execution.queues, strict=True):
             if spread is not None:
                 spread.queue, spread.givers = queue, 0
         return seat
@@ -105,18 +104,18 @@ def _no_source(_target: Target) -> Source:
     raise AssertionError("a seat is taken before it is used")
 
 
-class Watched(FollowSource):
-    """Shards without an end, by the clock of the simulation."""
+class Watched(PlannerSource):
+    """Polling planners, by the clock of the simulation."""
 
-    def build_part(self, step_id: str, for_part: str, resume_state: None) -> FollowPartition:
-        """The shard of one partition."""
-        worker, shard = self._worker, int(for_part.removeprefix("planner-"))
+    def build_part(self, step_id: str, for_part: str, resume_state: None) -> PollingPlanner:
+        """The planner of one partition."""
+        worker, target = self._worker, int(for_part.removeprefix("planner-"))
 
         def seconds() -> float:
             return (worker.clock() - START).total_seconds()
 
         submit = cast("Any", Now().submit)
-        return FollowPartition(worker, self._rounds, [worker.config.targets[shard]], submit, seconds, lambda: 1.0)
+        return PollingPlanner(worker, self._schedule, [target], submit, seconds, lambda: 1.0)
 
 
 class Execution:
@@ -171,7 +170,9 @@ class Execution:
 
     def source(self, seat: Seat) -> Any:
         """Where the flow begins."""
-        return PlannerSource(seat.worker) if self.rounds is None else Watched(seat.worker, self.rounds)
+        if self.rounds is None:
+            return PlannerSource(seat.worker, Once(), seat.member.units)
+        return Watched(seat.worker, Polled(self.rounds, self.poll))
 
     # What follows is a `Reporter`.
     def finding(self, finding: Finding) -> None:

@@ -10,10 +10,9 @@ import pygit2
 from pygit2.enums import SortMode
 
 from gossip.connectors.git.source import GitSource
-from gossip.operators.attribute import batches, walk_batch
 from gossip.operators.content import scan_unit
-from gossip.operators.resolve import Gathered, Sighted, resolve
-from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
+from gossip.operators.history import Collector, resolve, walk_batch
+from gossip.schemas.units import ScanUnit, Target
 from tests.support.repo_base import RepoWriter
 
 if TYPE_CHECKING:
@@ -94,13 +93,11 @@ class Forge:
 
     def there(self, tools: Tools) -> set[str]:
         """Ids of what refs lead to, found without a plan that remembers, a lake or a dataflow."""
-        plan = list(tools.source(self.target.index).plan())
-        units = [Sighted(scan_unit(tools, unit).redacted_matches, None) for unit in plan if isinstance(unit, ScanUnit)]
-        wanted = frozenset(bytes.fromhex(redacted.object_id) for unit in units for redacted in unit.redacted_matches)
-        walks = [walk_batch(tools, b) for b in batches([h for h in plan if isinstance(h, HistoryUnit)], wanted, 1)]
-        report = plan[-1]
-        assert isinstance(report, PlanReport)
-        found = resolve(tools, Gathered(report, tuple(units), True, len(walks)), walks)
+        collector = Collector()
+        for item in tools.source(self.target.index).plan():
+            collector.add(scan_unit(tools, item) if isinstance(item, ScanUnit) else item)
+        gathered, batches = collector.gathered()
+        found = resolve(tools, gathered, [walk_batch(tools, batch) for batch in batches])
         return {finding.occurrence_id for part in found for finding in part.findings if not finding.unreachable}
 
     def at_head(self, path: str, blob: str) -> bool:

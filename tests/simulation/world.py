@@ -12,7 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.state.folder import State
-from gossip.operators.worker import Tools
+from gossip.operators.worker import Worker
 from gossip.schemas.errors import FencedError, GossipError, RetryableError
 from gossip.schemas.ledger import Status
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, KIND_RESTORED, KIND_RETRACTED, OCCURRENCES
@@ -212,7 +212,7 @@ class World:
     def _compare(self, number: int) -> None:
         """The lake shows what the engine alone finds in the world as it is now, and says of the rest that it is gone."""
         config = replace(rules.config(number), targets=self._targets)
-        tools = Tools(config, self._open(), lambda: rules.detector(number))
+        tools = Worker(config, self._open(), lambda: rules.detector(number)).tools
         found = holding(self.lake)
         marks = {rule.fingerprint.hex() for rule in rules.detector(number).rule_set.rules}
         if left := {mark for held in found.values() for mark in held.marks} - marks:

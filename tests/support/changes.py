@@ -6,9 +6,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
-from gossip.flows.hooks.scan import scan_target
 from gossip.flows.run.baseline import Collected
 from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.scan import Scan
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.units import Target
 
@@ -29,7 +29,7 @@ def collected(rules: Path, kind: str, where: Path, losses: list[Loss] | None = N
     target = Target(kind, str(where), "t", tuple(sorted(options.items())))
     config = ScanConfig((target,), bytes(32), rules=str(rules), cache_folder=default_cache_folder(), show_secrets=True)
     reporter = Collected()
-    summary = scan_target(config, reporter, None, lambda: None)
+    summary = Scan(config).run(reporter)
     if losses is None:
         assert not summary.losses
     else:

@@ -9,7 +9,7 @@ from gossip.flows.run.config import default_cache_folder
 from gossip.flows.run.detector import build_detector
 from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit
-from gossip.operators.worker import Tools
+from gossip.operators.worker import Worker
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.units import ScanUnit, Target
 
@@ -42,7 +42,7 @@ def scan_folder(folder: Path, mode: DecodeMode = "anchors") -> UnitResult:
     """What one folder holds, in one result; secrets are shown."""
     target = Target("files", str(folder), "t")
     config = ScanConfig((target,), bytes(32), show_secrets=True, decode=mode)
-    tools = Tools(config, open_source, lambda: builtin_detector(mode))
+    tools = Worker(config, open_source, lambda: builtin_detector(mode)).tools
     results = [scan_unit(tools, unit) for unit in tools.source(0).plan() if isinstance(unit, ScanUnit)]
     first = results[0]
     for more in results[1:]:

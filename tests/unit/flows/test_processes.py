@@ -5,14 +5,13 @@ from __future__ import annotations
 import os
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
+from unittest.mock import Mock
 
 import pytest
 
 from gossip.flows.run.config import scan_config
-from gossip.flows.scan import processes
-from gossip.flows.targets.sources import open_source
-from gossip.operators.plans import planned
-from gossip.operators.worker import Worker
+from gossip.flows.run.scan import Scan
+from gossip.flows.scan import execution
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.memory import LedgerState
 from gossip.schemas.summary import Loss
@@ -26,7 +25,7 @@ if TYPE_CHECKING:
 @pytest.fixture(autouse=True)
 def _two_processors(monkeypatch: pytest.MonkeyPatch) -> None:
     """Whatever this machine has."""
-    monkeypatch.setattr(processes, "usable_cpus", lambda: 2)
+    monkeypatch.setattr(execution, "usable_cpus", lambda: 2)
 
 
 def fill(folder: Path, mebibytes: int) -> None:
@@ -36,10 +35,15 @@ def fill(folder: Path, mebibytes: int) -> None:
             file.truncate(1 << 20)
 
 
-def worker_of(folder: Path, known: Callable[[], LedgerState] | None = None) -> Worker:
-    """One that scans a folder, with a ledger that says what is `known`."""
-    memory: Any = known and SimpleNamespace(shards=1, known=lambda _target, _shard: known())
-    return Worker(scan_config([str(folder)]), open_source, pytest.fail, memory)
+def scan_of(folder: Path, known: Callable[[], LedgerState] | None = None) -> Scan:
+    """A scan of a folder, with a ledger that says what is `known`."""
+    session: Any = known and Mock(memory=SimpleNamespace(shards=1, known=lambda _target, _shard: known()))
+    return Scan(scan_config([str(folder)]), session, detector=Mock())
+
+
+def plan_of(scan: Scan) -> list[Any]:
+    """The plan that a planner would emit."""
+    return list(scan.once.plan(scan.worker, 0))
 
 
 def in_a_child(answer: Callable[[], LedgerState]) -> Callable[[], LedgerState]:
@@ -52,21 +56,21 @@ def in_a_child(answer: Callable[[], LedgerState]) -> Callable[[], LedgerState]:
 def test_a_folder_is_listed_once(tmp_path: Path, mebibytes: int, expected: int) -> None:
     """The plan is the one that was begun, whole: it knows of no later file."""
     fill(tmp_path, mebibytes)
-    whole, worker = list(planned(worker_of(tmp_path), 0)), worker_of(tmp_path)
-    assert processes.processes_for(worker) == expected
+    whole, scan = plan_of(scan_of(tmp_path)), scan_of(tmp_path)
+    assert execution.processes_for(scan) == expected
     (tmp_path / "later").touch()
-    assert list(planned(worker, 0)) == whole
+    assert plan_of(scan) == whole
 
 
 @pytest.mark.parametrize(("done", "expected"), [(0, 2), (2, 1), (3, 1)])
-def test_of_a_remembered_scan_only_what_is_left_counts(tmp_path: Path, done: int, expected: int) -> None:
+def test_of_an_incremental_scan_only_what_is_left_counts(tmp_path: Path, done: int, expected: int) -> None:
     """Of three units."""
     fill(tmp_path, 12)
-    units = [item for item in planned(worker_of(tmp_path, LedgerState), 0) if isinstance(item, ScanUnit)]
+    units = [item for item in plan_of(scan_of(tmp_path, LedgerState)) if isinstance(item, ScanUnit)]
     state = LedgerState(frozenset(unit.id for unit in units[:done]))
-    worker = worker_of(tmp_path, in_a_child(lambda: state))
-    assert processes.processes_for(worker) == expected
-    assert [item for item in planned(worker, 0) if isinstance(item, ScanUnit)] == units[done:]
+    scan = scan_of(tmp_path, in_a_child(lambda: state))
+    assert execution.processes_for(scan) == expected
+    assert [item for item in plan_of(scan) if isinstance(item, ScanUnit)] == units[done:]
 
 
 def test_a_store_that_is_away_is_asked_once(tmp_path: Path) -> None:
@@ -75,15 +79,15 @@ def test_a_store_that_is_away_is_asked_once(tmp_path: Path) -> None:
     def away() -> LedgerState:
         raise RetryableError("away")
 
-    worker = worker_of(tmp_path, in_a_child(away))
-    assert processes.processes_for(worker) == 1
-    assert list(planned(worker, 0)) == [PlanReport(0, 0, 0, 0, (Loss("unreadable", str(tmp_path), "away"),))]
+    scan = scan_of(tmp_path, in_a_child(away))
+    assert execution.processes_for(scan) == 1
+    assert plan_of(scan) == [PlanReport(0, 0, 0, 0, (Loss("unreadable", str(tmp_path), "away"),))]
 
 
 def test_where_the_child_dies_one_process_asks_for_itself(tmp_path: Path) -> None:
     """Workers would fare no better than the child."""
     fill(tmp_path, 12)
     here = os.getpid()
-    worker = worker_of(tmp_path, lambda: LedgerState() if os.getpid() == here else os._exit(1))
-    assert processes.processes_for(worker) == 1
-    assert list(planned(worker, 0)) == list(planned(worker_of(tmp_path, LedgerState), 0))
+    scan = scan_of(tmp_path, lambda: LedgerState() if os.getpid() == here else os._exit(1))
+    assert execution.processes_for(scan) == 1
+    assert plan_of(scan) == plan_of(scan_of(tmp_path, LedgerState))

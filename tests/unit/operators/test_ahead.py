@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gossip.operators.ahead import TOGETHER, Route
+from gossip.operators.attribute import TOGETHER, Route
 from gossip.operators.spread import Spread, WorkQueue
 from gossip.schemas.units import HistoryUnit
 

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from gossip.operators.commit import COMMIT_INTERVAL, CommitLogic
 from gossip.operators.rounds import Rounds
 from gossip.schemas.memory import News
+from gossip.schemas.observer import UNOBSERVED
 from gossip.schemas.results import Mark, PlanResult, TargetEnd, UnitResult
 from gossip.schemas.summary import Loss
 from tests.support.lake import unit
@@ -69,6 +71,13 @@ class _Clock:
         return self.now
 
 
+def _worker(memory: _Memory, clock: _Clock | None = None, rounds: Rounds | None = None) -> Any:
+    """The parts of a worker that the commit step uses. Its targets have no head."""
+    return SimpleNamespace(
+        memory=memory, rounds=rounds, head=lambda _: None, steady=clock or _Clock(), observer=UNOBSERVED
+    )
+
+
 @pytest.fixture
 def memory() -> _Memory:
     """What the shard was asked is in `said`."""
@@ -88,7 +97,7 @@ def planned(*losses: Loss) -> PlanResult:
 def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
     """Results wait for the commit, which comes a second after the first of them, not after the last."""
     clock = _Clock()
-    logic = CommitLogic(memory, lambda _target: None, clock=clock)
+    logic = CommitLogic(_worker(memory, clock))
     first, second = result("a"), result("b")
     assert (logic.notify_at(), list(logic.on_batch([first])[0])) == (None, [])
     assert logic.notify_at() == START + COMMIT_INTERVAL
@@ -104,7 +113,7 @@ def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
 def test_a_commit_that_is_due_does_not_wait_for_the_timer(memory: _Memory) -> None:
     """A shard that is never idle commits all the same."""
     clock = _Clock()
-    logic = CommitLogic(memory, lambda _target: None, clock=clock)
+    logic = CommitLogic(_worker(memory, clock))
     logic.on_batch([result("a")])
     clock.now += COMMIT_INTERVAL + timedelta(milliseconds=1)
     last = result("b")
@@ -117,7 +126,7 @@ def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
     rounds = Rounds(2)
     rounds.begin(0)
     rounds.begin(1)
-    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    logic = CommitLogic(_worker(memory, rounds=rounds))
     end = TargetEnd(0, content_records=2, marks=1)
     logic.on_batch([end, Mark(0, unit(1, kind="covered"), 2), result("other", target=1), result("a")])
     assert memory.said == ["open", "add other", "add a"]
@@ -134,7 +143,7 @@ def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
 def test_the_next_round_counts_anew(memory: _Memory) -> None:
     """What the last round committed does not count for this one, and neither do its losses."""
     rounds = Rounds(1)
-    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    logic = CommitLogic(_worker(memory, rounds=rounds))
     for losses, lost in (((Loss("unreadable", "x"),), True), ((Loss("budget-time", "x"),), False)):
         rounds.begin(0)
         logic.on_batch([planned(), TargetEnd(0, content_records=1, marks=0)])
@@ -149,7 +158,7 @@ def test_clones_are_not_forgotten(memory: _Memory) -> None:
     """Units of a clone may still come for the shard."""
     rounds = Rounds(2, frozenset({0, 1}))
     rounds.begin(0)
-    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    logic = CommitLogic(_worker(memory, rounds=rounds))
     logic.on_batch([planned(), result("a"), TargetEnd(0, content_records=1, marks=0)])
     logic.on_eof()
     assert memory.said == ["open", "add a", "commit", "drop"]
@@ -159,7 +168,7 @@ def test_an_end_without_records(memory: _Memory) -> None:
     """A target without news opens no shard and writes nothing, but its round ends."""
     rounds = Rounds(1)
     rounds.begin(0)
-    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    logic = CommitLogic(_worker(memory, rounds=rounds))
     logic.on_batch([planned(), TargetEnd(0, content_records=0, marks=0)])
     assert [type(x) for x in logic.on_notify()[0]] == [PlanResult, TargetEnd]
     assert (memory.said, rounds.running(0)) == ([], False)
@@ -168,7 +177,7 @@ def test_an_end_without_records(memory: _Memory) -> None:
 def test_who_is_to_know_is_told_what_failed(memory: _Memory) -> None:
     """Before the runtime wraps it."""
     told: list[BaseException] = []
-    logic = CommitLogic(memory, lambda _target: None, told.append, clock=_Clock())
+    logic = CommitLogic(_worker(memory), told.append)
     with pytest.raises(RuntimeError, match="no"):
         logic.on_batch([result("broken")])
     assert [str(err) for err in told] == ["no"]
@@ -178,7 +187,7 @@ def test_an_end_does_not_overtake_its_plan(memory: _Memory) -> None:
     """They come by different workers. Only the plan says that the target could not be read."""
     rounds = Rounds(1)
     rounds.begin(0)
-    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    logic = CommitLogic(_worker(memory, rounds=rounds))
     plan, end = planned(Loss("unreadable", "target")), TargetEnd(0, content_records=0, marks=0)
     logic.on_batch([end])
     assert (logic.on_notify()[0], rounds.running(0)) == ([], True)
@@ -190,7 +199,7 @@ def test_a_unit_that_is_to_be_tried_again_is_a_loss_of_its_round(memory: _Memory
     """Also where its losses come apart from its record, as those of a unit with matches in a history do."""
     rounds = Rounds(1)
     rounds.begin(0)
-    logic = CommitLogic(memory, lambda _target: None, rounds=rounds, clock=_Clock())
+    logic = CommitLogic(_worker(memory, rounds=rounds))
     placed = UnitResult(0, record=unit(1, outcome="failed_retryable", code="unreadable"))
     logic.on_batch([planned(), placed, TargetEnd(0, content_records=1, marks=0)])
     logic.on_notify()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from gossip.operators.attribute import BATCHES_PER_WORKER, WANTED_PER_HISTORY, batches
+from gossip.operators.history import BATCHES_PER_WORKER, WANTED_PER_HISTORY, batches
 from gossip.schemas.units import HistoryUnit
 
 

@@ -1,4 +1,4 @@
-"""Shards that follow targets: when they look, when they plan, when they wait."""
+"""When a polling planner polls, plans and waits."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
-from gossip.operators import follow
-from gossip.operators.follow import RETRY_SECONDS, RETRY_SECONDS_MAX, FollowPartition
-from gossip.operators.rounds import Rounds
+from gossip.operators import planners
+from gossip.operators.planners import RETRY, PollingPlanner
+from gossip.operators.rounds import Polled, Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.summary import Loss
@@ -24,23 +24,26 @@ if TYPE_CHECKING:
 class _Fake:
     """A worker whose targets have the fingerprints that the test gives them."""
 
-    units = None
-
     def __init__(self, *intervals: str) -> None:
         targets = [Target("files", f"/t{n}", f"t{n}", (("interval", each),), n) for n, each in enumerate(intervals)]
         self.config = ScanConfig(tuple(targets), bytes(32))
         self.prints: dict[int, bytes | Exception] = dict.fromkeys(range(len(targets)), b"1")
-        self.poller: list[int] = []
+        self.polls: list[int] = []
         self.now = 0.0
         self.rounds = Rounds(len(targets))
         self.slow: list[tuple[Future[bytes], Callable[[], bytes]]] | None = None
-        self.shard = FollowPartition(
-            cast("Worker", self), self.rounds, targets, self._submit, lambda: self.now, jitter=lambda: 1.0
+        self.planner = PollingPlanner(
+            cast("Worker", self),
+            Polled(self.rounds, self.poll),
+            range(len(targets)),
+            self._submit,
+            lambda: self.now,
+            jitter=lambda: 1.0,
         )
 
     def poll(self, target: Target) -> bytes:
         """What the test says."""
-        self.poller.append(target.index)
+        self.polls.append(target.index)
         found = self.prints[target.index]
         if isinstance(found, Exception):
             raise found
@@ -58,12 +61,12 @@ class _Fake:
         return future
 
     def batches(self, count: int = 4) -> list[Any]:
-        """What the shard gives when it is asked a few times."""
-        return [item for _ in range(count) for item in self.shard.batch()]
+        """What the planner gives when it is asked a few times."""
+        return [item for _ in range(count) for item in self.planner.batch()]
 
     def wait(self) -> float:
-        """Seconds until the shard wants to be asked again."""
-        return self.shard.pause()
+        """Seconds until the planner wants to be asked again."""
+        return self.planner.pause()
 
 
 @pytest.fixture(autouse=True)
@@ -74,7 +77,7 @@ def plans(monkeypatch: pytest.MonkeyPatch) -> None:
         yield ScanUnit(target, "files", ())
         yield PlanReport(target, 1, 0, 0)
 
-    monkeypatch.setattr(follow, "planned", planned)
+    monkeypatch.setattr(planners, "planned", planned)
 
 
 def test_a_target_is_planned_when_it_has_changed() -> None:
@@ -86,14 +89,14 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
     assert fake.batches() == []  # its round goes on, however long ago it was due
     fake.rounds.end(0)
     assert fake.batches() == []
-    assert fake.poller == [0]
+    assert fake.polls == [0]
     assert 0.9 < fake.wait() <= 1.0  # though it is due in ten: a stop has to be noticed
     fake.now = 109.5
     assert fake.batches() == []
     assert 0.4 < fake.wait() <= 0.5
     fake.now = 110.0
     assert fake.batches() == []
-    assert fake.poller == [0, 0]
+    assert fake.polls == [0, 0]
     fake.prints[0] = b"2"
     fake.now = 120.0
     assert len(fake.batches()) == 2
@@ -101,7 +104,7 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
 
 
 def test_a_slow_look_keeps_nobody_waiting() -> None:
-    """Other targets of the shard are planned while one is looked at; the shard is asked again soon."""
+    """Other targets of the planner are planned while one is looked at; the planner is asked again soon."""
     fake = _Fake("10", "10")
     fake.slow = []
     assert fake.batches() == []
@@ -119,7 +122,7 @@ def test_plans_take_assignments(monkeypatch: pytest.MonkeyPatch) -> None:
         for _ in range(1000 if target == 0 else 1):
             yield ScanUnit(target, "files", ())
 
-    monkeypatch.setattr(follow, "planned", planned)
+    monkeypatch.setattr(planners, "planned", planned)
     fake = _Fake("10", "10")
     assert {item.target for item in fake.batches(4)} == {0, 1}
     assert fake.wait() == 0.0
@@ -137,12 +140,12 @@ def test_a_target_that_cannot_be_looked_at() -> None:
         while not fake.batches(3):
             fake.now += 1.0
         waits.append(fake.now - began)
-    assert waits[:3] == [RETRY_SECONDS, 2 * RETRY_SECONDS, 4 * RETRY_SECONDS]
-    assert waits[-1] == RETRY_SECONDS_MAX
+    assert waits[:3] == [RETRY.base, 2 * RETRY.base, 4 * RETRY.base]
+    assert waits[-1] == RETRY.cap
     fake.prints[0] = b"1"
     fake.rounds.end(0, lost=True)
     assert fake.batches() == []
-    fake.now += RETRY_SECONDS_MAX
+    fake.now += RETRY.cap
     assert len(fake.batches()) == 2
     fake.rounds.end(0)
     assert fake.batches() == []
@@ -157,14 +160,14 @@ def test_what_was_not_read_is_planned_again() -> None:
     assert len(fake.batches()) == 2
     fake.rounds.end(0, lost=True)
     fake.batches()
-    fake.now += RETRY_SECONDS + 1
+    fake.now += RETRY.base + 1
     assert len(fake.batches()) == 2
 
 
 def test_a_stop_ends_the_shard_at_once() -> None:
     """Also in the middle of a plan."""
     fake = _Fake("1")
-    fake.shard.batch()
+    fake.planner.batch()
     fake.rounds.stop()
     with pytest.raises(StopIteration):
-        fake.shard.batch()
+        fake.planner.batch()

@@ -1,0 +1,215 @@
+"""Attribution: finding the commit and path that introduced each match in a history, and making findings of them.
+
+A `Collector` gathers a target's commits and matches, `walk_batch` searches the commits for the blobs that matched, and
+`resolved` joins both. Nothing here needs a dataflow; `attribute.py` wraps it in Bytewax steps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from gossip.engine.incremental.order import ending
+from gossip.engine.incremental.records import missing_in, placed_record
+from gossip.operators.worker import Tools, Worker
+from gossip.schemas.errors import GossipError
+from gossip.schemas.finding import Finding
+from gossip.schemas.ledger import UnitRecord
+from gossip.schemas.observer import ATTRIBUTE
+from gossip.schemas.results import Mark, Result, UnitResult
+from gossip.schemas.summary import Loss
+from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, RedactedMatch, WalkBatch, WalkResult, WalkUnit
+
+MATCHES_PER_RESULT = 256
+WANTED_PER_HISTORY = 64
+"""Most wanted blobs that are sent for each history unit. With more, several units share one copy of the set."""
+BATCHES_PER_WORKER = 3
+"""Fewest walk batches for each worker, if there are enough units, so that all workers end at about the same time."""
+
+Incoming = HistoryUnit | PlanReport | UnitResult
+
+
+class UnitMatches(NamedTuple):
+    """The matches of one unit and its ledger record, while they wait for attribution."""
+
+    matches: list[RedactedMatch]
+    record: UnitRecord | None
+
+
+@dataclass(frozen=True, slots=True)
+class Gathered:
+    """All matches of a target."""
+
+    plan: PlanReport
+    units: tuple[UnitMatches, ...]
+    complete: bool
+    """Whether all of the target's content was scanned."""
+    batches: int
+    """The number of walk results that will follow."""
+
+    @property
+    def target(self) -> int:
+        """The target's index."""
+        return self.plan.target
+
+
+class Collector:
+    """Holds the history units and the matches of one target until its last unit has been scanned."""
+
+    def __init__(self) -> None:
+        self.plan: PlanReport | None = None
+        self.units = 0
+        self._histories: list[HistoryUnit] = []
+        self._matches: list[UnitMatches] = []
+        self._lost = False
+
+    def add(self, item: Incoming) -> None:
+        """Take one item of the target. Items may come in any order."""
+        if isinstance(item, HistoryUnit):
+            self._histories.append(item)
+        elif isinstance(item, PlanReport):
+            self.plan = item
+            self._lost = self._lost or missing_in(item.losses) is None
+        else:
+            self.units += item.totals.units
+            failed = item.record is None or item.record.outcome == "failed_retryable"
+            self._lost = self._lost or (bool(item.losses) and failed)
+            if item.redacted_matches:
+                self._matches.append(UnitMatches(item.redacted_matches, item.record))
+
+    @property
+    def full(self) -> bool:
+        """Whether the plan's report and everything that it counts have arrived."""
+        return self.plan is not None and self.units >= self.plan.units and len(self._histories) >= self.plan.histories
+
+    def gathered(self, workers: int = 1) -> tuple[Gathered, list[WalkBatch]]:
+        """The matches of a full collector, and the walks that find their commits."""
+        assert self.plan is not None, "every plan ends with a report"
+        wanted = frozenset(bytes.fromhex(match.object_id) for unit in self._matches for match in unit.matches)
+        walks = batches(self._histories, wanted, workers)
+        return Gathered(self.plan, tuple(self._matches), not self._lost, len(walks)), walks
+
+
+def batches(histories: list[HistoryUnit], wanted: frozenset[bytes], workers: int) -> list[WalkBatch]:
+    """The history units in order, in batches: large ones if many blobs are wanted, but enough for all workers."""
+    size = max(min(-(-len(wanted) // WANTED_PER_HISTORY), len(histories) // (BATCHES_PER_WORKER * workers)), 1)
+    return [WalkBatch(tuple(histories[at : at + size]), wanted) for at in range(0, len(histories), size)]
+
+
+def walk_ahead(worker: Worker, history: HistoryUnit) -> HistoryUnit:
+    """The history unit with the blobs that its commits introduce, which can be found before content is scanned."""
+    with worker.observer.phase(ATTRIBUTE):
+        try:
+            return worker.tools.history(history.target).ahead(history)
+        except (GossipError, OSError):
+            return history  # `walk_batch` meets the same error and reports it
+
+
+def walk_batch(tools: Tools, batch: WalkBatch) -> WalkResult:
+    """The places of the wanted blobs in some history units of one target. A unit that cannot be read is a loss."""
+    with tools.observer.phase(ATTRIBUTE):
+        wanted = tools.path_wanted if tools.detector.path_rules else None
+        results = [_walked(tools, WalkUnit(history, batch.wanted), wanted) for history in batch.histories]
+    if len(results) == 1:
+        return results[0]
+    return WalkResult(
+        results[0].target,
+        tuple(place for result in results for place in result.places),
+        tuple(loss for result in results for loss in result.losses),
+        tuple(place for result in results for place in result.path_only),
+    )
+
+
+def _walked(tools: Tools, unit: WalkUnit, path_wanted: Callable[[bytes], bool] | None) -> WalkResult:
+    target = unit.history.target
+    try:
+        return tools.history(target).walk(unit, path_wanted)
+    except (GossipError, OSError) as err:
+        return WalkResult(target, (), (Loss("unreadable", f"{tools.name(target)}: history", str(err)),))
+
+
+def resolved(worker: Worker, gathered: Gathered, walks: list[WalkResult]) -> Iterator[Result | Mark]:
+    """The findings of a history. An incremental scan also gets the ledger's records and marks."""
+    if worker.memory is None:
+        return worker.observer.iterated(ATTRIBUTE, resolve)(worker.tools, gathered, walks)
+    with worker.observer.phase(ATTRIBUTE):
+        return iter(resolve_units(worker.tools, gathered, walks))
+
+
+def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterator[UnitResult]:
+    """The findings of a history, oldest first, in parts that can be written before the later ones are made."""
+    before = tools.detector.suppressed.copy()
+    places = _places(tools, gathered, walks)
+    matches = [match for unit in gathered.units for match in unit.matches if match.object_id in places]
+    matches.sort(key=lambda match: places[match.object_id][0].order)
+    for at in range(0, len(matches), MATCHES_PER_RESULT):
+        found = [_placed(tools, gathered.target, match, places) for match in matches[at : at + MATCHES_PER_RESULT]]
+        yield UnitResult(gathered.target, [finding for finding in found if finding is not None])
+    result = _of_walks(tools, gathered.target, walks)
+    result.totals.suppressed = tools.detector.suppressed - before
+    yield result
+
+
+def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> list[Result | Mark]:
+    """Results to commit: one for each unit, one for the history, and a mark if the whole target was covered."""
+    before = tools.detector.suppressed.copy()
+    places = _places(tools, gathered, walks)
+    results: list[Result | Mark] = []
+    for unit in gathered.units:
+        found = [_placed(tools, gathered.target, match, places) for match in unit.matches]
+        result = UnitResult(gathered.target, [finding for finding in found if finding is not None])
+        if unit.record is not None:
+            result.findings = unit.record.findings + result.findings
+            all_placed = all(finding is not None and not finding.unreachable for finding in found)
+            result.record = placed_record(unit.record, result, gathered.plan.reach, all_placed=all_placed)
+        results.append(result)
+    plan = gathered.plan
+    history = _of_walks(tools, gathered.target, walks)
+    history.totals.suppressed = tools.detector.suppressed - before
+    results.append(history)
+    missing = missing_in([*plan.losses, *history.losses])
+    if plan.histories:
+        history.record = tools.records(plan.target).walk(plan, history, missing)
+    if gathered.complete and missing is not None and (plan.reached or missing):
+        return results + ending(plan, tools.records(plan.target).covered(plan, missing))
+    return results + ending(plan)
+
+
+def _places(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> dict[str, list[BlobPlace]]:
+    """The places of each blob with a match, earliest first. A blob that no ref leads to gets its unreachable places."""
+    places: dict[str, list[BlobPlace]] = {}
+    for walk in walks:
+        for place in walk.places:
+            places.setdefault(place.blob.hex(), []).append(place)
+    for found in places.values():
+        found.sort(key=lambda place: place.order)
+    objects = [match.object_id for unit in gathered.units for match in unit.matches]
+    rest = frozenset(bytes.fromhex(name) for name in objects if name not in places)
+    if rest and not tools.config.reachable_only:
+        for place in tools.history(gathered.target).places_beyond(rest):
+            places.setdefault(place.blob.hex(), []).append(place)
+    tools.detector.suppressed["unreachable"] += sum(name not in places for name in objects)
+    return places
+
+
+def _placed(tools: Tools, target: int, match: RedactedMatch, places: dict[str, list[BlobPlace]]) -> Finding | None:
+    """The finding at the first place of the match's blob that no rule or allowlist rejects."""
+    for place in places.get(match.object_id, ()):
+        finding = tools.maker.finding(match, place.place, tools.name(target), tools.item(target))
+        if finding is not None:
+            return finding
+    return None
+
+
+def _of_walks(tools: Tools, target: int, walks: list[WalkResult]) -> UnitResult:
+    """The findings of rules that match paths alone, and the losses of the walks."""
+    first: dict[tuple[bytes, bytes], BlobPlace] = {}
+    for place in sorted((p for walk in walks for p in walk.path_only), key=lambda place: place.order):
+        first.setdefault((place.blob, place.place.path), place)
+    result = UnitResult(target)
+    for place in first.values():
+        result.findings += tools.path_findings(target, place.place.path, place.blob.hex(), place.place)
+    # Every walk whose commits touch a missing object reports it.
+    result.losses = sorted({(x.kind, x.where): x for w in walks for x in w.losses}.values(), key=lambda x: x.where)
+    return result

@@ -1,0 +1,101 @@
+"""Planning the units of a target and scanning one unit. The dataflow and a scan in one process both do it here."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, cast
+
+from gossip.operators.content import scan_unit
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import GossipError
+from gossip.schemas.observer import CONTENT
+from gossip.schemas.protocols import IncrementalSource
+from gossip.schemas.results import UnitResult
+from gossip.schemas.summary import Loss
+from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
+
+if TYPE_CHECKING:
+    from gossip.schemas.memory import LedgerState
+
+    LedgerAnswer = LedgerState | GossipError | OSError
+
+Planned = ScanUnit | HistoryUnit | PlanReport
+
+
+class Once:
+    """The schedule of a bounded scan: each target is planned once.
+
+    It keeps the work that was done to estimate the size of the scan, so that planners do not repeat it.
+    """
+
+    def __init__(self) -> None:
+        self.answers: dict[int, LedgerAnswer] = {}
+        """By target: the result of a ledger query made before the run began."""
+        self.begun: dict[int, Iterator[Planned]] = {}
+        """By target: a plan that was begun before the run."""
+
+    def plan(self, worker: Worker, target: int) -> Iterator[Planned]:
+        """The plan of a target, which continues any earlier work on it."""
+        return self.begun.pop(target, None) or planned(worker, target, self.answers.pop(target, None))
+
+
+def has_history(target: Target) -> bool:
+    """Whether matches in the target need a walk over its commits before they become findings."""
+    return target.option("mode") == "history"
+
+
+def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> Iterator[Planned]:
+    """The units of a target, then its PlanReport. If the source or the ledger fails, the report holds a loss."""
+    units = histories = size = 0
+    try:
+        for item in _plan(worker, target, answer):
+            if isinstance(item, ScanUnit):
+                units, size = units + 1, size + item.bytes
+            elif isinstance(item, HistoryUnit):
+                histories += 1
+            yield item
+    except (GossipError, OSError) as err:
+        yield PlanReport(target, units, histories, size, (unreadable(worker.tools.name(target), err),))
+
+
+def _plan(worker: Worker, target: int, answer: LedgerAnswer | None) -> Iterator[Planned]:
+    source = worker.tools.source(target)
+    if worker.memory is None:
+        return source.plan()
+    from gossip.engine.incremental.plan import incremental_plan
+
+    if isinstance(answer, Exception):
+        raise answer
+    state = ledger_state(worker, target) if answer is None else answer
+    return incremental_plan(cast("IncrementalSource", source), worker.tools.records(target), state)
+
+
+def ledger_state(worker: Worker, target: int) -> LedgerState:
+    """The ledger's record of a target of an incremental scan. Raises errors of the storage."""
+    from gossip.engine.incremental.records import shard_of
+
+    assert worker.memory is not None
+    item = worker.tools.item(target).hex()
+    return worker.memory.known(item, shard_of(item, worker.memory.shards))
+
+
+def unreadable(name: str, err: Exception) -> Loss:
+    """The loss of a whole target. Its reason does not repeat the target's name."""
+    reason = (err.strerror or str(err)) if isinstance(err, OSError) else str(err)
+    return Loss("unreadable", name, reason.removeprefix(f"{name}: "))
+
+
+def scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
+    """The result of a unit. In an incremental scan it has a ledger record, and may come from an interrupted run."""
+    memory, started = worker.memory, worker.clock()
+    with worker.observer.phase(CONTENT):
+        if memory is None:
+            return scan_unit(worker.tools, unit)
+        cached = unit.again is None and not worker.config.show_secrets
+        result = memory.pending.find(unit.id, unit.target) if cached else None
+        if result is None:
+            result = scan_unit(worker.tools, unit)
+            if result.redacted_matches and unit.again is None:
+                memory.pending.keep(unit.id, result)
+        result.record = worker.tools.records(unit.target).unit(unit, result, started)
+        return result
