@@ -25,12 +25,12 @@ class Detection:
 
     # The three options that select rules affect the policy through the hash of the selected rules.
     rules: str | None = option(
-        None, "--rules --config", "Rules, also other tools'; default: built in.", metavar="FILE", in_policy=False
+        None, "--rules --config", "Rule file, also of other tools; default: built in.", metavar="FILE", in_policy=False
     )
     enabled_rules: tuple[str, ...] = option(
         (),
         "--enable-rule",
-        "Only: ID, tag:NAME or file:NAME.",
+        "Use only these rules: ID, tag:NAME or file:NAME.",
         metavar="RULE",
         also="baseline explain hook",
         in_policy=False,
@@ -38,7 +38,7 @@ class Detection:
     disabled_rules: tuple[str, ...] = option(
         (),
         "--disable-rule",
-        "Without: ID, tag:NAME, file:NAME.",
+        "Leave out these rules: ID, tag:NAME or file:NAME.",
         metavar="RULE",
         also="baseline explain hook",
         in_policy=False,
@@ -77,7 +77,7 @@ class Detection:
     min_confidence: int = option(
         0,
         "--min-confidence",
-        "Leave out findings below, 0 to 10.",
+        "Leave out findings below this confidence, 0 to 10.",
         bounds=(0, 10),
         also="baseline hook library stream watch",
         in_policy=False,
@@ -85,7 +85,7 @@ class Detection:
     show_secrets: bool = option(
         False,
         "--show-secrets",
-        "Put the secrets into the output. Nothing else ever does.",
+        "Put the secrets into the output. No other option does.",
         also="library",
         in_policy=False,
     )
@@ -101,7 +101,7 @@ class Detection:
         in_policy=False,
     )
     whole_blobs: bool = option(
-        False, "--whole-blobs", "Scan every blob as if there were no other.", hidden=True, also="", in_policy=False
+        False, "--whole-blobs", "Scan every blob in full, not as a delta.", hidden=True, also="", in_policy=False
     )
 
     def detection(self, **changed: Any) -> dict[str, Any]:
