@@ -1,1 +1,1 @@
-"""From stored bytes to text worth scanning."""
+"""Decoding of stored bytes into text to scan: archives, structured documents and encodings."""

@@ -1,9 +1,7 @@
-"""From one stored document to everything in it that can be scanned as text.
+"""Extraction of everything in one stored document that can be scanned as text.
 
-Archives are opened, UTF-16 and UTF-32 are read as text, structured documents give what they hold beside their bytes,
-and what is binary is left out. What could not be read is said, and the rest goes on.
-
-Content policy: what is worth scanning.
+Archives are opened, UTF-16 and UTF-32 are converted, structured documents yield their extracted text as well as their
+raw bytes, and binary content is left out. Whatever cannot be read is reported, and reading continues.
 """
 
 from __future__ import annotations
@@ -29,36 +27,36 @@ def is_binary(data: bytes) -> bool:
 
 Span = tuple[int, int]
 _SEARCHED_BYTES_MAX = 1 << 20
-"""Of a part's bytes, for the place of one match."""
+"""Most bytes of a part's stored span that are searched to locate one match."""
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """What is opened."""
+    """The kinds of content that are scanned besides plain text."""
 
     archives: bool = True
-    """Archives and structured documents too."""
+    """Open archives and structured documents."""
     binary: bool = False
-    """Content of no known format too."""
+    """Scan binary content of no known format."""
 
 
 class Text(NamedTuple):
-    """Bytes to scan. `chunks` are read once, before the next text is asked for."""
+    """Bytes to scan. `chunks` can be read once, and must be read before the next text is requested."""
 
     chunks: Iterable[bytes]
     container: tuple[str, ...] = ()
     steps: tuple[str, ...] = ()
-    """How it was read: `utf-16le`, or the kind of a structured document."""
+    """The decode path so far: an encoding such as `utf-16le`, or the kind of a structured document."""
     origin: Callable[[int, int], Span] | None = None
-    """Half-open span of the text -> of the stored bytes; None where they are the same. Asked after `chunks`."""
+    """Maps a half-open span of the text to the stored bytes; None if they are equal. Call it after reading `chunks`."""
     spot: Callable[[int, int], Spot] | None = None
-    """Half-open span of the stored bytes -> its place there; None where that in the text will do."""
+    """Maps a half-open span of the stored bytes to its line and column; None if those in the text are to be used."""
     alone: bool = True
-    """Whether nothing else was read from the same bytes that may say the same."""
+    """False if other texts come from the same bytes, and so may yield the same matches."""
 
 
 class Gap(NamedTuple):
-    """Something that was not scanned as it should have been."""
+    """Content that should have been scanned and was not."""
 
     reason: str
     container: tuple[str, ...]
@@ -66,7 +64,7 @@ class Gap(NamedTuple):
 
 
 class Left(NamedTuple):
-    """Something that policy leaves out."""
+    """Content that the policy leaves out."""
 
     reason: str
     container: tuple[str, ...] = ()
@@ -82,9 +80,9 @@ def contents(
     clock: Callable[[], float],
     seekable: Callable[[], BinaryIO] | None = None,
 ) -> Iterator[Content]:
-    """Everything in one document. `name` may be empty where nobody knows it; `seekable` opens the same content anew.
+    """Yield the contents of one document. `name` is empty if unknown; `seekable` reopens the content as a file.
 
-    Each item must be used up before the next one is asked for.
+    Each item must be consumed before the next one is requested.
     """
     head, whole = _peek(chunks)
     kind = archive_kind(name, head) if policy.archives else None
@@ -104,8 +102,8 @@ def contents(
 
 
 def is_plain(name: str, data: bytes, policy: Policy) -> bool:
-    """Whether all of `contents` is one text, and it is `data` as it is. Also no where more than a glance would tell."""
-    if is_binary(data):  # or wide text, without which neither is there
+    """Whether `contents` would yield only `data`, unchanged. Also False if a quick check cannot tell."""
+    if is_binary(data):  # also true of UTF-16 and UTF-32, which have NUL bytes
         return False
     if not policy.archives:
         return True
@@ -113,7 +111,7 @@ def is_plain(name: str, data: bytes, policy: Policy) -> bool:
 
 
 def _peek(chunks: Iterable[bytes]) -> tuple[bytes, Iterator[bytes]]:
-    """The first bytes, enough to tell what they are, and all of it."""
+    """Return enough leading bytes to recognise the format, and an iterator over the whole content."""
     rest = iter(chunks)
     head = next(rest, b"")
     while len(head) < BINARY_SNIFF_BYTES:
@@ -144,7 +142,7 @@ def _leaf(
 def _document(
     kind: str, name: str, head: bytes, whole: Iterator[bytes], container: tuple[str, ...], policy: Policy
 ) -> Iterator[Content]:
-    """A structured document: its bytes, if they are text, and what it holds."""
+    """Yield the raw bytes of a structured document, if they are text, and the text extracted from it."""
     held = BytesIO()
     for chunk in whole:
         held.write(chunk)
@@ -161,7 +159,7 @@ def _document(
     spot = Segment(data, 0, 0, 0, last=True).spot if readable else None
     for part in extracted.parts:
         if readable and part.text == data[part.start : part.end]:
-            continue  # word for word what was scanned
+            continue  # already scanned in the raw bytes
         origin = _found(part, data) if readable else _fixed(part)
         yield Text((part.text,), container, (extracted.kind,), origin, spot, alone=False)
     if extracted.problem:
@@ -175,7 +173,7 @@ def _fixed(part: Part) -> Callable[[int, int], Span]:
 
 
 def _found(part: Part, data: bytes) -> Callable[[int, int], Span]:
-    """Where the same bytes stand in the document, if they do."""
+    """Return an origin that finds a span's bytes verbatim in the document, or falls back to the whole part."""
 
     def origin(start: int, end: int) -> Span:
         at = data.find(part.text[start:end], part.start, min(part.end, part.start + _SEARCHED_BYTES_MAX))

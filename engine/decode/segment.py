@@ -1,4 +1,4 @@
-"""Content cut into overlapping segments, whatever chunks it arrived in, with line numbers kept along the way."""
+"""Splitting of a stream of chunks into overlapping segments, with tracking of lines and columns."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ if TYPE_CHECKING:
 
 _STEP = 1 << 12
 _CONTINUING = bytes(range(0x80, 0xC0))
-"""What a character of UTF-8 has after its first byte."""
+"""The continuation bytes of UTF-8."""
 _MARK = b"\xef\xbb\xbf"
-"""Of a text in UTF-8, where it begins. Editors do not show it."""
+"""The UTF-8 byte order mark. Editors do not show it, so it does not count as a character."""
 
 
 class Spot(NamedTuple):
-    """Where in its document a match lies. Lines and columns are 1-based; `column` and `end_column` count bytes."""
+    """The position of a match in its document. Lines and columns are 1-based; `column` and `end_column` count bytes."""
 
     line: int
     column: int
@@ -28,9 +28,7 @@ class Spot(NamedTuple):
 
 @dataclass(slots=True)
 class Segment:
-    """A part of a document. Places are asked in any order; what is before them is counted once, up to the furthest one
-    asked.
-    """
+    """A part of a document. Positions can be requested in any order; the bytes before them are counted only once."""
 
     data: bytes
     base: int
@@ -41,12 +39,12 @@ class Segment:
     """Offset in the document at which the line that holds `base` begins."""
     last: bool
     continuing_before: int = 0
-    """Bytes of that line before `base` that only continue a character."""
+    """The number of UTF-8 continuation bytes in that line before `base`."""
     _breaks: list[int] = field(default_factory=list)
     _continuing: list[int] = field(default_factory=list)
 
     def spot(self, start: int, end: int) -> Spot:
-        """The place of a half-open span of the segment."""
+        """Return the lines and columns of a half-open span of the segment."""
         line, column, character = self._place(start)
         text = self.data[start:end]
         if text.isascii() and b"\n" not in text and start + len(text) == end:
@@ -62,7 +60,7 @@ class Segment:
         return lines + 1, column, column - continuing
 
     def _line_of(self, offset: int) -> tuple[int, int]:
-        """Where in the document an offset's line begins, and how many bytes from there only continue a character."""
+        """Return the document offset of the line that holds `offset`, and its continuation bytes up to `offset`."""
         begin = self.data.rfind(b"\n", 0, offset) + 1
         if offset - begin <= _STEP:
             continuing = self._count_continuing(begin, offset)
@@ -82,14 +80,14 @@ class Segment:
         return marked + len(text) - len(text.translate(None, _CONTINUING))
 
     def beyond(self, keep: int) -> tuple[int, int, int, int]:
-        """`base`, `lines_before`, `line_start` and `continuing_before` of the next segment; both have `keep` bytes."""
+        """Return `base`, `lines_before`, `line_start` and `continuing_before` after all but the last `keep` bytes."""
         cut = len(self.data) - keep
         return self.base + cut, self.lines_before + self._count_breaks(0, cut), *self._line_of(cut)
 
 
 def _upto(offset: int, known: list[int], count: Callable[[int, int], int]) -> int:
-    """How many there are before an offset. `known` has the sums at fixed steps: many findings in one large document, or
-    in one long line, stay linear.
+    """Return `count(0, offset)`. `known` caches the totals at fixed steps, so that the cost stays linear for many
+    findings in one large document or one long line.
     """
     while len(known) <= offset // _STEP:
         at = len(known) * _STEP
@@ -99,9 +97,9 @@ def _upto(offset: int, known: list[int], count: Callable[[int, int], int]) -> in
 
 
 def segments(chunks: Iterable[bytes], size: int, overlap: int) -> Iterator[Segment]:
-    """Segments of at least `size` bytes (but the last), each less than a chunk longer, that share `overlap` bytes.
+    """Yield segments that overlap by `overlap` bytes. All but the last have `size` bytes plus less than one chunk.
 
-    A document that comes as one chunk is handed on as it is, whatever its size: it is in memory already.
+    A document that arrives as one chunk becomes one segment, whatever its size: it is in memory already.
     """
     base = lines = line_start = continuing = 0
     parts: list[bytes] = []

@@ -1,4 +1,4 @@
-"""Bytes that rules are matched in: a segment of the document, or what was decoded from one."""
+"""The bytes that rules are matched against: a segment of a document, or text decoded from one."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ if TYPE_CHECKING:
 
 
 class Buffer(NamedTuple):
-    """`parent` and `origin` lead back to the segment; a segment's own buffer has neither."""
+    """Bytes to match. `parent` and `origin` lead back to the segment, whose own buffer has neither."""
 
     data: bytes
     parent: Buffer | None = None
     origin: Origin | None = None
     span: tuple[int, int] = (0, 0)
-    """Where in `parent` it stood, half-open."""
+    """The half-open span in `parent` that was decoded."""
     steps: tuple[str, ...] = ()
     """Decode path from the segment to here."""
     escaped: bool = False
-    """Every step only replaced a few bytes of readable text."""
+    """Whether every decoding step only unescaped a few bytes of readable text."""
 
     @property
     def depth(self) -> int:
-        """Encodings around these bytes."""
+        """The number of decoding steps between the segment and this buffer."""
         return len(self.steps)
 
     def outer(self, start: int, end: int, top: Buffer | None = None) -> tuple[int, int]:
-        """A span of these bytes as a span of the segment, or of `top`, the buffer or one that it was decoded from."""
+        """Map a span of this buffer to the segment or, if given, to `top`, which is this buffer or an ancestor."""
         buffer: Buffer = self
         while buffer is not top and buffer.parent is not None and buffer.origin is not None:
             start, end = buffer.origin(start, end)
@@ -35,7 +35,7 @@ class Buffer(NamedTuple):
         return start, end
 
     def child(self, decoded: Decoded) -> Buffer:
-        """What was decoded from these bytes."""
+        """Return the buffer for a span decoded from this one."""
         escaped = decoded.escaped and (self.escaped or not self.steps)
         span = decoded.start, decoded.end
         return Buffer(decoded.data, self, decoded.origin, span, (*self.steps, decoded.name), escaped)

@@ -1,4 +1,4 @@
-"""A rule's own proof: its examples must be found by the whole engine, its counterexamples must not."""
+"""Self-tests of rules: the whole engine must find a rule's examples and must not report its counterexamples."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 
 def without_broken(rule_set: RuleSet) -> tuple[RuleSet, list[str]]:
-    """The rules that can be compiled, and why each of the others cannot, in rule order.
+    """Return the rules that compile, and a message for each of the others, in rule order.
 
-    A rule that needs one of those as a component goes with it.
+    A rule is also dropped if one of its required components is.
     """
     causes = {rule.id: rule_problem(rule, rule_set.source) for rule in rule_set.rules}
     problems = [cause for cause in causes.values() if cause is not None]
@@ -36,20 +36,20 @@ def without_broken(rule_set: RuleSet) -> tuple[RuleSet, list[str]]:
 
 
 def provider_of(rule: Rule) -> str:
-    """Whose secrets a rule finds: the first part of its id, the one before a dot or a hyphen."""
+    """Return the provider of a rule: the part of its id before the first dot or hyphen."""
     return rule.id.replace(".", "-").split("-", 1)[0]
 
 
 def check_examples(rule_set: RuleSet, program: Program, *, rivals: bool = False) -> list[str]:
-    """One line for each example that is missed or malformed and each counterexample that is reported, in rule order.
+    """Return a message for each missed or malformed example and each reported counterexample, in rule order.
 
-    `rivals`: and for each example whose secret a rule of another provider finds with higher confidence.
+    With `rivals`, also report examples whose secret a rule of another provider finds with higher confidence.
     """
     detector = Detector(rule_set, program)
     problems: list[str] = []
     for number, rule in enumerate(rule_set.rules):
         if rule.regex is None or rule.skip_report:
-            continue  # what is not reported cannot be asked for
+            continue  # these rules report no match that could be checked
         for kind, texts, wanted in (("example", rule.examples, True), ("counterexample", rule.counterexamples, False)):
             for index, template in enumerate(texts):
                 where = f"{rule_set.source}: rule {rule.id!r}: {kind} {index + 1}"
@@ -70,7 +70,7 @@ def check_examples(rule_set: RuleSet, program: Program, *, rivals: bool = False)
 
 
 def check_problems(rule_set: RuleSet, *, strict: bool = False) -> list[str]:
-    """One line for each example of a check that it does not take as it says. `strict`: as for built-in ones."""
+    """Return the problems in the rules' live checks and their examples. `strict` is the standard for built-in rules."""
     from gossip.engine.live.answers import example_problems
     from gossip.engine.live.form import check_of
     from gossip.engine.rules.companions import companion_problems
@@ -85,7 +85,7 @@ def check_problems(rule_set: RuleSet, *, strict: bool = False) -> list[str]:
 
 
 def _rivals(rule_set: RuleSet, number: int, matches: list[Match]) -> list[int]:
-    """The rules of other providers whose matches overlap the rule's own and are worth more."""
+    """Return the rules of other providers whose matches overlap this rule's and have a higher confidence."""
     provider = provider_of(rule_set.rules[number])
     own = [match for match in matches if match.rule == number]
     return [

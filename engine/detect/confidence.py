@@ -1,4 +1,4 @@
-"""How sure a finding is, 0 to 10."""
+"""The confidence of a finding, from 0 to 10."""
 
 from __future__ import annotations
 
@@ -10,28 +10,28 @@ if TYPE_CHECKING:
 
 CONFIDENCE_MAX = 10
 _LOCKED_MAX = 3
-"""A key under a passphrase is a low finding: its file alone opens nothing."""
+"""A key protected by a passphrase is a low finding, because the file alone grants no access."""
 _ENTROPY, _KEYWORD, _ASSIGNMENT, _VALID = 1, 2, 2, 5
 
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """What speaks for a match."""
+    """The evidence that a match is a real secret."""
 
     entropy: bool = False
-    """Measured, and passed."""
+    """The entropy was measured and is high enough."""
     keyword: bool = False
-    """Within 32 bytes."""
+    """A keyword of the rule is within 32 bytes."""
     assignment: bool = False
-    """Something is assigned in the window."""
+    """The window contains an assignment."""
     valid: bool = False
-    """Its checksum or structure is proven."""
+    """A validator confirmed the checksum or structure."""
     locked: bool = False
-    """It needs a passphrase that it does not hold."""
+    """The secret is unusable without a separate passphrase."""
 
 
 def confidence(rule: Rule, evidence: Evidence) -> int:
-    """The rule's own confidence, or the sum of the evidence where it states none; proof adds five."""
+    """Return the rule's stated confidence, or else the sum of the evidence. Successful validation adds five."""
     base = rule.confidence
     if base is None:
         base = _ENTROPY * evidence.entropy + _KEYWORD * evidence.keyword + _ASSIGNMENT * evidence.assignment
@@ -39,9 +39,9 @@ def confidence(rule: Rule, evidence: Evidence) -> int:
 
 
 def least_confidence(rule: Rule) -> int:
-    """Below it a match is dropped: what the rule says, else derived from its gates.
+    """Return the confidence below which a match is dropped: the rule's minimum, or else one derived from its gates.
 
-    A rule with keywords and entropy needs both to speak for a match; one that asks for an assignment needs that.
+    A rule with keywords and entropy needs both as evidence; a rule that requires an assignment needs that.
     """
     if rule.min_confidence is not None:
         return rule.min_confidence

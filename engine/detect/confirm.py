@@ -1,10 +1,9 @@
-"""Windows in, matches out: RE2 decides inside a window, then the gates do.
+"""Confirmation of prefilter hits: RE2 matches a rule inside each window, then the gates judge the matches.
 
-The lines in which rules with a scorer are confirmed.
-
-Names such as `key` are in every other line of a source file, and nearly never is there a secret behind them. So these
-rules are asked together, for few lines at a time, and lines that held nothing for them are remembered by their text:
-files have most of them in common with their other versions, and with each other.
+Rules with a scorer are confirmed line by line. Names such as `key` occur in every other line of a source file, and are
+almost never followed by a secret. So these rules are run together on blocks of a few lines, and quiet blocks (in which
+no candidate got past the scorer) are cached by their text: a file shares most lines with its other versions and with
+other files.
 """
 
 from __future__ import annotations
@@ -32,13 +31,13 @@ if TYPE_CHECKING:
     from gossip.engine.rules.patterns import Found
 
 Block = tuple[int, int, bool, set[int]]
-"""Some lines that hold hits, and all matches to which these belong: their half-open bytes, whether they are whole, and
-the probes that were hit. Whole lines do not end where the document does: what is found there depends on nothing else.
+"""A few lines that contain hits and all matches that those can belong to: (start, end, whole, probes that were hit). A
+whole block has complete lines and does not reach the end of the document, so its matches depend only on its text.
 """
 
 
 class Reach(NamedTuple):
-    """The most line breaks that a match of these rules has before the end of a hit, and after it; the most bytes."""
+    """The most line breaks that a match has before and after the end of a hit, and the most bytes on either side."""
 
     before: int
     after: int
@@ -46,7 +45,7 @@ class Reach(NamedTuple):
 
 
 def reach_of(plans: Sequence[RulePlan]) -> tuple[frozenset[int], Reach]:
-    """The rules, by index, that are asked line by line, and how far their matches reach."""
+    """Return the indexes of the rules that are confirmed line by line, and how far their matches can reach."""
     found = {rule: plan.breaks for rule, plan in enumerate(plans) if plan.breaks is not None and not plan.everywhere}
     before, after = (max((each[side] for each in found.values()), default=0) for side in (0, 1))
     return frozenset(found), Reach(before, after)
@@ -56,10 +55,11 @@ def reach_of(plans: Sequence[RulePlan]) -> tuple[frozenset[int], Reach]:
 def sifted(
     data: bytes, hits: array[int], lined: bytes, reach: Reach, quiet: dict[bytes, int]
 ) -> tuple[bytes, list[Block], int]:
-    """The hits of other rules, the blocks that are not known to be quiet, and the sum of what is known of the others.
+    """Group the hits of line-by-line rules into blocks, and drop the blocks that are known to be quiet.
 
-    `lined` is not 0 at the probes of rules that are asked line by line. Lines are quiet where `quiet` has a count of at
-    least 0 for their text. Raises ValueError.
+    Returns the hits of all other rules, the remaining blocks, and the scorer's rejections in the dropped ones. `lined`
+    is non-zero at the probes of line-by-line rules. A block is quiet if `quiet` maps its text to a count of 0 or more.
+    Raises ValueError if the hits are unsorted or out of range.
     """
     if any(one > other for one, other in pairwise(hits)) or (hits and hits[-1] >> HIT_BITS > len(data)):
         raise ValueError("hits are out of order, or outside of their document")
@@ -77,10 +77,10 @@ def sifted(
 
 
 def _blocks(data: bytes, hits: Sequence[int], reach: Reach) -> Iterator[Block]:
-    """The blocks of hits in order; disjoint, ascending.
+    """Yield the disjoint blocks of sorted hits, in ascending order.
 
-    Each match lies in the window of one of its hits, and windows that overlap are in one block: so confirming block by
-    block finds what one pass over the whole document would find.
+    Each match lies in the window of one of its hits, and overlapping windows share a block. So confirming block by
+    block finds the same matches as one pass over the whole document.
     """
     size, find, rfind = len(data), data.find, data.rfind
     low = high = line_end = -1
@@ -98,7 +98,7 @@ def _blocks(data: bytes, hits: Sequence[int], reach: Reach) -> Iterator[Block]:
             for _ in after:
                 stop = find(b"\n", stop + 1, ceiling) if stop >= 0 else stop
             complete = (start >= 0 or not floor) and stop >= 0
-            # Else the window of the next hit may reach further, although it is on the same line.
+            # If the lines were cut off, the next hit's window may reach further even though it is on the same line.
             line_end = own if complete else -1
             start, stop = start + 1 if start >= 0 else floor, stop + 1 if stop >= 0 else ceiling
             if start >= high:
@@ -111,10 +111,10 @@ def _blocks(data: bytes, hits: Sequence[int], reach: Reach) -> Iterator[Block]:
         yield low, high, whole, probes
 
 
-_UNKNOWN, _LOUD = -1, -2
+_UNKNOWN, _NOT_QUIET = -1, -2
 
 Windows = dict[int, list[tuple[int, int]]]
-"""By rule, disjoint and ascending."""
+"""The windows of each rule, disjoint and ascending."""
 
 
 class Confirmer:
@@ -127,31 +127,30 @@ class Confirmer:
         self._suppressed = suppressed
         self._patterns: dict[int, Pattern | LoosePattern] = {}
         self._everywhere = [i for i, plan in enumerate(program.plans) if plan.everywhere]
-        # Nobody asks for the matches of a rule that is not reported, unless they are a part of another's.
-        self._unasked = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
+        # The matches of an unreported rule are needed only if it is a component of another rule.
+        self._unneeded = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
         self._judge = judge
         self._outcomes = Outcomes(rule_set)
         self._probes = program.probes
         lined, self._reach = reach_of(program.plans)
         self._lined = bytes(probe.rule in lined for probe in takewhile(lambda one: one.rule >= 0, program.probes))
         self._quiet: dict[bytes, int] = {}
-        """By the text of lines: how many candidates the scorer rejects there, where nothing else is to be said of them;
-        _LOUD where there is."""
+        """Maps a block's text to the number of candidates the scorer rejects in it, or to _NOT_QUIET if it is not quiet."""
 
     @property
     def everywhere(self) -> bool:
-        """Whether a rule wants every document whole."""
+        """Whether some rule must be run on the whole of every document."""
         return bool(self._everywhere)
 
     def matches(self, buffer: Buffer, windows: Windows, top: Buffer) -> Iterator[Kept]:
-        """Matches in a whole buffer, rule by rule, then by place; their spans are those of `top`."""
-        for rule in self._asked(buffer, windows):
+        """Yield the matches in a whole buffer, by rule and then by position. Their spans refer to `top`."""
+        for rule in self._rules_to_run(buffer, windows):
             for window in windows[rule]:
                 for found in self.found(rule, buffer.data, window, len(buffer.data)):
                     yield from self._kept(rule, found, buffer, top, self._suppressed)
 
     def sift(self, data: bytes, hits: array[int]) -> tuple[array[int], list[Block]]:
-        """The hits of rules that are not asked line by line, and the blocks of the others but for the quiet ones."""
+        """Return the hits of rules not confirmed by line, and the other rules' blocks except known quiet ones."""
         others, blocks, rejected = sifted(data, hits, self._lined, self._reach, self._quiet)
         self._count_quiet(rejected)
         return array("Q", others), blocks
@@ -161,17 +160,17 @@ class Confirmer:
             self._suppressed["scorer"] += rejected
 
     def known_matches(self, root: Buffer, windows: Windows, blocks: Iterable[Block]) -> Iterator[Kept]:
-        """As `matches` in a document, with what equal bytes of earlier ones led to."""
-        for rule in self._asked(root, windows):
+        """Like `matches` for a whole document, but reuses the outcomes of identical bytes in earlier documents."""
+        for rule in self._rules_to_run(root, windows):
             for low, high in windows[rule]:
                 yield from self._known(rule, low, high, root)
         for low, high, whole, probes in blocks:
             text = root.data[low:high] if whole else b""
             rejected = self._quiet.get(text, _UNKNOWN)
-            if rejected >= 0:  # as earlier in this document
+            if rejected >= 0:  # seen earlier in this document
                 self._count_quiet(rejected)
                 continue
-            rules = sorted({self._probes[number].rule for number in probes} - self._unasked)
+            rules = sorted({self._probes[number].rule for number in probes} - self._unneeded)
             if text and rejected == _UNKNOWN:
                 yield from self._first_seen(text, rules, low, root)
             else:
@@ -179,13 +178,13 @@ class Confirmer:
                     yield from self._known(rule, low, high, root)
 
     def _first_seen(self, text: bytes, rules: Sequence[int], low: int, root: Buffer) -> Iterator[Kept]:
-        """Matches in lines that were not seen before; `low` is where their text begins."""
+        """Yield the matches in a block that was not seen before, and cache it. `low` is the offset of its text."""
         high = low + len(text)
-        seen = [self._look(rule, low, high, root) for rule in rules]
+        seen = [self._confirm_window(rule, low, high, root) for rule in rules]
         if len(self._quiet) >= QUIET_LINES_MAX:
             self._quiet.clear()
         if not all(outcome.quiet for outcome in seen):
-            self._quiet[text] = _LOUD
+            self._quiet[text] = _NOT_QUIET
             for rule, outcome in zip(rules, seen, strict=True):
                 self._outcomes.keep(self._outcomes.window_key(rule, root.data, low, high), outcome)
                 yield from outcome.found(low)
@@ -193,7 +192,7 @@ class Confirmer:
             self._quiet[text] = sum(outcome.suppressed.get("scorer", 0) for outcome in seen)
 
     def _known(self, rule: int, low: int, high: int, root: Buffer) -> Iterable[Kept]:
-        """Matches in one window of a document."""
+        """Return the matches in one window of a document, from the cache if possible."""
         outcomes = self._outcomes
         near = outcomes.glance_key(rule, root.data, low, high)
         outcome, key = outcomes.find(near), None
@@ -201,15 +200,15 @@ class Confirmer:
             key = outcomes.window_key(rule, root.data, low, high)
             outcome = outcomes.find(key)
         if outcome is None:
-            read_on = self._judge.read_on
-            outcome = self._look(rule, low, high, root)
-            outcomes.keep(near if near and outcome.quiet and read_on == self._judge.read_on else key, outcome)
+            full_reads = self._judge.full_reads
+            outcome = self._confirm_window(rule, low, high, root)
+            outcomes.keep(near if near and outcome.quiet and full_reads == self._judge.full_reads else key, outcome)
         elif outcome.suppressed:
             add_counts(self._suppressed, outcome.suppressed)
         return outcome.found(low)
 
-    def _look(self, rule: int, low: int, high: int, root: Buffer) -> Outcome:
-        """What one window leads to, its matches relative to `low`."""
+    def _confirm_window(self, rule: int, low: int, high: int, root: Buffer) -> Outcome:
+        """Confirm one window and return its outcome, with matches relative to `low`."""
         outcome = Outcome([], {})
         for found in self.found(rule, root.data, (low, high), len(root.data)):
             for one in self._kept(rule, found, root, root, outcome.suppressed):
@@ -220,11 +219,11 @@ class Confirmer:
     def decided_matches(
         self, root: Buffer, windows: Windows, segment: Segment, decided: dict[int, int]
     ) -> Iterator[Kept]:
-        """Matches in a segment, less those that are the business of its neighbours. `decided` says for each rule up to
-        where earlier segments settled the matter, and is moved on.
+        """Yield the matches in a segment, except those that belong to a neighbouring segment. `decided` holds, for each
+        rule, the offset up to which earlier segments are final, and is advanced.
         """
         size = len(root.data)
-        for rule in self._asked(root, windows):
+        for rule in self._rules_to_run(root, windows):
             floor = decided.get(rule, 0) - segment.base
             # Matches that start at or past this offset are the next segment's.
             plan = self._plans[rule]
@@ -236,16 +235,16 @@ class Confirmer:
             decided[rule] = max(decided.get(rule, 0), segment.base + floor)
         if not segment.last:
             for rule, plan in enumerate(self._plans):
-                settled = segment.base + size - plan.width - plan.ahead - LINE_CONTEXT_BYTES
-                decided[rule] = max(decided.get(rule, 0), settled)
+                final = segment.base + size - plan.width - plan.ahead - LINE_CONTEXT_BYTES
+                decided[rule] = max(decided.get(rule, 0), final)
 
-    def _asked(self, buffer: Buffer, windows: Windows) -> list[int]:
+    def _rules_to_run(self, buffer: Buffer, windows: Windows) -> list[int]:
         for rule in self._everywhere:
             windows[rule] = [(0, len(buffer.data))]
-        return [rule for rule in sorted(windows) if rule not in self._unasked]
+        return [rule for rule in sorted(windows) if rule not in self._unneeded]
 
     def found(self, rule: int, data: bytes, window: tuple[int, int], limit: int) -> Iterator[Found]:
-        """What RE2 finds in a window of matches that start before `limit`."""
+        """Yield the RE2 matches in a window that start before `limit`."""
         pattern = self._patterns.get(rule)
         if pattern is None:
             pattern = self._patterns[rule] = pattern_of(self._plans[rule])
@@ -275,6 +274,6 @@ class Confirmer:
 
 
 def pattern_of(plan: RulePlan) -> Pattern | LoosePattern:
-    """What confirms a rule's matches."""
+    """Return the compiled pattern that confirms a rule's matches."""
     pattern = plan.pattern.encode()
     return LoosePattern(pattern, plan.loose.encode(), plan.most) if plan.loose else Pattern(pattern)

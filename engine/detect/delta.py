@@ -1,8 +1,8 @@
-"""A detector for content that other rules have seen before: only some of its rules look for something new.
+"""A detector for content that was scanned before, which reports only the matches of new or changed rules.
 
-Most documents hold nothing for them, which a small database tells. Where one does, the document is scanned by all
-rules, for what one rule finds may depend on what others do, and the matches of those few are taken. So the result is
-that of a full scan, by construction.
+A small database of those rules shows that most documents have no match. The other documents are scanned with all rules,
+because one rule's findings can depend on the others, and the result is filtered. So it equals that of a full scan by
+construction.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 HELD_BYTES_MAX = 32 * 1024 * 1024
-"""A longer document is not held for a second look: all rules look at it at once."""
+"""A longer document is not held for a second pass. It skips the precheck and is scanned with all rules."""
 
 
 def precheck(rule_set: RuleSet, again: frozenset[int]) -> RuleSet:
-    """The rules that tell whether a document has a match of one of the rules of `again`, each reported by itself."""
+    """Return the rules in `again` as a rule set of their own, without components and with every match reported."""
     chosen = (rule for number, rule in enumerate(rule_set.rules) if number in again and rule.regex is not None)
     alone = tuple(replace(rule, components=(), skip_report=False) for rule in chosen)
     return replace(rule_set, rules=alone)
 
 
 class DeltaDetector:
-    """Gives what `full` finds by the rules of `again`. `first` is built with `precheck` when it is first needed."""
+    """Returns the matches of `full` for the rules in `again`. `first` lazily builds the detector for `precheck`."""
 
     def __init__(self, full: Detector, first: Callable[[], Detector], again: frozenset[int]) -> None:
         self._full = full
@@ -40,13 +40,13 @@ class DeltaDetector:
         self._again = again
 
     @property
-    def _looking(self) -> Detector:
+    def _precheck(self) -> Detector:
         if self._first is None:
             self._first = self._build()
         return self._first
 
     def scan(self, chunks: Iterable[bytes]) -> Scanned:
-        """As `Detector.scan`."""
+        """See `Detector.scan`."""
         rest = iter(chunks)
         held: list[bytes] = []
         size = 0
@@ -56,23 +56,23 @@ class DeltaDetector:
             if size > HELD_BYTES_MAX:
                 break
         else:
-            found = self._looking.scan(held)
+            found = self._precheck.scan(held)
             if not found.matches and not found.dropped:
                 return Scanned([], Counter())
         return self._chosen(chain(held, rest))
 
     @property
     def everywhere(self) -> bool:
-        """As `Detector.everywhere`."""
-        return self._looking.everywhere
+        """See `Detector.everywhere`."""
+        return self._precheck.everywhere
 
     def search(self, data: bytes, base: Base | None = None) -> array[int] | None:
-        """As `Detector.search`, with hits of its own."""
-        return self._looking.search(data, base)
+        """See `Detector.search`. The hits are those of the precheck rules."""
+        return self._precheck.search(data, base)
 
     def confirm(self, data: bytes, places: array[int] | None) -> Scanned:
-        """As `Detector.confirm`, for what `search` of this detector gave."""
-        scanned = self._looking.confirm(data, places)
+        """See `Detector.confirm`. `places` must come from this detector's `search`."""
+        scanned = self._precheck.confirm(data, places)
         return self._chosen((data,)) if scanned.matches or scanned.dropped else scanned
 
     def _chosen(self, chunks: Iterable[bytes]) -> Scanned:

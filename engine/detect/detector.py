@@ -1,14 +1,13 @@
-"""The detector: content in, matches out.
+"""The detector, which finds the matches of a rule set in a document.
 
-What it reports is defined without any reference to chunks: for each rule, the leftmost-first, non-overlapping matches
-of its regex over the whole document that are at most its width long, less those that a gate rejects; and the same over
-whatever was decoded from the document. Everything else here is speed: Vectorscan says where to look, RE2 looks only
-there, and a document is read segment by segment.
+The result does not depend on chunking. For each rule it is the leftmost-first, non-overlapping matches of its regex
+over the whole document that are no longer than its width and that no gate rejects; and likewise for all text decoded
+from the document. Everything else here is for speed: Vectorscan finds possible positions, RE2 runs only there, and a
+document is read segment by segment.
 
-Why segments cannot change the result: a match is taken from a segment only if its longest possible extent and all the
-context that a gate may ask for lie inside that segment; otherwise its place is left to the next segment, which starts
-early enough to see it whole. Per rule, the first undecided offset is carried over; for encoded text, the offset up to
-which hits were followed.
+Segments cannot change the result. A match is taken from a segment only if its longest possible extent, and all the
+context that a gate may read, lie inside it. Otherwise it is left to the next segment, which starts early enough to hold
+it whole. Each rule's first undecided offset is carried over, as is the offset up to which hits were decoded.
 """
 
 from __future__ import annotations
@@ -53,26 +52,26 @@ if TYPE_CHECKING:
 
 
 class Scanned(NamedTuple):
-    """What one document held."""
+    """The result of scanning one document."""
 
     matches: list[Match]
     dropped: Counter[str]
-    """Work that a budget stopped, by cause. Empty: everything was looked at."""
+    """Counts of work that a budget prevented, by cause. Empty if everything was scanned."""
 
 
 class Base(NamedTuple):
-    """What a document was made of."""
+    """An earlier document from which a new one copies ranges, such as the base of a Git delta."""
 
     hits: array[int]
-    """Of the document that ranges were copied from, as `Detector.search` gave them."""
+    """The hits of the base, as returned by `Detector.search`."""
     size: int
-    """Its bytes."""
+    """The length of the base in bytes."""
     copies: Iterable[Copy] | bytes
-    """In the order of the result, without overlaps in it."""
+    """The copied ranges, in the order of the new document, in which they do not overlap."""
 
 
 _NOTHING = Scanned([], Counter())
-"""Most documents; shared, so nobody may add to it."""
+"""The result for most documents. It is shared, so it must not be modified."""
 
 
 class Detector:
@@ -98,12 +97,12 @@ class Detector:
         self._search = observer.timed(MATCH, self._prefilter.search)
         self._paths: dict[int, Any] = {}
         self.joiner = Joiner(rule_set)
-        """Puts the parts of multi-part rules together."""
+        """Joins the parts of multi-part rules."""
         self.judge = Judge(rule_set, self._specific, witness)
         self._confirmer = Confirmer(rule_set, program, self.suppressed, self.joiner.components, self.judge)
         self._texts = Outcomes(rule_set)
         self.generic = frozenset(i for i, rule in enumerate(rule_set.rules) if GENERIC_TAG in rule.tags)
-        """Rules that give way to others."""
+        """The generic rules, whose matches are shadowed by those of specific rules."""
         self._silent = frozenset(i for i, rule in enumerate(rule_set.rules) if rule.skip_report)
         self._decode_depth = decode_depth
         self._decodes = any(probe.transform >= 0 for probe in program.probes)
@@ -115,30 +114,30 @@ class Detector:
         self.path_rules = tuple(i for i, rule in enumerate(rule_set.rules) if rule.regex is None)
         """Rules without a regex: they report a document by its path alone."""
         self.wordless = frozenset(i for i, plan in enumerate(program.plans) if not plan.worded)
-        """Rules that see encoded text only where a literal of another one gives it away."""
+        """Rules without a literal. They see encoded text only if another rule's literal causes it to be decoded."""
 
     def _overlap(self) -> int:
         return overlap_bytes(self._widest, 2 * DECODE_REACH_BYTES if self._decodes else 0)
 
     def quiet(self, data: bytes) -> bool:
-        """Whether a document surely holds no match: nothing in it is worth a look by RE2. False says nothing.
+        """Return True if a document has no prefilter hit, and so no match. False is inconclusive.
 
-        Costs a quarter of `scan` where documents are small.
+        For small documents this costs a quarter of `scan`.
         """
         return not self.everywhere and self._prefilter.quiet(data)
 
     @property
     def everywhere(self) -> bool:
-        """Whether there is a rule that looks at every document, whatever `search` finds."""
+        """Whether some rule must be run on every document, whatever `search` finds."""
         return self._confirmer.everywhere
 
     def scan(self, chunks: Iterable[bytes]) -> Scanned:
-        """The matches of one document, by place, given its content in chunks of any size."""
+        """Return the matches of one document in order of position, given its content in chunks of any size."""
         found, dropped = self.candidates(chunks)
         return Scanned(self._joined(found) if found else found, dropped)
 
     def candidates(self, chunks: Iterable[bytes]) -> Scanned:
-        """As `scan`, before the parts of multi-part rules are put together: silent components are among the matches."""
+        """Like `scan`, but before multi-part rules are joined, so unreported components are among the matches."""
         found: list[Match] = []
         budget = Budget(self._decode_depth)
         decided: dict[int, int] = {}
@@ -162,18 +161,14 @@ class Detector:
         return Scanned(self._unshadowed(found) if found else found, budget.refused)
 
     def search(self, data: bytes, base: Base | None = None) -> array[int] | None:
-        """Where a document that is held whole is worth a look, perhaps found by what tells it from another one. None:
-        there are too many places.
-        """
+        """Return the prefilter hits of a document, or None if too many. With `base`, only changes are searched."""
         if base is None:
             return self._search(data)
         copies = base.copies if isinstance(base.copies, bytes) else array("q", chain(*base.copies)).tobytes()
         return self._search(data, base.hits, copies, base.size)
 
     def confirm(self, data: bytes, places: array[int] | None) -> Scanned:
-        """The result of `scan` for a document of which `search` gave these places. What equal bytes of earlier
-        documents led to is not looked at again.
-        """
+        """Return the result of `scan`, given the hits from `search`. Reuses outcomes cached from earlier documents."""
         if places is None:
             return self.scan((data,))
         others, blocks = self._confirmer.sift(data, places)
@@ -216,24 +211,24 @@ class Detector:
         return reported
 
     def _read(self, data: bytes) -> tuple[Windows, dict[int, list[Hit]]]:
-        """Windows by rule and hits by transform."""
+        """Run the prefilter and return the windows by rule and the hits by transform."""
         hits = self._prefilter.streamed(data)
         return windows_of(hits.windows, self.program.probes, len(data)), hits.encoded
 
     def _specific(self, text: bytes) -> Iterator[tuple[int, Found]]:
-        """The matches of rules that are neither generic nor parts of others, before any gate."""
+        """Yield the ungated matches of rules that are not generic, are reported and need no components."""
         for rule in sorted(self._read(text)[0].keys() - self.generic - self.joiner.unsure):
             yield from ((rule, found) for found in self._confirmer.found(rule, text, (0, len(text)), len(text)))
 
     def _inside(self, buffer: Buffer, top: Buffer, budget: Budget) -> Iterator[Kept]:
-        """Matches in a decoded buffer, and in what is decoded from it."""
+        """Yield the matches in a decoded buffer and, recursively, in everything decoded from it."""
         windows, encoded = self._read(buffer.data)
         yield from self._confirmer.matches(buffer, windows, top)
         for child in children(buffer, encoded, budget):
             yield from self._inside(child, top, budget)
 
     def _known_inside(self, child: Buffer, budget: Budget) -> list[Kept]:
-        """The same for what was decoded from a document itself, perhaps as equal bytes of an earlier one."""
+        """Like `_inside` for a buffer decoded directly from the document, but cached by its content."""
         key = text_key(child, budget.depth)
         outcome = self._texts.find(key)
         if outcome is not None and holds_for(outcome, child) and budget.take(outcome.items, outcome.size):
@@ -252,9 +247,9 @@ class Detector:
     def place_rejects(
         self, rule: int, pending: tuple[int, ...], path: bytes, commit: str, container: tuple[str, ...] = ()
     ) -> bool:
-        """Whether a match at this place is no finding: its rule is for other paths, or an allowlist names the place.
+        """Whether a match is rejected at this location, by its rule's `path` or by an allowlist.
 
-        Of what lies in an archive, the archive's path counts and its own, which is written as `a.zip!b/c.ini`.
+        For a file in an archive, both the archive's path and the full path, such as `a.zip!b/c.ini`, are tested.
         """
         paths = [path]
         if container:
@@ -277,7 +272,7 @@ class Detector:
         return pattern is not None and pattern.search(path) is not None
 
     def path_findings(self, path: bytes) -> list[tuple[int, tuple[int, ...]]]:
-        """(rule, pending allowlists) of the path rules that report a document at this path."""
+        """Return (rule, pending allowlists) for each path rule that reports a document at this path."""
         found = []
         for rule in self.path_rules:
             if rule not in self._silent and self.path_matches(rule, path):
@@ -288,7 +283,7 @@ class Detector:
 
 
 def _placed(kept: Kept, top: Buffer, segment: Segment) -> Match:
-    """A match at its place in the document; its spans are those of `top`."""
+    """Return a Match with offsets, lines and columns in the document. The spans of `kept` refer to `top`."""
     judged, base = kept.judged, segment.base
     (start, end), (full_start, full_end) = top.outer(*kept.span), top.outer(*kept.full)
     spot = segment.spot(start, end)
@@ -314,7 +309,7 @@ def _placed(kept: Kept, top: Buffer, segment: Segment) -> Match:
 
 
 def _add(found: list[Match], new: list[Match], budget: Budget) -> None:
-    """Add matches to those of a document, as many as it may have."""
+    """Add matches to a document's list, up to FINDINGS_PER_DOCUMENT_MAX, and count the rest as dropped."""
     room = FINDINGS_PER_DOCUMENT_MAX - len(found)
     found.extend(new[:room])
     if len(new) > room:

@@ -1,4 +1,4 @@
-"""Why a candidate is a finding, or none: each gate that it met, with what the gate measured.
+"""Explanations of why a candidate is or is not a finding: each gate that it reached, and what the gate measured.
 
 Nothing here holds bytes of a secret: values are numbers, names of gates, and redacted previews.
 """
@@ -20,17 +20,17 @@ if TYPE_CHECKING:
 
 
 class Measurement(NamedTuple):
-    """One gate that a candidate met."""
+    """The result of one gate for one candidate."""
 
     name: str
     passed: bool
     measured: str
-    """What was measured and what is asked for. Never a byte of the secret."""
+    """The measured and the required value. Never includes a byte of the secret."""
 
 
 @dataclass(slots=True)
 class Explanation:
-    """A match of a rule's pattern, whatever became of it. Offsets and lines are those of the text that was scanned."""
+    """A match of a rule's pattern, accepted or rejected. Offsets and lines refer to the scanned text."""
 
     rule: str
     start: int
@@ -42,26 +42,26 @@ class Explanation:
     decode_path: tuple[str, ...]
     gates: list[Measurement] = field(default_factory=list)
     rejected_by: str = ""
-    """The name of the gate, as the summary counts it. Empty: a finding."""
+    """The name of the rejecting gate, as the summary counts it. Empty for a finding."""
     confidence: int = 0
     scored: Reasons | None = None
     key: tuple[int, int, int] = (0, 0, 0)
-    """Rule number and span, to be found again among the matches."""
+    """The rule number and span, which identify the candidate among the detector's matches."""
     pending: tuple[int, ...] = ()
 
 
 class Explainer:
-    """Sees every candidate of a detector. Texts must be handed to it whole: see `explain`."""
+    """Records every candidate of a detector. Texts must be passed whole: see `explain`."""
 
     def __init__(self, build: Callable[[Witness], Detector]) -> None:
-        """`build` makes the detector, with the witness that it is given."""
+        """`build` creates the detector, given the witness callback to install."""
         self.detector = build(self._see)
         self._rules = self.detector.rule_set.rules
         self._seen: list[Explanation] = []
 
     def explain(self, text: bytes, path: bytes | None, container: tuple[str, ...] = ()) -> list[Explanation]:
-        """The candidates of one text that fits into one segment, by place. `path`: where it lies; `container`: where in
-        the archive that is there.
+        """Return the candidates of one text, in order of position. The text must fit into one segment. `path` is its
+        location, and `container` its path inside the archive there.
         """
         self._seen = []
         found = self.detector.scan((text,)).matches
@@ -87,7 +87,7 @@ class Explainer:
         candidate.gates.append(Measurement(gate, passed=False, measured=why))
 
     def _see(self, one: Candidate, rejecting: Gate | None) -> None:
-        """Explain one candidate, after the judge had its say."""
+        """Record the explanation of one candidate after it has been judged."""
         rule, buffer, span = one.rule, one.buffer, one.span
         start, end = buffer.outer(*span)
         root = buffer

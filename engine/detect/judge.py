@@ -1,4 +1,4 @@
-"""All gates, in their order, over one confirmed match."""
+"""Runs the gates, in order, on each confirmed match."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 
 class Judged(NamedTuple):
-    """A match that every gate let pass."""
+    """A match that passed every gate."""
 
     start: int
-    """The secret, half-open bytes of its buffer; so `end`."""
+    """`start` and `end` are the half-open span of the secret in its buffer."""
     end: int
     pending: tuple[int, ...]
     confidence: int
@@ -30,15 +30,15 @@ class Judged(NamedTuple):
 
 
 Witness = Callable[[Candidate, Gate | None], None]
-"""Is shown every candidate once it was judged, with the gate that rejected it."""
+"""A callback that receives each judged candidate, and the gate that rejected it, if any."""
 Specific = Callable[[bytes], Iterable[tuple[int, "Found"]]]
-"""Gives the matches that rules which are not generic have in a text, each with the index of its rule."""
+"""Returns (rule index, match) for each match of a specific (not generic) rule in a text."""
 _OBJECTIONS_MAX = 4096
 _OBJECTING = ("allowlist", "validator")
 
 
 class Judge:
-    """Leads the candidates of one rule set through their gates."""
+    """Runs the candidates of one rule set through their gates."""
 
     def __init__(self, rule_set: RuleSet, specific: Specific, witness: Witness | None = None) -> None:
         self.instruments = Instruments(rule_set, lru_cache(_OBJECTIONS_MAX)(self._objection))
@@ -46,21 +46,21 @@ class Judge:
         self._rules = rule_set.rules
         self._gates = cache(lambda number: gates_of(rule_set.rules[number]))
         self._witness = witness
-        self.read_on = 0
-        """How often a reader has seen more than a glance."""
+        self.full_reads = 0
+        """The number of times that a reader needed more than a glance (see `Reader.glances`)."""
 
     def candidates(self, number: int, found: Found, buffer: Buffer) -> list[Candidate]:
-        """What a match of the rule with this index puts before the gates: itself, or the entries read there."""
+        """Return the candidates of a match of rule `number`: the match itself or, if scored, the entries there."""
         rule = self._rules[number]
         full, group = found.spans[0], secret_span(found, rule.secret_group)
         if not rule.scorer:
             return [Candidate(number, rule, buffer, full, group, self.instruments)]
         read, enough = READERS[rule.reader].entries(buffer.data, full, group)
-        self.read_on += not enough
+        self.full_reads += not enough
         return [Candidate(number, rule, buffer, whole, span, self.instruments, entry) for entry, whole, span in read]
 
     def judge(self, one: Candidate) -> Judged | Gate:
-        """What the gates made of a candidate, or the first gate that rejected it."""
+        """Return the accepted match, or the first gate that rejected the candidate."""
         rejecting = self._rejecting(one)
         if self._witness is not None:
             self._witness(one, rejecting)

@@ -1,4 +1,4 @@
-"""A confirmed match inside one document, before anybody knows where the document lies."""
+"""A confirmed match in a document whose location is not yet known, and the removal of overlapping matches."""
 
 from __future__ import annotations
 
@@ -16,62 +16,62 @@ class Match(NamedTuple):
     rule: int
     """Index into the rule set."""
     start: int
-    """Secret, half-open bytes of the document; so `end`. Of an encoded secret: the encoded bytes."""
+    """The secret is the document's bytes [start, end). For an encoded secret these are the encoded bytes."""
     end: int
     full_start: int
-    """Whole match of the regex, half-open; so `full_end`."""
+    """The whole regex match is the document's bytes [full_start, full_end)."""
     full_end: int
     secret: bytes
-    """Decoded."""
+    """The secret after decoding."""
     line: int
     column: int
     end_line: int
     end_column: int
     pending: tuple[int, ...] = ()
-    """Allowlists that wait for the document's place."""
+    """The allowlists that cannot be decided until the document's path and commit are known."""
     confidence: int = 0
     validation: Validation = "none"
     facts: tuple[tuple[str, str], ...] = ()
-    """What the validator read off the secret; safe to show."""
+    """The facts that the validator read from the secret. They are safe to show."""
     decode_path: tuple[str, ...] = ()
     escaped: bool = False
-    """Every step of the decode path only replaced a few bytes of readable text."""
+    """Whether every step of the decode path only unescaped a few bytes of readable text."""
     parts: tuple[Match, ...] = ()
-    """The components that make the finding whole."""
+    """The matches of the rule's components."""
     characters: tuple[int, int] = (1, 1)
     """`column` and `end_column`, counted in characters."""
 
     def overlaps(self, other: Match) -> bool:
-        """Whether both cover a byte of the document."""
+        """Whether the two secrets share a byte of the document."""
         return self.start < other.end and other.start < self.end
 
 
 def by_place(match: Match) -> tuple[object, ...]:
-    """What matches of one document are sorted by."""
+    """Return the sort key for the matches of one document."""
     return match.start, match.end, match.rule, len(match.decode_path), match.decode_path, match.secret
 
 
 def without_shadowed(matches: Iterable[Match], generic: frozenset[int]) -> tuple[list[Match], int]:
-    """Matches by place, less those that another one says better; and how many fell.
+    """Return the matches in order of position, without those that another one shadows, and the number dropped.
 
-    Two findings for one leak are one false alarm. Of two that overlap, one falls if
-    - it is a generic rule's and the other is a specific rule's;
-    - both are generic rules' in the same text, and the other begins later, as the password in a connection string
-      does; or else is longer; or else is surer;
-    - both are generic rules', and it was found only in a copy of the other's text without its escapes;
-    - it is a generic rule's over encoded text, and the other was decoded from that text;
-    - the other has the same rule and the same secret, as when a reader comes to a value from two matches, or the
-      same rule in text that only differs by escapes.
+    A second finding for the same leak is a false alarm. A match is shadowed by one that overlaps it if
+    - it is generic and the other is specific;
+    - both are generic and in the same text, and the other begins later (like the password in a connection string),
+      or else is longer, or else has a higher confidence;
+    - both are generic, and it was found only in an unescaped copy of the other's text;
+    - both are generic, it covers encoded text, and the other was decoded from that text;
+    - both have the same rule, and either the same secret (a reader can reach one value from two matches) or texts
+      that differ only by escapes.
     """
     ordered = sorted(matches, key=by_place)
     if len(ordered) < 2:
         return ordered, 0
     widest = max(m.end - m.start for m in ordered)
-    kept = [m for at, m in enumerate(ordered) if not _falls(m, at, ordered, widest, generic)]
+    kept = [m for at, m in enumerate(ordered) if not _is_shadowed(m, at, ordered, widest, generic)]
     return kept, len(ordered) - len(kept)
 
 
-def _falls(one: Match, at: int, ordered: Sequence[Match], widest: int, generic: frozenset[int]) -> bool:
+def _is_shadowed(one: Match, at: int, ordered: Sequence[Match], widest: int, generic: frozenset[int]) -> bool:
     for step in (-1, 1):
         index = at + step
         while 0 <= index < len(ordered):
@@ -79,7 +79,7 @@ def _falls(one: Match, at: int, ordered: Sequence[Match], widest: int, generic: 
             # Sorted by start: past these, none can reach `one`.
             if (other.start <= one.start - widest) if step < 0 else (other.start >= one.end):
                 break
-            if one.overlaps(other) and _says_better(other, one, index < at, generic):
+            if one.overlaps(other) and _shadows(other, one, index < at, generic):
                 return True
             index += step
     return False
@@ -89,7 +89,7 @@ def _rank(match: Match) -> tuple[int, ...]:
     return match.start, match.end, match.confidence, -match.rule
 
 
-def _says_better(other: Match, one: Match, first: bool, generic: frozenset[int]) -> bool:  # noqa: FBT001
+def _shadows(other: Match, one: Match, first: bool, generic: frozenset[int]) -> bool:  # noqa: FBT001
     if one.rule in generic and other.rule not in generic:
         return True
     both = one.rule in generic and other.rule in generic

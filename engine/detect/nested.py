@@ -1,4 +1,4 @@
-"""What is decoded from a buffer, within the budgets of its document."""
+"""Recursive decoding of a buffer, within the budget of its document."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from gossip.engine.detect.buffer import Buffer
 
 REFUSALS = frozenset({"decoded-items", "decoded-bytes"})
-"""Causes of what was dropped that depend on what else the document held."""
+"""The causes of dropped work that depend on the rest of the document. Outcomes with these are not cached."""
 
 _NOTHING: Counter[str] = Counter()
 
 
 class Budget:
-    """What may still be decoded from one document. What it refuses is counted by cause."""
+    """The remaining decoding allowance of one document. Refused work is counted by cause."""
 
     def __init__(self, depth: int) -> None:
         self.depth = depth
@@ -32,8 +32,8 @@ class Budget:
         self._read = 0
 
     def advance(self, position: int) -> None:
-        """The document was read up to `position`: what was read earns as much again, so that a long document is not
-        poorer than its parts.
+        """Record that the document was read up to `position`. The allowance grows with the bytes read, so that a long
+        document gets as much in proportion as a short one.
         """
         gained = max(0, position - self._read)
         self._read += gained
@@ -42,7 +42,7 @@ class Budget:
 
     @property
     def refused(self) -> Counter[str]:
-        """What was refused, by cause. Not to be changed: of most documents it is nothing, and the same object."""
+        """The refused work, by cause. Do not modify it: most documents share one empty object."""
         return +self.dropped if self.dropped else _NOTHING
 
     @property
@@ -51,7 +51,7 @@ class Budget:
         return self._items, self._bytes
 
     def take(self, items: int, size: int) -> bool:
-        """Take many buffers of `size` bytes together, if all are there; nothing else."""
+        """Deduct `items` buffers of `size` bytes in total. Returns False, and deducts nothing, if they do not fit."""
         if items > self._items or size > self._bytes:
             return False
         self._items -= items
@@ -59,7 +59,7 @@ class Budget:
         return True
 
     def allows(self, size: int) -> bool:
-        """Take one buffer of `size` bytes from the budget, if it is there."""
+        """Deduct one buffer of `size` bytes. Returns False, and counts the refusal, if it does not fit."""
         if self._items <= 0:
             self.dropped["decoded-items"] += 1
             return False
@@ -72,7 +72,7 @@ class Budget:
 
 
 def children(buffer: Buffer, encoded: dict[int, list[Hit]], budget: Budget) -> Iterator[Buffer]:
-    """The buffers decoded from one, without those that hold what it holds."""
+    """Yield the buffers decoded from `buffer`, one level deep, as far as the budget allows."""
     wrapped = list(_unwrapped(buffer, budget)) if buffer.steps else []
     if not wrapped and not encoded:
         return
@@ -89,7 +89,7 @@ def children(buffer: Buffer, encoded: dict[int, list[Hit]], budget: Budget) -> I
 
 
 def _unwrapped(buffer: Buffer, budget: Budget) -> Iterator[Buffer]:
-    """A decoded buffer that is compressed, or UTF-16, as a whole: no literal shows in it."""
+    """Yield the content of a decoded buffer that is wholly compressed, UTF-16 or UTF-32, and so hides all literals."""
     size = len(buffer.data)
     inflated = inflate(buffer.data, INFLATED_BYTES_MAX)
     if inflated is not None:

@@ -1,8 +1,8 @@
-"""What windows and decoded texts held, remembered by their content: versions of a file have most of them in common.
+"""A cache of the outcomes of windows and decoded texts, keyed by content: versions of a file share most of them.
 
-An outcome is a function of the bytes that were looked at, so those are the key: of a window the lines around it as far
-as any gate looks, of a decoded text its bytes. Offsets are kept relative to what was looked at; line numbers depend on
-the whole document and are counted anew.
+An outcome depends only on the bytes that were read, so those form the key: for a window, the surrounding lines as far
+as any gate reads; for a decoded text, its bytes. Offsets are stored relative to those bytes. Line numbers depend on the
+whole document and are computed again.
 """
 
 from __future__ import annotations
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
 
 _BESIDE_BYTES = KEYWORD_RADIUS_BYTES + 4
-"""Looked at on each side whatever the lines: keywords, the window, the byte that a look-around asks for."""
+"""Bytes read on each side regardless of line breaks: for keywords, the window, and look-around assertions."""
 _ALLOW_MARK = Pattern(rb"(?i):allow|:ignore|pragma:")
-"""In every allow comment."""
+"""Every allow comment contains a match of this pattern."""
 
 
 class Kept(NamedTuple):
-    """A match that every gate let pass. Spans are bytes of the document, or of the text decoded from it."""
+    """A match that passed every gate. Spans are byte offsets in the document, or in text decoded from it."""
 
     rule: int
     span: tuple[int, int]
@@ -43,7 +43,7 @@ class Kept(NamedTuple):
     escaped: bool = False
 
     def moved(self, by: int) -> Kept:
-        """The same match elsewhere."""
+        """Return this match with its spans shifted."""
         if not by:
             return self
         (start, end), (first, last) = self.span, self.full
@@ -53,41 +53,41 @@ class Kept(NamedTuple):
 
 @dataclass(slots=True)
 class Outcome:
-    """Everything that looking at some bytes led to."""
+    """The complete result of scanning one window or decoded text."""
 
     kept: list[Kept]
     suppressed: dict[str, int]
     """Rejected candidates by gate."""
     items: int = 0
-    """Taken from the budget: decoded buffers; so `size`, their bytes."""
+    """The number of decoded buffers that were deducted from the budget. `size` is their total in bytes."""
     size: int = 0
     dropped: dict[str, int] = field(default_factory=dict)
 
     @property
     def quiet(self) -> bool:
-        """Whether no candidate got past the scorer, so that no gate has looked at what is around it."""
+        """Whether no candidate got past the scorer, so that no gate has read the surrounding text."""
         return not self.kept and self.suppressed.keys() <= {"scorer"}
 
     def found(self, at: int) -> list[Kept]:
-        """The matches, where these bytes begin at `at`."""
+        """Return the matches, shifted for an occurrence of the cached bytes at offset `at`."""
         return [one.moved(at) for one in self.kept] if self.kept else self.kept
 
 
 def more(counts: Mapping[str, int], before: Mapping[str, int]) -> dict[str, int]:
-    """By how much each count grew. A plain dictionary: a Counter takes longer."""
+    """Return the increase of each count. The result is a plain dictionary, because a Counter is slower."""
     if counts == before:
         return {}
     return {name: count - before.get(name, 0) for name, count in counts.items() if count != before.get(name, 0)}
 
 
 def add_counts(counts: Counter[str], grown: Mapping[str, int]) -> None:
-    """Add some counts to others."""
+    """Add the counts in `grown` to `counts`."""
     for name, count in grown.items():
         counts[name] += count
 
 
 class Outcomes:
-    """Outcomes by key, the oldest leave first."""
+    """A bounded cache of outcomes, which evicts the oldest first."""
 
     def __init__(self, rule_set: RuleSet) -> None:
         self._known: OrderedDict[bytes | None, Outcome] = OrderedDict()
@@ -95,11 +95,11 @@ class Outcomes:
         self._rules = rule_set.rules
 
     def find(self, key: bytes | None) -> Outcome | None:
-        """What is known under a key."""
+        """Return the outcome cached under a key, or None."""
         return self._known.get(key)
 
     def keep(self, key: bytes | None, outcome: Outcome) -> None:
-        """Remember an outcome, if there is none under this key."""
+        """Cache an outcome, unless the key is None or already present."""
         if key is None or key in self._known:
             return
         self._known[key] = outcome
@@ -109,13 +109,13 @@ class Outcomes:
             self._held -= 1 + len(oldest.kept)
 
     def glance_key(self, rule: int, data: bytes, low: int, high: int) -> bytes | None:
-        """The key of a scored rule's window for an outcome that is quiet, and for which glances were enough."""
+        """Return a narrow key for a scored rule's window, valid only for quiet outcomes that needed just glances."""
         span = READERS[self._rules[rule].reader].glanced(data, low, high) if self._rules[rule].scorer else None
         return span and _key(b"glance", rule, data, (low, high), span)
 
     def window_key(self, rule: int, data: bytes, low: int, high: int) -> bytes | None:
-        """The key of a rule's window of a document: the window, and around it the rest of its lines and the line before
-        them, as far as gates look. None where its reader sees more.
+        """Return the key of a rule's window, or None if the rule's reader sees more than the lines of the match. The
+        key covers the window, the rest of its lines and the line before them, as far as gates read.
         """
         reader, context = READERS[self._rules[rule].reader], self._rules[rule].context
         if not reader.lined:
@@ -132,7 +132,7 @@ class Outcomes:
 
 def _key(kind: bytes, rule: int, data: bytes, window: tuple[int, int], seen: tuple[int, int]) -> bytes:
     (low, high), (first, last) = window, seen
-    # Whether the document begins and ends there is a part of what was looked at.
+    # The outcome also depends on whether these bytes are at the start or the end of the document.
     head = b"%s %d %d %d %d %d " % (kind, rule, low - first, high - first, not first, last == len(data))
     return blake3(head + data[first:last]).digest()
 
@@ -144,7 +144,7 @@ def text_key(child: Buffer, depth: int) -> bytes:
 
 
 def holds_for(outcome: Outcome, child: Buffer) -> bool:
-    """Whether the outcome of a decoded text is that of its bytes alone: next to an allow comment, more may count."""
+    """Whether a decoded text's outcome depends only on its bytes. An allow comment beside it could change that."""
     assert child.parent is not None
     low, high = child.span
     around = slice(max(0, low - LINE_CONTEXT_BYTES - 4), high + LINE_CONTEXT_BYTES + 4)

@@ -1,4 +1,4 @@
-"""Multi-part rules: a rule's match counts where its components lie near, and they are reported as one finding."""
+"""Multi-part rules: a match counts only if its components match nearby, and all are reported as one finding."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ if TYPE_CHECKING:
 
 
 class Lone(NamedTuple):
-    """A match without all its components."""
+    """A match that lacks a required component."""
 
     match: Match
     parts: tuple[Match | None, ...]
-    """Those that it has, in the order of `Joiner.wanted`."""
+    """The components in the order of `Joiner.wanted`, with None for those that are missing."""
 
 
 class Joiner:
-    """The components of one rule set. Works on a document's whole list of matches, so segments do not matter."""
+    """Joins matches with their components. It sees all of a document's matches, so segments do not matter."""
 
     def __init__(self, rule_set: RuleSet) -> None:
         numbers = {rule.id: number for number, rule in enumerate(rule_set.rules)}
@@ -35,19 +35,19 @@ class Joiner:
         }
         self._silent = frozenset(number for number, rule in enumerate(rule_set.rules) if rule.skip_report)
         self._generic = frozenset(number for number, rule in enumerate(rule_set.rules) if GENERIC_TAG in rule.tags)
-        asking = {number for number, parts in self._wanted.items() if not all(part.optional for _, part in parts)}
-        self.unsure = self._silent | asking
-        """Rules whose matches may not be reported. Until that is known, generic ones do not give way to them."""
+        dependent = {number for number, parts in self._wanted.items() if not all(part.optional for _, part in parts)}
+        self.unsure = self._silent | dependent
+        """Rules whose matches might not be reported. They do not shadow generic matches until that is decided."""
         self.components = frozenset(part for parts in self._wanted.values() for part, _ in parts)
-        """Rules whose matches are needed, reported or not."""
+        """Rules that are components of others, so their matches are needed even if they are not reported."""
 
     def join(self, matches: Sequence[Match]) -> tuple[list[Match], int]:
-        """The matches to report, in order, each with its parts; and how many fell for want of one."""
+        """Return the matches to report, in order and with their parts, and the number dropped for a missing part."""
         joined, alone = self.split(matches)
         return joined, len(alone)
 
     def split(self, matches: Sequence[Match]) -> tuple[list[Match], list[Lone]]:
-        """As `join`, and those that fell themselves, with the parts that they have."""
+        """Like `join`, but returns the dropped matches, with the parts that were found, instead of their number."""
         if not self._wanted:
             return [match for match in matches if match.rule not in self._silent], []
         by_rule: dict[int, list[Match]] = {}
@@ -75,7 +75,7 @@ class Joiner:
         return joined, alone
 
     def unshadowed(self, joined: list[Match]) -> list[Match]:
-        """Matches to report, less those of generic rules where another one, or a part of it, is."""
+        """Return the matches without the generic ones that overlap a specific match or one of its parts."""
         if not self.unsure:
             return joined
         specific = [match for match in joined if match.rule not in self._generic]
@@ -90,11 +90,11 @@ class Joiner:
         return [match for match in joined if not covered(match)]
 
     def wanted(self, rule: int) -> tuple[tuple[int, Component], ...]:
-        """The components of a rule: the number of each one's rule, and what is asked of it."""
+        """Return (rule number, requirements) for each component of a rule."""
         return self._wanted.get(rule, ())
 
     def whole(self, match: Match, parts: Sequence[Match | None]) -> Match | None:
-        """The match with its parts, in the order of `wanted`; None where one is missing that must not."""
+        """Return the match with its parts, given in the order of `wanted`, or None if a required one is missing."""
         for (_, component), part in zip(self.wanted(match.rule), parts, strict=True):
             if part is None and not component.optional:
                 return None
@@ -107,12 +107,12 @@ class _Candidates:
 
     def __init__(self, matches: Sequence[Match]) -> None:
         self._matches = matches
-        # No candidate is longer: past these, an earlier start cannot mean a nearer end.
+        # The largest extents of any candidate, which tell when the search to the left can stop.
         self._widest = max(one.end - one.start for one in matches)
         self._tallest = max(one.end_line - one.line for one in matches)
 
     def nearest(self, match: Match, component: Component) -> Match | None:
-        """The one with the fewest bytes in between, the earlier one of two; None where none is near enough."""
+        """Return the candidate in range with the smallest gap to `match` (the earlier one on a tie), or None."""
         best: tuple[int, int] | None = None
         # From the match outwards, the gap to the right only grows.
         at = bisect_left(self._matches, match.start, key=lambda candidate: candidate.start)
@@ -131,7 +131,7 @@ class _Candidates:
         return self._matches[best[1]] if best is not None else None
 
     def _before_all(self, match: Match, part: Match, component: Component, best: tuple[int, int] | None) -> bool:
-        """Whether this one and all that start before it are too far to the left, or farther than the best."""
+        """Whether `part` and all earlier candidates are out of range to the left, or farther away than `best`."""
         reach = match.start - part.start - self._widest
         if best is not None and reach > best[0]:
             return True
@@ -141,7 +141,7 @@ class _Candidates:
 
 
 def _past(match: Match, part: Match, component: Component) -> bool:
-    """Whether this one and all that start after it are too far to the right."""
+    """Whether `part` and all later candidates are out of range to the right."""
     if component.within_bytes is not None and part.start - match.end > component.within_bytes:
         return True
     return component.within_lines is not None and part.line - match.end_line > component.within_lines

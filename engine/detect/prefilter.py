@@ -1,17 +1,16 @@
-"""Where Vectorscan says that a rule or encoded text may be: by a look at a whole document, or at what changed in it.
+"""The Vectorscan prefilter: finds the positions where a rule or an encoding may match, searching as little as possible.
 
-A hit is one number, its end and then its expression, so that hits sort by place, move by an addition, and a thousand of
-them cost little. Where the rules have an expression whose hits have no bound, every document is read whole.
+A hit is one integer, made of its end offset and the number of its expression, so hits are compact, sort by position and
+are shifted by an addition.
 
-The hits of a document, with as little of it shown to Vectorscan as will do.
+A document that copies ranges from a base document inherits their hits, shifted. Only the zones around changes are
+searched again, for hits that contain a changed byte or span two ranges. This works because no relevant hit is longer
+than NEAR_BYTES_MAX and assertions read only adjacent bytes. If any expression has unbounded hits, every document is
+searched whole.
 
-A document that was made of another one has the hits of the ranges that it copies, moved. Only hits that hold a changed
-byte, or bytes of two ranges, are looked for anew, in the zones around a change: no hit that counts is longer than
-NEAR_BYTES_MAX, and what an expression may ask for around a hit lies beside it.
-
-Nearly all expressions have at most LINED_BREAKS_MAX line breaks in a hit, and a database of their own. What it finds in
-a line depends on that line and so many before it, and most lines were seen before, in this document or another one. The
-twin in C remembers their hits; in Python that would take longer than the search.
+Nearly all expressions match at most LINED_BREAKS_MAX line breaks, and these have their own database. Its hits in a line
+depend only on that line and that many lines before it, and most lines have been seen before, in this document or
+another. The C implementation caches their hits; in Python the cache would be slower than the search.
 """
 
 from __future__ import annotations
@@ -42,23 +41,23 @@ Copy = tuple[int, int, int]
 Zone = tuple[int, int]
 """First and last offset at which a hit may end."""
 Scan = Callable[[bytes], "array[int] | None"]
-"""The hits of one database in a text, in order; None where they are too many."""
+"""Returns the sorted hits of one database in a text, or None if there are too many."""
 _KEY_BYTES = 48
 
 
 class Bounds(NamedTuple):
-    """What a search may count on."""
+    """The limits on hits that a search relies on."""
 
     margin: int = NEAR_BYTES_MAX + 4
-    """More than a hit is long, with what its expression looks at before it."""
+    """More bytes than a hit can span, including the context that its expression reads before it."""
     edge: int = 4
-    """More than an expression looks at behind a hit."""
+    """More bytes than an expression reads after a hit."""
     breaks: int = LINED_BREAKS_MAX
     hits: int = HITS_HELD_MAX
 
 
 class Searcher(NamedTuple):
-    """The two databases of a program, of which either may be missing, and what the first found in lines."""
+    """The scan functions of a program's two databases (either may be None), and the line cache of the first."""
 
     lined: Scan | None
     other: Scan | None
@@ -67,7 +66,7 @@ class Searcher(NamedTuple):
 
 
 def line_memory(size: int = LINE_MEMORY_BYTES) -> mmap.mmap:
-    """A memory that knows no line. It begins with the key of its hashes, so nobody can make two lines look alike."""
+    """Return an empty line cache. It begins with a random hash key, so that input cannot be crafted to collide."""
     memory = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE)
     memory.write(os.urandom(_KEY_BYTES))
     return memory
@@ -75,10 +74,10 @@ def line_memory(size: int = LINE_MEMORY_BYTES) -> mmap.mmap:
 
 @in_c
 def searched(searcher: Searcher, data: bytes, known: array[int], copies: bytes, base_size: int) -> bytes | None:
-    """The hits of a document in order, as numbers of 64 bits; None where they are too many.
+    """Return the sorted hits of a document as 64-bit integers, or None if there are too many.
 
-    `known` are those of the base, and `copies` the numbers of what was copied from it, in the order of the document.
-    Raises ValueError for a copy that is not.
+    `known` holds the hits of the base, and `copies` the packed `Copy` triples in the order of the document. Raises
+    ValueError for an invalid copy.
     """
     size, (margin, edge, _, most) = len(data), searcher.bounds
     hits: list[int] = []
@@ -88,7 +87,7 @@ def searched(searcher: Searcher, data: bytes, known: array[int], copies: bytes, 
         end = start + length
         first = 0 if start == source == 0 else start + margin
         last = end if end == size and source + length == base_size else end - edge
-        # Less is searched as a part of the zones on its sides anyway.
+        # A shorter range would be searched anyway, as part of the zones on either side.
         if last - first >= margin + edge:
             zones += [(reached, first - 1)] if first > reached else []
             hits += _moved(known, first, last, start - source)
@@ -106,14 +105,14 @@ def searched(searcher: Searcher, data: bytes, known: array[int], copies: bytes, 
 
 
 def _moved(hits: array[int], first: int, last: int, shift: int) -> list[int]:
-    """The hits that end from `first` to `last` once they are moved by `shift`, moved."""
+    """Return the hits shifted by `shift`, keeping those that then end from `first` to `last` inclusive."""
     low = bisect_left(hits, first - shift << HIT_BITS)
     high = bisect_left(hits, last - shift + 1 << HIT_BITS, low)
     return [hit + (shift << HIT_BITS) for hit in hits[low:high]]
 
 
 def _joined(copies: bytes, size: int, base_size: int) -> Iterator[Copy]:
-    """Copies of neighbouring ranges in a row are one."""
+    """Validate and yield the copies, merging those that are adjacent in both documents."""
     numbers = iter(array("q", copies))
     start = source = length = 0
     for at, origin, more in zip(numbers, numbers, numbers, strict=True):
@@ -149,26 +148,26 @@ class Prefilter:
     def search(
         self, data: bytes, known: array[int] = _NO_HITS, copies: bytes = b"", size: int = 0
     ) -> array[int] | None:
-        """All hits, in order; None where there are more than HITS_HELD_MAX. See `search.searched`."""
+        """Return all hits in order, or None if there are more than HITS_HELD_MAX. See `searched`."""
         hits = searched(self._searcher, data, known, copies if self._near else b"", size)
         return None if hits is None else array("Q", hits)
 
     def streamed(self, data: bytes) -> Hits:
-        """What the hits say, however many there are. Every byte is searched."""
-        said = Hits(self._probes)
+        """Search every byte and return the grouped hits, however many there are."""
+        grouped = Hits(self._probes)
         for database in self._databases:
             held: array[int] | None = self._scanned(database, data)
             if held is None:
-                _stream(database, data, said)
+                _stream(database, data, grouped)
             elif held:
-                said.add_all(held)
-        return said
+                grouped.add_all(held)
+        return grouped
 
     def read(self, hits: Iterable[int]) -> Hits:
-        """What hits say."""
-        said = Hits(self._probes)
-        said.add_all(hits)
-        return said
+        """Group hits into those of rules and those of encodings."""
+        grouped = Hits(self._probes)
+        grouped.add_all(hits)
+        return grouped
 
 
 def _scanned(database: hyperscan.Database, data: bytes) -> array[int] | None:
@@ -185,14 +184,14 @@ def _add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | N
     return len(hits) > HITS_HELD_MAX or None
 
 
-def _stream(database: hyperscan.Database, data: bytes, said: Hits) -> None:
+def _stream(database: hyperscan.Database, data: bytes, grouped: Hits) -> None:
     some: list[int] = []
 
     def add(number: int, _start: int, end: int, _flags: int, _context: object) -> None:
         some.append(end << HIT_BITS | number)
         if len(some) == HITS_HELD_MAX:
-            said.add_all(some)
+            grouped.add_all(some)
             some.clear()
 
     database.scan(data, match_event_handler=add)
-    said.add_all(some)
+    grouped.add_all(some)

@@ -1,4 +1,4 @@
-"""One leak, one finding: what a structured document says both in its bytes and in what an extractor read from them."""
+"""Removes duplicate matches of a structured document, which is scanned both as raw bytes and as extracted text."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from gossip.engine.decode.documents import EXTRACTORS
 from gossip.engine.detect.match import Match
 
 _PUNCTUATION = re.compile(rb'[\s",\\]+')
-"""What JSON puts between the pieces of a text, and into them."""
+"""The characters that JSON puts between and inside the pieces of a text."""
 
 
 def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[Match]:
-    """The matches of one document, in their order, less those that repeat another one.
+    """Return the matches of one document, in their order, without duplicates.
 
-    A match in the bytes and one in an extracted text are one leak if their secrets are equal but for punctuation, or if
-    the extracted one lies inside the other. Of two, a specific rule's stays; of two generic ones, that in the bytes if
-    it has the same secret, else the extracted one: it was read as it is meant.
+    A raw match and an extracted match are one leak if their secrets differ only in punctuation, or if the extracted one
+    lies inside the raw one. A specific rule's match is preferred to a generic one. Of two generic matches, the raw one
+    is kept if the secrets are equal, and otherwise the extracted one, which was properly decoded.
     """
     found = list(matches)
     read = [match for match in found if match.decode_path and match.decode_path[0] in EXTRACTORS]
@@ -37,7 +37,7 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
             if match.end <= plain.full_end:
                 yield match
 
-    fallen = {
+    dropped = {
         id(worse)
         for plain in found
         if id(plain) not in extracted
@@ -47,7 +47,7 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
     seen: set[tuple[int, bytes, int]] = set()
     kept = []
     for match in found:
-        if id(match) in fallen:
+        if id(match) in dropped:
             continue
         if id(match) in extracted:
             place = (match.rule, match.secret, match.start)
@@ -59,7 +59,7 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
 
 
 def _worse(plain: Match, extracted: Match, generic: frozenset[int]) -> Match | None:
-    """Which of two matches for one leak falls; None: both say something."""
+    """Return the match to drop of two for the same leak, or None to keep both."""
     equal = plain.secret == extracted.secret
     if extracted.rule in generic and (equal or plain.rule not in generic):
         return extracted

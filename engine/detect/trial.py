@@ -1,4 +1,4 @@
-"""What every rule says about one text: where its regex matches, and which gate rejects the match."""
+"""Tries every rule on one text, and reports where its regex matches and which gate rejects each match."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gossip.engine.detect.gates.table import Gate
 from gossip.engine.rules.patterns import Pattern
 
 FOUND = "found"
-"""The verdict on a match that is a finding; any other one names a gate."""
+"""The verdict on a match that is a finding. Any other verdict names a gate."""
 
 
 class Trial(NamedTuple):
@@ -18,13 +18,13 @@ class Trial(NamedTuple):
 
     rule: str
     line: int
-    """From 1; 0 for a match in something that was decoded, or whose place is unknown."""
+    """The 1-based line; 0 for a match in decoded text or at an unknown position."""
     confidence: int | None
     verdict: str
 
 
 def try_rules(detector: Detector, data: bytes, path: bytes = b"") -> list[Trial]:
-    """Every match of every rule in a text, in rule order, then those in what was decoded from it."""
+    """Return every match of every rule in a text, in rule order, followed by the matches in decoded text."""
     rule_set, program = detector.rule_set, detector.program
     matches = detector.scan([data]).matches
     reported = {(m.rule, m.start, m.end): m for m in matches}

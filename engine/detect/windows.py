@@ -1,4 +1,4 @@
-"""From hits to the windows in which a rule is confirmed, and to the places where text is encoded."""
+"""Converts prefilter hits into the windows in which rules are confirmed and the positions of encoded text."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ _STRETCH_BYTES = DECODE_REACH_BYTES - 2 * ESCAPE_CONTEXT_BYTES
 _ALIKE_BYTES = 1024
 HIT_BITS = 24
 HIT_MASK = (1 << HIT_BITS) - 1
-"""A hit as one number: its end, and in the lowest bits its expression."""
+"""A hit is one integer: its end offset, followed by the number of its expression in the lowest HIT_BITS bits."""
 
 
 def windows_of(
     hits: Iterable[tuple[int, int]], probes: tuple[Probe, ...], size: int
 ) -> dict[int, list[tuple[int, int]]]:
-    """Rule index -> disjoint half-open windows, ascending, clamped to [0, size), of hits (probe, end) of rules.
+    """Return the windows of each rule for hits given as (probe, end): half-open, disjoint, ascending, within `size`.
 
-    Windows that overlap or touch are merged: a whole match lies in one window or in none, so confirming window by
+    Windows that overlap or touch are merged. A whole match lies in one window or in none, so confirming window by
     window finds exactly what one pass over the whole document would find.
     """
     spans: dict[int, list[tuple[int, int]]] = {}
@@ -37,30 +37,29 @@ def windows_of(
 
 
 class Hits:
-    """What Vectorscan reports of one buffer, without what says nothing new: a flood of hits must not fill the memory.
+    """The Vectorscan hits of one buffer, without redundant ones, so that a flood of hits cannot fill the memory.
 
-    Hits of escapes whose neighbourhoods are decoded together become one. Of hits in runs that overlap, and lie alike in
-    the groups of their encoding, one is kept for so many bytes: the others would be read in the same way out of the
-    same run.
+    Hits of escapes that would be decoded together are merged. Of overlapping hits with the same alignment in their
+    encoding, one is kept per _ALIKE_BYTES: the others would decode the same run in the same way.
     """
 
     def __init__(self, probes: tuple[Probe, ...]) -> None:
         self.windows: list[tuple[int, int]] = []
-        """(probe, end) of rules."""
+        """The hits of rules, as (probe, end)."""
         self._probes = probes
         self._runs: dict[int, list[Hit]] = {}
         self._stretches: dict[int, list[list[int]]] = {}
-        """[first, end] by transform."""
+        """The merged hits of escapes, as [start, end], by transform."""
         self._seen: dict[tuple[int, int], tuple[int, int]] = {}
 
     @property
     def encoded(self) -> dict[int, list[Hit]]:
-        """By transform."""
+        """The hits of encodings, by transform."""
         joined = {t: [Hit(end, end - first) for first, end in found] for t, found in self._stretches.items()}
         return self._runs | joined
 
     def add_all(self, hits: Iterable[int]) -> None:
-        """More hits, as numbers; their ends ascend."""
+        """Add hits in their integer form. They must be sorted by their ends."""
         previous, transform, width = -1, -1, 0
         stretches: list[list[int]] | None = None
         for hit in hits:

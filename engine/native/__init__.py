@@ -1,4 +1,4 @@
-"""The C of the engine, and how a function is given a C implementation."""
+"""The engine's C extension, and the decorator that replaces a Python function with its C implementation."""
 
 from gossip.engine.native.extensions import IN_PYTHON, VARIABLE, c_implementation, extension
 

@@ -1,4 +1,4 @@
-/* What the files of the module `_engine` share. A function that returns -1 has set an exception, unless it says more. */
+/* Declarations shared by the files of `_engine`. A return of -1 means that an exception is set, unless noted. */
 
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
@@ -7,7 +7,7 @@
 
 #define HIT_BITS 24 /* as in detect/windows.py */
 
-/* Numbers of 64 bits in a buffer, which need not be aligned. */
+/* Read one of the 64-bit numbers in a buffer, which need not be aligned. */
 static inline uint64_t number_at(const void *numbers, Py_ssize_t index) {
     uint64_t number;
     memcpy(&number, (const char *)numbers + 8 * index, 8);
@@ -29,7 +29,7 @@ static inline Py_ssize_t break_from(const char *data, Py_ssize_t start, Py_ssize
     return found ? found - data : -1;
 }
 
-/* module.c: bytes that grow. Once memory has run out, nothing is added and `bytes_of` raises. */
+/* module.c: a growable byte buffer. After an allocation fails, nothing is added and `bytes_of` raises. */
 typedef struct {
     char *bytes;
     size_t size, room;
@@ -39,7 +39,7 @@ typedef struct {
 void grow(Growing *all, const void *more, size_t size);
 PyObject *bytes_of(const Growing *all);
 
-/* memory.c: the hits of lines, by a hash of all that they depend on. */
+/* memory.c: a cache of the hits in each line, keyed by a hash of everything that they depend on. */
 typedef struct {
     uint64_t *head, *slots, *ring;
     uint64_t slot_count, ring_size;
@@ -51,10 +51,10 @@ typedef struct {
 
 int open_memory(Memory *memory, const Py_buffer *buffer);
 Key key_of(const Memory *memory, const char *text, size_t size, uint64_t first, uint64_t second);
-/* How many hits are known under a key, -1 if the key is not; and one of them. */
+/* Return the number of hits cached under a key (-1 on a miss, with no exception); and return one of those hits. */
 int64_t recall(const Memory *memory, Key key);
 uint64_t recalled(const Memory *memory, Key key, int64_t index);
-/* Remember some hits, `less` taken from each. */
+/* Cache `count` hits under a key, subtracting `less` from each. */
 void remember(Memory *memory, Key key, const char *hits, uint64_t count, uint64_t less);
 
 PyObject *searched(PyObject *self, PyObject *args);

@@ -1,7 +1,7 @@
-"""C implementations: functions that are written in Python, and once more in C.
+"""Selection between Python functions and their C implementations.
 
-The Python function says what is meant, and runs where no compiler was at hand or `GOSSIP_NATIVE` is 0. Its C
-implementation gives equal results and raises equal errors; `tests/native` compares them.
+The Python function is the reference, and runs if the extension was not built or `GOSSIP_NATIVE` is 0. Its C
+implementation returns equal results and raises equal errors; `tests/native` compares them.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ VARIABLE = "GOSSIP_NATIVE"
 _Function = TypeVar("_Function", bound="Callable[..., Any]")
 
 IN_PYTHON: dict[tuple[str, str], Callable[..., Any]] = {}
-"""By extension and name: the functions that have a C implementation, of the modules that were imported."""
+"""The Python functions that have a C implementation, by extension and name. Filled as their modules are imported."""
 
 
 @cache
 def extension(name: str) -> ModuleType | None:
-    """A module in C, if it was built and is wanted."""
+    """Import a C extension. Returns None if it was not built or is disabled."""
     if os.environ.get(VARIABLE) == "0":
         return None
     try:
@@ -35,7 +35,7 @@ def extension(name: str) -> ModuleType | None:
 
 
 def c_implementation(name: str) -> Callable[[_Function], _Function]:
-    """Puts in the place of a function that of the same name in an extension. Arguments are given by position."""
+    """Return a decorator that swaps in the extension's function of the same name, which takes positional arguments."""
 
     def chosen(function: _Function) -> _Function:
         IN_PYTHON[name, function.__name__] = function

@@ -1,4 +1,4 @@
-/* The lines in which rules with a scorer are confirmed. C implementations: detect/lines.py. */
+/* The C implementation of `sifted` in detect/confirm.py: groups the hits of scored rules into blocks of lines. */
 
 #include "engine.h"
 
@@ -23,8 +23,8 @@ static int is_lined(const Sifting *all, Py_ssize_t index) {
     return probe_of(all, index) < all->lined.len && ((const char *)all->lined.buf)[probe_of(all, index)];
 }
 
-/* Count a block that is known to be quiet, or list it. Its hits are among those before `last`. */
-static int settle(Sifting *all, const Block *block, Py_ssize_t last) {
+/* Add the rejections of a block that is known to be quiet, or else list it. Its hits have indexes below `last`. */
+static int finish_block(Sifting *all, const Block *block, Py_ssize_t last) {
     if (block->whole) {
         PyObject *text = PyBytes_FromStringAndSize(all->data + block->low, block->high - block->low);
         PyObject *known = text ? PyDict_GetItemWithError(all->quiet, text) : NULL;
@@ -49,7 +49,7 @@ static int settle(Sifting *all, const Block *block, Py_ssize_t last) {
     return outcome;
 }
 
-/* The lines around a hit; `line_end` is set to where its own line ends, or to -1 where they are not whole. */
+/* Return the lines around a hit. Sets `line_end` to the end of its own line, or to -1 if the block is not whole. */
 static Block around(const Sifting *all, Py_ssize_t index, Py_ssize_t end, Py_ssize_t *line_end) {
     Py_ssize_t floor = Py_MAX(0, end - all->most), ceiling = Py_MIN(all->size, end + all->most);
     Py_ssize_t start = end, own = break_from(all->data, end, ceiling), stop = own;
@@ -80,11 +80,11 @@ static int sift(Sifting *all, Growing *others) {
                 block.whole &= next.whole;
                 continue;
             }
-            if (block.high >= 0 && settle(all, &block, index) < 0) return -1;
+            if (block.high >= 0 && finish_block(all, &block, index) < 0) return -1;
             block = next;
         }
     }
-    return block.high >= 0 ? settle(all, &block, count) : 0;
+    return block.high >= 0 ? finish_block(all, &block, count) : 0;
 }
 
 PyObject *sifted(PyObject *self, PyObject *args) {

@@ -1,12 +1,12 @@
-/* The memory of lines: a table of hashes, and a ring of the hits that belong to them. What is new pushes out what lay
- * at its place. All is words of 64 bits in one buffer, which is empty at first but for a random key. */
+/* The line cache: a hash table of lines, and a ring buffer of their hits. A new entry overwrites the one in its slot.
+ * Both are 64-bit words in one buffer, which starts as zeros except for a random hash key. */
 
 #include "engine.h"
 
 #define KEY_WORDS 6
-#define WRITTEN KEY_WORDS /* the word that counts all hits that were ever put into the ring */
+#define WRITTEN KEY_WORDS /* the index of the word that counts all hits ever put into the ring */
 #define HEAD_WORDS 8
-#define COUNT_BITS 16 /* a slot is a hash, then where in the ring its hits begin and, in these bits, how many they are */
+#define COUNT_BITS 16 /* a slot is a hash, then the ring position of its hits with their count in these low bits */
 
 int open_memory(Memory *memory, const Py_buffer *buffer) {
     uint64_t words = buffer->len / 8, *head = buffer->buf;
@@ -24,8 +24,8 @@ static uint64_t folded(uint64_t one, uint64_t other) {
     return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
-/* Two shards of the step of wyhash (https://github.com/wangyi-fudan/wyhash): one chooses the slot, and 63 bits of both
- * are kept in it. `first` and `second` are hashed too; they must tell the size. */
+/* Two parallel wyhash states (https://github.com/wangyi-fudan/wyhash): one selects the slot, and 63 bits of both are
+ * stored in it. `first` and `second` are hashed too, and must determine `size`. */
 Key key_of(const Memory *memory, const char *text, size_t size, uint64_t first, uint64_t second) {
     const uint64_t *key = memory->head;
     uint64_t one = folded(key[0] ^ first, key[1] ^ second), other = folded(key[2] ^ second, key[3] ^ first);

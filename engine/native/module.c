@@ -1,4 +1,4 @@
-/* The module `_engine`: the list of its functions. Each has a C implementation of the same name in Python, which says what it does. */
+/* The module `_engine` and its functions. Each is documented at the Python function of the same name. */
 
 #include "engine.h"
 

@@ -1,11 +1,11 @@
-/* The hits of a document. C implementation: detect/search.py. */
+/* The C implementation of `searched` in detect/prefilter.py: finds the hits of a document. */
 
 #include "engine.h"
 
-#define TOO_MANY 1 /* beside 0 and -1, what the functions here return */
+#define TOO_MANY 1 /* a return value of the functions here, besides 0 (success) and -1 (exception) */
 #define BREAKS_MAX 7
-#define LINES_AT_ONCE 32 /* their slots are fetched together: one by one, that took four times as long as hashing */
-/* So much is searched at once: what a document repeats further on is known by then. */
+#define LINES_AT_ONCE 32 /* their slots are prefetched together: one by one took four times as long as hashing */
+/* The size of one batch. It is limited so that lines repeated later in the document are cached by then. */
 #define STRETCHES_MAX 512
 #define TEXT_BYTES_MAX 16384
 
@@ -13,11 +13,11 @@ typedef struct {
     int64_t first, last; /* offsets at which a hit may end */
 } Zone;
 
-/* Where hits are looked for: mostly a line. */
+/* A range in which hits are searched for, usually one line. */
 typedef struct {
     Zone ends, wanted;
-    int64_t shift; /* from the text that is searched to the document */
-    Key key;       /* without a slot where nothing is remembered */
+    int64_t shift; /* converts an offset in the batch text to one in the document */
+    Key key;       /* has no slot if the result is not to be cached */
 } Stretch;
 
 typedef struct {
@@ -26,7 +26,7 @@ typedef struct {
     int margin, edge, breaks, most;
     Memory memory;
     Growing hits, zones;
-    /* What waits for a search: the text, where in the document that ends, and the stretches in it. */
+    /* The pending batch: its text, the document offset at which that ends, and the stretches in it. */
     PyObject *scan;
     Growing text;
     int64_t text_end;
@@ -40,7 +40,7 @@ static void add_hit(Search *search, uint64_t hit, Zone wanted) {
 
 static int too_many(const Search *search) { return (int64_t)(search->hits.size / 8) > search->most; }
 
-/* The first of some hits that ends at `end` or later. */
+/* Return the index of the first of the sorted hits that ends at `end` or later. */
 static Py_ssize_t first_from(const Py_buffer *hits, int64_t end) {
     Py_ssize_t low = 0, high = hits->len / 8;
     while (low < high) {
@@ -51,7 +51,7 @@ static Py_ssize_t first_from(const Py_buffer *hits, int64_t end) {
     return low;
 }
 
-/* Search what waits, and give each stretch its hits. */
+/* Search the pending batch, and assign each stretch its hits. */
 static int flush(Search *search) {
     if (!search->count) return 0;
     PyObject *text = bytes_of(&search->text);
@@ -74,7 +74,7 @@ static int flush(Search *search) {
     return too_many(search);
 }
 
-/* Let a stretch wait for a search; its hits depend on data[low:high], which begins no earlier than that of the last. */
+/* Add a stretch to the batch. Its hits depend on data[low:high], and `low` must not decrease between calls. */
 static int wait_for(Search *search, Stretch stretch, int64_t low, int64_t high) {
     low = Py_MAX(low, search->text_end);
     if (high > low) grow(&search->text, search->data + low, high - low);
@@ -89,7 +89,7 @@ static int search_zone(Search *search, Zone zone) {
     return wait_for(search, (Stretch){.ends = zone, .wanted = zone}, low, high);
 }
 
-/* data[begin:stop], for the hits whose last byte it has; they depend on data[low:high]. */
+/* The line data[begin:stop]. It owns the hits whose last byte is in it, and they depend on data[low:high]. */
 typedef struct {
     int64_t low, begin, stop, high;
     Key key;
@@ -111,12 +111,12 @@ static int search_line(Search *search, const Line *line, Zone wanted) {
     return too_many(search);
 }
 
-/* The same as `search_zone`, line by line. Lines that reach out of the zone are taken whole, unless they are long. */
+/* Like `search_zone`, but line by line. Lines that extend past the zone are taken whole, unless they are long. */
 static int search_lines(Search *search, Zone zone) {
     const char *data = search->data;
     int64_t begin = zone.first - 1, floor = Py_MAX(0, begin - search->margin), found = break_before(data, floor, begin);
     if (found >= 0 || !floor) begin = found + 1;
-    int64_t before[BREAKS_MAX + 1]; /* the last line breaks, the nearest first; -1 where they are far */
+    int64_t before[BREAKS_MAX + 1]; /* the preceding line breaks, nearest first; -1 if too far away */
     found = begin, floor = Py_MAX(0, begin - search->margin);
     for (int back = 0; back <= search->breaks; back++) before[back] = found = break_before(data, floor, found);
     int64_t ceiling = Py_MIN(search->size, zone.last + search->margin);
@@ -149,7 +149,7 @@ static int search_zones(Search *search, PyObject *scan, int (*each)(Search *, Zo
 typedef struct {
     Py_buffer known, copies;
     Py_ssize_t size;
-    int64_t reached; /* hits that end before it are carried, or in a zone */
+    int64_t reached; /* hits that end before this offset are already copied from the base, or lie in a zone */
 } Base;
 
 static void zone_up_to(Search *search, const Base *base, int64_t last) {
@@ -169,7 +169,7 @@ static void carry(Search *search, Base *base, int64_t start, int64_t source, int
     base->reached = zone.last + 1;
 }
 
-/* Carry hits over, and list the zones. */
+/* Copy the hits of unchanged ranges from the base, and list the zones that must be searched. */
 static int cut(Search *search, Base *base) {
     int64_t start = 0, source = 0, length = 0;
     for (Py_ssize_t index = 0; index < base->copies.len; index += 24) {
@@ -184,7 +184,7 @@ static int cut(Search *search, Base *base) {
         if (at == start + length && origin == source + length) {
             length += more;
         } else {
-            /* A range may be copied again and again, and its hits with it. */
+            /* A range may be copied many times, and its hits with it, so check the limit first. */
             if (!too_many(search)) carry(search, base, start, source, length);
             start = at, source = origin, length = more;
         }

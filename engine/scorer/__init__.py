@@ -1,1 +1,1 @@
-"""Tells secrets from what merely stands where a secret could: a linear model over plain features of a match."""
+"""The scorer: a linear model over simple features of a match, which tells secrets from other assigned values."""

@@ -1,7 +1,7 @@
-"""What the model looks at: names of facts about an entry, each present or not.
+"""The features of the model, called facts: strings that are either present or absent for an entry.
 
-Nothing here knows files or repositories. Facts come in two stages: the outline of value and name, which is cheap and
-settles most entries; then the details of the value, and its line.
+Facts do not depend on files or repositories. They come in two stages: first the outline of the value and name, which is
+cheap and decides most entries, then the details of the value and its line.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from gossip.engine.structure.names import WORD, read_name
 from gossip.schemas import lazy
 
 _VALUE_CHARS_MAX = 80
-"""Of a longer value, its beginning is judged."""
+"""Only this many leading characters of a value are judged."""
 _GRAMS_CHARS_MAX = 24
 _LETTERS = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 _DIGITS = lazy.regex(r"[0-9]+")
@@ -30,7 +30,7 @@ _UUID = lazy.regex(r"[0-9a-fA-F]{8}-(?:[0-9a-fA-F]{4}-){3}[0-9a-fA-F]{12}")
 _BASE58 = lazy.regex(r"[1-9A-HJ-NP-Za-km-z]{43,44}|[13T][1-9A-HJ-NP-Za-km-z]{33}")
 _BASE64 = lazy.regex(rb"[A-Za-z0-9+/]{6,}={0,2}")
 _PRINTABLE = lazy.regex(rb"(?:[\w.@-]*:(?=.))?([ -~\s]*[!-~])\s*")
-"""What base64 may hold; of `user:password`, the latter."""
+"""Printable text decoded from base64. For `user:password`, the group is the password."""
 _PREFIXED = lazy.regex(r"((?:[a-z]{2,16}[_.-]){1,4}|(?:[A-Z]{2,16}[_-]){1,4})([A-Za-z0-9+/=]{16}.*|[0-9a-f-]{36})")
 _KINDS = bytes(
     97 if 97 <= c <= 122 else 65 if 65 <= c <= 90 else 48 if 48 <= c <= 57 else min(128, c) for c in range(256)
@@ -42,44 +42,42 @@ _SAMPLE = frozenset(
     foo foobar goes here incorrect insecure insert invalid mock mocked my new old other placeholder
     random replace sample some stub test testing tests unused valid value wrong xxx your""".split()
 )
-"""Words with which people say that they made a value up."""
+"""Words that mark a value as made up."""
 _SENTENCE = frozenset(
     """a all an and another are be but can cant did do dont ever for from have he how i if in is it never no not of on
     or our she that the there they this to was we what when who why will with you""".split()
 )
-"""Words that make a sentence of others: with blanks it is a description, without them somebody chose it."""
+"""Function words that mark a sentence. With spaces it is a description; without, it is a chosen passphrase."""
 _CAPITALISED = lazy.regex(r"[A-Z][a-z]+(?: [a-z]+)+")
 _TERM = lazy.regex(r"base(?:32|64)|sha-?(?:1|2|384|512)|utf-?8|oauth2|25519|aes-?[12]|x509|pbkdf2|argon2|md5|[hre]s256")
 _STOCK = lazy.regex(r"pass|pwd|secret|token|credential|qwert|asdf|letmein|hunter2|key\b|apikey")
 _COUNTING = lazy.regex(r"123|234|456|789|321|000|111")
 _GLUES = ((b"://", "url"), (b"==", "=="), (b"=", "="), (b":", "="), (b">", "="), (b"(", "("), (b",", ","))
-"""Marks between name and value, and what the first one that is there makes of the value."""
+"""Separators between name and value, each with the kind of assignment it indicates. The first one present counts."""
 _COMMENT = lazy.regex(r"\s*(?:#|//|\*|--|<!--|;|%)")
 _SCHEMES = frozenset((b"basic", b"bearer", b"ntlm"))
 
 
 class Outline(NamedTuple):
-    """What sort of value it is: all of it that is weighed together with the name."""
+    """The coarse properties of a value, which are weighed in combination with its name."""
 
     make: str
-    """`random`, `mixed` or `words` by how many of its letters are words; or its form, as `hex`."""
+    """`random`, `mixed` or `words`, by the share of its letters that form words; or a format, such as `hex`."""
     charset: str
     size: int
     wording: str
-    """Of one with words: how many, and how many unusual ones."""
+    """For a value with words: the number of words and of unusual words."""
     style: str
-    """Of one with words: case, digits and marks."""
+    """For a value with words: its letter case, digits and punctuation."""
     stock: str
-    """`s`: it says that it is a sample; `t`: it has a technical term; `p`: it says `password` or the like; `l`: it
-    says so with digits for letters.
-    """
+    """`s` for a sample word, `t` for a technical term, `p` for a word like `password`, `l` for that in leetspeak."""
 
 
 class Value(NamedTuple):
-    """A value, read."""
+    """An analysed value."""
 
     text: str
-    """What is judged: decoded, without a prefix, cut."""
+    """The text that is judged: decoded, without its prefix, and truncated."""
     pieces: list[str]
     words: list[str]
     outline: Outline
@@ -87,7 +85,7 @@ class Value(NamedTuple):
 
 
 def facts_of(entry: Entry, lexicon: Lexicon) -> tuple[list[str], list[str]]:
-    """All facts about an entry, by stage, each but once."""
+    """Return the distinct facts of an entry, as one sorted list per stage."""
     value = read_value(entry.value, lexicon)
     return (
         sorted({*value.facts, *name_facts(entry.name, entry.glue, value.outline)}),
@@ -96,7 +94,7 @@ def facts_of(entry: Entry, lexicon: Lexicon) -> tuple[list[str], list[str]]:
 
 
 def read_value(raw: bytes, lexicon: Lexicon) -> Value:
-    """A value, judged for what it is: base64 by what it says, a token by what follows its prefix."""
+    """Analyse a value. Base64 is judged by its decoded text, and a prefixed token by the part after its prefix."""
     plain = _decoded(raw)
     text = (plain or raw)[:_VALUE_CHARS_MAX].decode("latin-1")
     facts = []
@@ -138,7 +136,7 @@ def _decoded(raw: bytes) -> bytes:
 
 
 def _spelled(text: str, lexicon: Lexicon) -> tuple[list[str], list[str], float]:
-    """The runs of letters of a text, the words in them, and the share of the letters that these have."""
+    """Return the letter runs of a text, the words in them, and the share of letters that belong to words."""
     pieces = [piece.lower() for piece in _LETTERS.findall(text)]
     words = [word for piece in pieces for word in lexicon.words(piece)]
     return pieces, words, sum(map(len, words)) / (sum(map(len, pieces)) or 1)
@@ -170,7 +168,7 @@ def _digits(text: str) -> str:
 
 
 def detail_facts(value: Value, lexicon: Lexicon) -> set[str]:
-    """The facts about a value that take longer."""
+    """Return the second-stage facts of a value, which are slower to compute."""
     text, (make, charset, size, *_) = value.text, value.outline
     raw = text.encode("latin-1")
     kinds = raw.translate(_KINDS).decode("latin-1")
@@ -198,7 +196,7 @@ def detail_facts(value: Value, lexicon: Lexicon) -> set[str]:
     if make == "hex":
         found.add(f"hex:{len(text) if len(text) % 8 == 0 else 0}")
     if len(shape) < 9:
-        # Runs of characters of a long random value would only add noise.
+        # The character 4-grams of a long random value would only add noise.
         framed = f"^{text[:_GRAMS_CHARS_MAX].lower()}$"
         found.add(f"sh:{shape}")
         found.update(f"~{framed[at : at + 4]}" for at in range(len(framed) - 3) if make != "words")
@@ -206,7 +204,7 @@ def detail_facts(value: Value, lexicon: Lexicon) -> set[str]:
 
 
 def name_facts(name: bytes, glue: bytes, outline: Outline) -> set[str]:
-    """The facts about a name, how its value is given to it, and the outline of that value."""
+    """Return the facts about a name, the separator after it, and the outline of its value."""
     make, charset, size, wording, style, stock = outline
     words, told, last, _ = read_name(name)
     given = next((kind for mark, kind in _GLUES if mark in glue), " " if glue else "=")

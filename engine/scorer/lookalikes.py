@@ -1,4 +1,4 @@
-"""Look-alikes: values that are no secrets by their form, whatever they are called."""
+"""Look-alikes: values whose form or surroundings show that they are not secrets, whatever their name."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _TRANSLATED = (
     "|contraseña|contrasenya|contrasinal|cyfrinair|wagwoord|nenosiri|pasvorto|zaporka|palavra.passe|hasło|lösenord"
     "|jelszó|kata sandi|mot de passe"
 )
-"""The word `password` on the forms of other countries."""
+"""The word `password` in other languages, as it appears in the labels of forms."""
 _FORMS = {
     "reference": (
         r"\$\{|\$\(|\$[A-Za-z_]\w{0,14}\Z|\$[A-Za-z_.:]+\d{0,2}\Z|[#%]?\{[\w .:|$'\"\[\]()-]*\}",
@@ -26,7 +26,7 @@ _FORMS = {
         r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\Z|\[\]\w+[({]",
         r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\Z)",
         r"[A-Za-z_][\w.]*\[\w+(?:[+-]\d)?\]\Z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
-        # Rules of validation, as `required|max:64`, and options, as `id=a,env=b`
+        # Validation rules such as `required|max:64`, and options such as `id=a,env=b`
         r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\Z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
     ),
     "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)|\(\?[:<=!iPms]|\(?\[\^|.*(?:\\[sSdw]|\[\^[^\]]+\])[*+{]",),
@@ -37,10 +37,10 @@ _FORMS = {
         r".?(?P<unit>.{1,8})(?P=unit){3,}.{0,3}\Z|.*(?P<one>[^A])(?P=one){11}",
         r".*(?:00000000-|0102030405|11223344|2233445566|(?i:a1b2c3d4|1a2b3c4d|abcd.?efgh))",
     ),
-    # The UUIDs of encyclopedias and of Swagger, the client of RFC 6749, the pass phrase of xkcd 936
+    # Example UUIDs from encyclopedias and Swagger, the example client of RFC 6749, the passphrase of xkcd 936
     "sample": (
         r"123e4567-e89b|550e8400-e29b|3fa85f64-5717|12345678-|czZCaGRSa3F0Mz|(?i:correct.?horse.?battery)",
-        # Plain words, of which one says what the value stands for
+        # Plain words that include `secret` or `password`
         r"(?:[a-z]+[ -])*(?:secret|password)(?:[ -][a-z]+)*!?\Z",
     ),
     "label": (rf"(?i:(?:.*[ -])?(?:{_TRANSLATED}))(?:[:?!.]?\Z|[a-z]{{0,2}} |-\D+\Z)",),
@@ -70,44 +70,44 @@ _FORMS = {
     "public": (
         # Keys and certificates in DER, of SSH and of age
         r"MFkwEwYHKoZI|MFwwDQYJKoZI|MIGfMA0GCSqGSIb3|MII[BC]IjANBgkqhkiG9w0BAQEF|MII[BC]CgKC|MCowBQYDK2V|MII...CC",
-        # The strong name of an assembly of .NET
+        # The strong name of a .NET assembly
         r"0024000004800000",
         r"ssh-(?:rsa|dss|ed25519)|ecdsa-|AAAA[BC]3NzaC1|AAAAE2VjZHNh|age1[a-z0-9]{58}|-----BEGIN",
-        # What Stripe and Clerk, Supabase, PostHog, Mapbox and Datadog give out for web pages
+        # Publishable keys for web pages: Stripe and Clerk, Supabase, PostHog, Mapbox, Datadog
         r"pk_(?:live|test)_|sb_publishable_|phc_|pk\.eyJ|pub[0-9a-f]{32}\Z",
     ),
-    # What it holds is judged by itself.
+    # The content of an embedded document is judged separately.
     "document": (r"data:\w+/|iVBORw0KGgo|ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[]\s*\\*[\"'{]",),
 }
 _ANY_FORM = "|".join(f"(?P<{kind}>{'|'.join(forms)})" for kind, forms in _FORMS.items())
 _FORM = lazy.regex(_ANY_FORM.encode())
 _FOREIGN_BYTES_MAX = 4
-"""Bytes that are no UTF-8. A password in Latin-1 has a few; what was decoded from a picture has many."""
+"""Most bytes that may be invalid UTF-8. A Latin-1 password has a few; a decoded image has many."""
 _CONTROL = lazy.regex(rb"[\x00-\x08\x0e-\x1a]")
 _GOES_ON = lazy.regex(rb"<[A-Za-z][\w :.-]{0,40}[>{](?<!<br>)|\$?\{|\$\(|\.\.\.|[\"'] ?% ?[\w(]")
-"""Right behind a value, what somebody will fill in: `sk-${NAME}`, `"sk-%s" % name`."""
+"""A template placeholder directly after a value: `sk-${NAME}`, `"sk-%s" % name`."""
 _NAMES = lazy.regex(rb"\s*(?:(?:const|let|local|var)\s+)?(?:[\w.]+\s*,\s*)+\Z")
 """The other names of a line such as `user, password = "jane", "..."`."""
 _MORE_VALUES = lazy.regex(rb"""["'`]\s*,\s*\S""")
 _CALLED = lazy.regex(rb" \(\w+(?:, |\);)")
-"""After the name of a function, in styles that put a blank there."""
+"""The arguments after a function name, in code styles that put a space before the bracket."""
 _KEY = lazy.regex(rb"""\\*["']\s*(?::|=>)""")
-"""After what is a name itself."""
+"""The text after a string that is itself a key."""
 _NAME_BYTES_MIN = 3
 _KIND = lazy.regex(rb"""["'](?:[A-Z]\w*::)+\Z|\barn:\S*\Z""")
-"""Before the last part of what names a resource, as `"AWS::IAM::AccessKey"`."""
+"""The text before the last part of a resource name, such as `"AWS::IAM::AccessKey"`."""
 _PASSWORD_BYTES_MAX, _MARKS_MAX = 160, 4
-"""A longer value with more kinds of marks than tokens have is text, code or a table."""
+"""A longer value with more kinds of punctuation, besides that of tokens, is text, code or a table."""
 _TOKEN_BYTES = (string.ascii_letters + string.digits + "+/=-_.").encode()
 _NO_TOKEN = lazy.regex(rb"[0-9]{1,10}|[A-Za-z]{1,6}[0-9]?|[^\d ]+ [^\d]+")
-"""These may be passwords, but as a token they are a one-time code, the name of a coin, or a description."""
+"""Values that could be passwords, but under a token's name are a one-time code, a coin or a description."""
 _KEY_ID = lazy.regex(rb"(?:0x)?(?:[0-9A-F]{8}|[0-9A-F]{16}|[0-9A-F]{40})")
 _SIGNING = lazy.regex(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]?keys?\Z")
-"""Names under which OpenPGP's key ids stand: RFC 9580, 5.5.4."""
+"""Names whose values are OpenPGP key ids (RFC 9580, 5.5.4)."""
 
 
 def by_form(value: bytes) -> str:
-    """The kind of look-alike that a value is; empty if it is none."""
+    """Return the kind of look-alike that a value is by its form, or an empty string."""
     if not value.isascii() and value.decode("utf-8", "replace").count("\ufffd") > _FOREIGN_BYTES_MAX:
         return "binary"
     found = _FORM.match(value)
@@ -115,7 +115,7 @@ def by_form(value: bytes) -> str:
 
 
 def by_place(entry: Entry) -> str:
-    """The same for what only its name or line tells."""
+    """Return the kind of look-alike that an entry is by its name or line, or an empty string."""
     if _GOES_ON.match(entry.after) or (entry.name.startswith(b"$") and entry.glue.isspace()):
         return "reference"
     if (_MORE_VALUES.match(entry.after) and _NAMES.match(entry.before) and b"=" in entry.glue) or (

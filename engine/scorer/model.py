@@ -1,4 +1,4 @@
-"""The model: a weight for each fact, their sum, and the confidence that it stands for."""
+"""The linear model: sums the weights of an entry's facts and maps the sum to a confidence."""
 
 from __future__ import annotations
 
@@ -18,29 +18,29 @@ from gossip.engine.structure.names import read_name
 WEIGHTS_FILE = Path(__file__).parent / "weights.json"
 _DIGEST_BYTES = 16
 _MEMO_MAX = 4096
-"""Values, names and whole entries repeat: so many of each are remembered."""
+"""The size of each cache of values, names and whole entries, all of which repeat often."""
 
 
 def ruled_out(entry: Entry) -> str:
-    """What settles that an entry is no secret, whatever else is known; empty if nothing does."""
+    """Return the reason that rules out an entry regardless of its score, or an empty string."""
     return read_name(entry.name).against or by_form(entry.value) or by_place(entry)
 
 
 class Scorer:
-    """Weights in hundredths of a nat, and the least sum for each confidence."""
+    """The model: weights in hundredths of a nat, and the minimum sum for each confidence."""
 
     def __init__(
         self, bias: int, weights: Mapping[str, int], lexicon: Lexicon, steps: tuple[tuple[int, int], ...], floor: int
     ) -> None:
         self.bias, self.weights, self.lexicon = bias, weights, lexicon
         self.steps = steps
-        """(least sum, confidence), the highest sum first. Below all of them an entry is dropped."""
+        """(minimum sum, confidence) pairs, highest first. An entry below all of them is dropped."""
         self._floor = floor
-        """Below this sum of the first stage, an entry is dropped without a look at the rest."""
-        remembered = lru_cache(_MEMO_MAX)
-        self._value, self._name = remembered(self._weigh_value), remembered(self._weigh_name)
-        self.confidence = remembered(self._confidence)
-        """Of an entry: 0 for what is no secret, else 1 to 10."""
+        """An entry whose first-stage sum is below this is dropped without computing the second stage."""
+        cached = lru_cache(_MEMO_MAX)
+        self._value, self._name = cached(self._weigh_value), cached(self._weigh_name)
+        self.confidence = cached(self._confidence)
+        """Returns the confidence of an entry: 0 if it is not a secret, else 1 to 10."""
 
     def _confidence(self, entry: Entry) -> int:
         if read_name(entry.name).against:
@@ -67,13 +67,13 @@ class Scorer:
         return sum(filter(None, map(self.weights.get, facts)))
 
 
-@lru_cache(1)  # the gates and the measure of words both ask for the shipped ones
+@lru_cache(1)  # the gates and `token_ratio` both load the shipped weights
 def _fields(stored: bytes) -> Any:
     return json.loads(stored)
 
 
 def read_scorer(stored: bytes) -> Scorer:
-    """The model in a file of weights."""
+    """Build the model from the content of a weights file."""
     fields = _fields(stored)
     steps = tuple((int(least), int(confidence)) for least, confidence in fields["steps"])
     return Scorer(fields["bias"], fields["weights"], Lexicon(**fields["lexicon"]), steps, fields["floor"])
@@ -85,11 +85,11 @@ def _shipped() -> bytes:
 
 
 def load_scorer() -> Scorer:
-    """The model that ships with Gossip, with a memory of its own."""
+    """Return a new instance of the model that ships with Gossip, with its own caches."""
     return read_scorer(_shipped())
 
 
 @cache
 def scorer_version() -> str:
-    """Changes with the weights: part of the identity of every rule that is judged by them."""
+    """Return a hash of the weights. It is part of the identity of every scored rule."""
     return blake2b(_shipped(), digest_size=_DIGEST_BYTES).hexdigest()

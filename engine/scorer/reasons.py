@@ -1,4 +1,4 @@
-"""Why the model judged a match as it did, in words that hold nothing of the value."""
+"""Explanations of the model's score for a match, in words that reveal nothing of the value."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ if TYPE_CHECKING:
 
 REASONS_MAX = 6
 _OF_VALUE = ("v:", "~", "^", "$", "sh:")
-"""Facts whose names hold characters of the value. Only their sum is told."""
-_SETTLED = -10_000
-"""Shown as the weight of what rules a secret out."""
+"""The prefixes of facts whose names contain characters of the value. Only their total weight is shown."""
+_RULED_OUT_WEIGHT = -10_000
+"""The weight shown for a reason that rules out a secret."""
 _RULED_OUT = {
     "public": "public, encrypted or a hash, by its name or form",
     "about": "a name of something about a secret, such as its path",
@@ -67,24 +67,24 @@ _WORDS = {
 
 
 class Reasons(NamedTuple):
-    """A judgement. Weights are in hundredths of a nat: what speaks for a secret is above 0."""
+    """The explanation of a score. Weights are in hundredths of a nat, and positive ones indicate a secret."""
 
     total: int
     needed: int
-    """The least total of a finding."""
+    """The minimum total for a finding."""
     value: int
-    """Of the total, what the characters and words of the value contribute, which are not named."""
+    """The part of the total that comes from the value's characters and words, which are not listed."""
     strongest: tuple[tuple[str, int], ...]
-    """The facts that weigh most, in words, with their weights."""
+    """Descriptions of the facts with the largest weights, each with its weight."""
 
 
 def reasons(scorer: Scorer, entry: Entry) -> Reasons:
-    """All facts about an entry, weighed. Only names of facts that the model knows are told: its words are those of many
-    texts, not of this one.
+    """Weigh all facts of an entry and explain the result. Only facts that the model knows are named, so any word shown
+    is one that is common to many texts, not specific to this one.
     """
     outline, details = facts_of(entry, scorer.lexicon)
     value, kind = 0, ruled_out(entry)
-    told = [(_RULED_OUT.get(kind, f"no secret by its form ({kind})"), _SETTLED)] if kind else []
+    told = [(_RULED_OUT.get(kind, f"no secret by its form ({kind})"), _RULED_OUT_WEIGHT)] if kind else []
     for fact in (*outline, *details):
         weight = scorer.weights.get(fact, 0)
         if fact.startswith(_OF_VALUE):

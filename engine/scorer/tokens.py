@@ -1,8 +1,8 @@
-"""How well a text reads as words: bytes a token of a language model, which filters of Betterleaks ask for.
+"""Estimates a text's bytes per language-model token, which Betterleaks filters use to recognise words.
 
-There the answer comes from a vocabulary of 100,000 pieces. This one is an estimate from how surprising the letters are,
-which the scorer has a table of: what people often write is one piece. Random text has 1 to 2 bytes a token in both,
-words have 3 to 8.
+Betterleaks counts tokens with a vocabulary of 100,000 pieces. This estimate uses the scorer's table of letter surprisal
+instead, since letters that are often written together form one token. By both methods random text has 1 to 2 bytes per
+token, and words have 3 to 8.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 WORDS_RATIO = 2.5
-"""From here on Betterleaks takes a text for words."""
+"""The ratio from which Betterleaks treats a text as words."""
 _PIECE = re.compile(r"([A-Z]+(?![a-z])|[A-Z]?[a-z]+)|([0-9]{1,3})|[^A-Za-z0-9]+")
 _TOKEN_BITS = 12.0
 _LETTER_TOKENS_MAX = 0.7
-"""No letter adds more, however surprising."""
+"""The most tokens that one letter adds, however surprising it is."""
 _JOINED_TOKENS = 0.4
-"""Of a single mark before letters, which is often part of their token."""
+"""The tokens added by a single punctuation mark before letters, which is often part of their token."""
 
 
 @cache
@@ -33,7 +33,7 @@ def _table() -> Mapping[str, int]:
 
 
 def token_ratio(text: bytes) -> float:
-    """Bytes a token, 0.0 for an empty text."""
+    """Return the estimated bytes per token, or 0.0 for an empty text."""
     tokens = 0.0
     shown = text.decode("latin-1")
     for found in _PIECE.finditer(shown):

@@ -1,4 +1,4 @@
-"""How a value reads: which of its letters are words, and how surprising the others are."""
+"""The scorer's lexicon: finds the words in a value, and measures how surprising its letters are."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from functools import cached_property
 
 UNSEEN = 180
-"""Surprise of a triple that the table does not have."""
+"""The surprisal of a letter triple that is not in the table."""
 _JOINING = frozenset("a an as at be by db do go id if in is it me my no of on or to up we".split())
-"""Any two letters are a word somewhere; only these count."""
+"""The only short words that count, since almost any two letters are a word somewhere."""
 _JOINED_CHARS = range(5, 41)
 _WORD_CHARS_MAX = 14
 _MEAN_CHARS_MIN = 3.2
-"""Of words that are written as one: random letters fall into shorter ones."""
+"""The minimum mean length of words that are written together. Random letters split into shorter ones."""
 
 
 @dataclass
@@ -21,9 +21,9 @@ class Lexicon:
     """The words that the scorer knows. The lists are split when the first value needs them."""
 
     triples: Mapping[str, int]
-    """For each three letters, `^` and `$` at the ends of a word, how surprising they are, in tenths of a bit."""
+    """The surprisal of each letter triple in tenths of a bit. `^` and `$` mark the ends of a word."""
     usual: str = ""
-    """Words that many programs have, blanks between them."""
+    """Words that are common in programs, separated by spaces."""
     other: str = ""
 
     @cached_property
@@ -35,11 +35,11 @@ class Lexicon:
         return self._usual.union(self.other.split())
 
     def unusual(self, words: list[str]) -> int:
-        """How many of these words are not the ones that things in programs are named with."""
+        """Return the number of distinct words that are not common in programs."""
         return len(set(words) - self._usual)
 
     def words(self, letters: str) -> list[str]:
-        """The fewest words that spell these small letters; none where none do."""
+        """Split lower-case letters into the fewest known words. Returns an empty list if that is impossible."""
         known = self._all
         if letters in known:
             return [letters]
@@ -56,7 +56,7 @@ class Lexicon:
         return found if len(found) * _MEAN_CHARS_MIN <= size else []
 
     def surprises(self, pieces: list[str]) -> list[int]:
-        """Of each triple of these runs of small letters."""
+        """Return the surprisal of each triple in these runs of lower-case letters."""
         get = self.triples.get
         framed = [f"^{piece}$" for piece in pieces if len(piece) > 1]
         return [get(word[at : at + 3], UNSEEN) for word in framed for at in range(len(word) - 2)]

@@ -1,4 +1,4 @@
-"""A value behind its name, in settings, code, URLs, headers and prose."""
+"""Readers for a value that follows its name, in settings, code, URLs, headers and prose."""
 
 from __future__ import annotations
 
@@ -10,48 +10,48 @@ from gossip.engine.structure.names import NAME_BYTES, read_name
 from gossip.schemas import lazy
 
 BEFORE_BYTES, AFTER_BYTES = 120, 60
-"""What the scorer is shown of the line on each side."""
+"""Bytes of the line on each side that are passed to the scorer."""
 _NAME = lazy.regex(rb"(?i:[a-z_-]{2,20} (?=key))?[\w.$/\x80-\xff-]*")
 _SETTING = lazy.regex(rb"(?:\xef\xbb\xbf)?[\s#/*;:+-]*(?:<!-- )?(?:(?i:export|env|arg|set) )?(?:[A-Za-z]+ ){0,4}")
-"""Before a name whose value has the rest of the line to itself."""
+"""The text before a name whose value extends to the end of the line."""
 _PHRASE = lazy.regex(
     rb"[A-Z]?[a-z\x80-\xff]+\d{0,4}(?P<more>(?: [\w\x80-\xff-]+){1,15})[!?]?(?=\.?[ \t]*(?:\r?\Z| #|\*/|-->|[\"';}]))"
 )
 _REST = lazy.regex(rb"""[^\s"'`\\]+["'`][^\s"'`\\]*\w\w(?=[ \t]*(?:\r?\Z| #))""")
-"""A quote inside of a value that has the rest of its line is a character like others."""
+"""A value that extends to the end of its line and contains a quote, which is then an ordinary character."""
 _WORD = lazy.regex(rb"[^\s\"'`\\]*")
 _ELEMENT = lazy.regex(rb"(?:[^<\]\r\n]|\](?!\]>))*")
 _NEXT = lazy.regex(rb"(?:[;,&|]|&amp;)(?:[A-Z]?[a-z_.-]{2,}[A-Za-z_]*|[A-Z_]{3,})=|</\w|<br|&(?:quot|lt|gt|#\d+);")
-"""In a value without quotes, what belongs to the next one or to the markup around."""
+"""The start of the next setting or of surrounding markup, which ends an unquoted value."""
 _QUERY = lazy.regex(rb"[&#)<>]")
 _ENDS = {b"?": _QUERY, b"&": _QUERY, b";": lazy.regex(rb";|&\w+[=;]|</"), b"${": re.compile(rb"\}")}
-"""The same by what precedes the name: in a query, in a connection string, and in the default of a variable."""
+"""Replaces `_NEXT` according to what precedes the name: in a query, a connection string or a variable's default."""
 _ENCLOSING = (b'"', b"'", b";", b"${")
 _CLOSERS = {ord(")"): b"(", ord("]"): b"[", ord("}"): b"{"}
 _PIECE = lazy.regex(rb"""["'] ?[+.] ?["']([^"'\\]+)""")
 _THEN_VALUE = lazy.regex(rb"""["'][\])]? ?(?:[:,]|=>|or|\|\||\?[?:]) ?["']""")
-"""After a literal that is a name itself, as in `password = getenv("DB_PASSWORD", "...")`."""
+"""The text after a literal that is itself a name, as in `password = getenv("DB_PASSWORD", "...")`."""
 _MEMBER = lazy.regex(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
 _HELD_BYTES_MIN = 20
 _BLOCK, _ALONE = lazy.regex(rb"""["']?:\r?\n\s*(?:- )?"""), re.compile(rb"\S*[^\s:,;)]\s*")
-"""Below a name there is its value, all alone, or the first line of a block."""
+"""The line below a name holds either its value alone or the start of a nested block."""
 _RECORD = lazy.regex(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
 
 
 def as_matched(text: bytes, full: Span, value: Span) -> list[Placed]:
-    """The value as the regex took it, named by the word in which the match begins."""
+    """Return the value exactly as the regex captured it, named by the word in which the match begins."""
     name, glue, before = _named(text, full[0], value[0])
     return [(Entry(name, text[value[0] : value[1]], glue, before, _after(text, value[1])), value)]
 
 
 def login(text: bytes, full: Span, value: Span) -> list[Placed]:
-    """The same where the value follows the name of a user, and so is a password."""
+    """Return the captured value, named `password` because it follows a user name."""
     before = text[max(0, full[0] - BEFORE_BYTES) : value[0]].rpartition(b"\n")[2]
     return [(Entry(b"password", text[value[0] : value[1]], b"://", before, _after(text, value[1])), value)]
 
 
 def assignment(text: bytes, full: Span, value: Span) -> list[Placed]:
-    """The value that begins where the regex says, to its true end."""
+    """Return the value that begins at the regex's group, extended to its real end."""
     start = value[0]
     name, glue, before = _named(text, full[0], start)
     meaning = read_name(name)
@@ -77,7 +77,7 @@ def assignment(text: bytes, full: Span, value: Span) -> list[Placed]:
 
 
 def _named(text: bytes, at: int, value: int) -> tuple[bytes, bytes, bytes]:
-    """The name around `at`, what follows it up to the value, and what precedes it on its line."""
+    """Return the name around `at`, the text between it and the value, and the text before it on its line."""
     lead = text[max(0, at - BEFORE_BYTES) : at].rpartition(b"\n")[2]
     before = lead.rstrip(NAME_BYTES)
     named = lead[len(before) :] + text[at:value]
@@ -86,7 +86,7 @@ def _named(text: bytes, at: int, value: int) -> tuple[bytes, bytes, bytes]:
 
 
 def _held(text: bytes, start: int, end: int) -> Span | None:
-    """Of a JSON object that is the value, the first long member; none where the members have telling names."""
+    """Return the first long member of a JSON object value, or None if any member's own name indicates a secret."""
     members = [(read_name(member[1]), member) for member in _MEMBER.finditer(text, start, end)]
     if any(name.telling for name, _ in members):
         return None
@@ -108,7 +108,7 @@ def _bare_end(text: bytes, start: int, glue: bytes, before: bytes) -> int:
     opener = b"${" if before.endswith(b"${") else before[-1:]
     alone = _SETTING.fullmatch(before)
     words = _PHRASE.match(text, start) if alone or opener in _ENCLOSING else None
-    # `PASSWORD=word command` is a line of a shell.
+    # `PASSWORD=word command` is a shell command, not a phrase.
     if words and (glue != b"=" or words["more"].count(b" ") > 1):
         return words.end()
     if alone and (rest := _REST.match(text, start)):

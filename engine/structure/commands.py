@@ -1,4 +1,4 @@
-"""Passwords among the words of a command line. The options are those of each program's manual page."""
+"""Reader for passwords on command lines. The options come from each program's manual page."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _OPTIONS = {
     }.items()
     for program in programs.split()
 }
-"""The option whose value is the password. `login` stands for `docker login`, `az login` and their like."""
+"""The password option of each program. `login` stands for `docker login`, `az login` and similar commands."""
 _JOINED = {
     program.encode(): pattern
     for pattern, programs in {
@@ -38,19 +38,19 @@ _JOINED = {
     }.items()
     for program in programs.split()
 }
-"""The word that holds the password, beside something else."""
+"""For programs that combine the password with other text in one word, the pattern of that word."""
 _LAST = frozenset((b"htpasswd", b"mosquitto_passwd", b"add_user", b"change_password", b"wpa_passphrase"))
 _HALF = lazy.regex(rb":(.+)|([^:]+):(?:[xX]|x-oauth-basic|api_token)?")
-"""After curl's `-u`: a password without a user, or a key in the user's place."""
+"""The argument of curl's `-u`, if it is a password without a user, or a key in place of the user."""
 _LOGIN, _LOGIN_BYTES_MAX = lazy.regex(rb"""\w:([^\s"'`/]+)\Z"""), 128
-"""Before the protocol: https://github.com/go-sql-driver/mysql#dsn-data-source-name"""
+"""The password before the protocol in https://github.com/go-sql-driver/mysql#dsn-data-source-name"""
 _GAP = lazy.regex(rb"""(?:["']?,|[ \t]|[\\`^]\r?\n)+""")
-"""Between words, also where they are the items of a list."""
+"""The separator between words, including words written as the items of a list."""
 _WORD = lazy.regex(rb"""(?:[^\s"'`;|&<>()\[\]\\]|\\\\\w+\\\w|\\(?![rn])\w)*""")
 
 
 def command(text: bytes, _full: Span, value: Span) -> Iterator[Placed]:
-    """The password that is given to the program whose name the regex took."""
+    """Yield the password passed to the program whose name the regex captured."""
     program = text[value[0] : value[1]].lower()
     if program == b"@tcp" and (login := _LOGIN.search(text, max(0, value[0] - _LOGIN_BYTES_MAX), value[0])):
         yield placed(b"password", text, login.span(1))
@@ -87,7 +87,7 @@ def _password(program: bytes, text: bytes, words: list[Span]) -> Span | None:
 
 
 def _words(text: bytes, at: int) -> Iterator[Span]:
-    """The rest of a command, word by word, without quotes around whole words."""
+    """Yield the remaining words of a command, without the quotes around whole words."""
     for _ in range(_WORDS_MAX):
         start = past(_GAP, text, at)
         end = past(_WORD, text, start)

@@ -1,30 +1,30 @@
-"""An entry: one value, and the name that it is given."""
+"""An entry: a value together with its name."""
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
 Span = tuple[int, int]
-"""Half-open bytes."""
+"""A half-open range of byte offsets."""
 
 
 class Entry(NamedTuple):
-    """All that the scorer is shown. Without the last three fields, structure says that the value is the name's."""
+    """The scorer's input. The last three fields are empty if structure, such as a table, pairs name and value."""
 
     name: bytes
     value: bytes
-    """As it is meant: the pieces of a concatenation are joined. Of a long one, the beginning."""
+    """The value, with the pieces of a concatenation joined. A long one is truncated."""
     glue: bytes = b""
-    """What stands between name and value."""
+    """The text between the name and the value."""
     before: bytes = b""
-    """Of the line, what precedes the name; `after` follows the value."""
+    """The part of the line before the name. `after` is the part after the value."""
     after: bytes = b""
 
 
 Placed = tuple[Entry, Span]
-"""An entry, and where its value stands."""
+"""An entry and the span of its value."""
 
 
 def placed(name: bytes, text: bytes, span: Span) -> Placed:
-    """The entry of a value that structure gives to a name."""
+    """Return the entry, without line context, for the value at `span`."""
     return Entry(name, text[span[0] : span[1]]), span

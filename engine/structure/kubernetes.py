@@ -22,13 +22,13 @@ _PLAIN = frozenset(
     """account bucket ca cert certificate clientid crt database db domain email host hostname hosts id login
     name namespace port project pub region release server tenant type url user username""".split()
 )
-"""Last words of keys for what is kept beside secrets."""
+"""The last words of keys for non-secret settings that are often stored beside secrets."""
 
 
 def secret_data(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
-    """The values of the object whose `kind` the match is, but for those whose own names tell what they are."""
+    """Yield the values of the Secret whose `kind` was matched, except those that their own names already classify."""
     if text.startswith(BOM_UTF8):
-        # Like the end of a line, it is in no column.
+        # Replace the byte order mark with line breaks, which keep the offsets but occupy no column.
         text = b"\n" * len(BOM_UTF8) + text[len(BOM_UTF8) :]
     lead = text[text.rfind(b"\n", 0, full[0]) + 1 : full[0]]
     items = _json_items(text, full) if lead.endswith(b'"') else _yaml_items(text, full[0] - len(lead), len(lead))
@@ -48,7 +48,7 @@ def _json_items(text: bytes, kind: Span) -> Iterator[re.Match[bytes]]:
 
 
 def _yaml_items(text: bytes, line: int, column: int) -> Iterator[re.Match[bytes]]:
-    """`line`: where the line of the kind begins; `column`: where the keys of its object do."""
+    """Yield the data items of a YAML Secret. `line` is the offset of its `kind` line; `column` is its keys' indent."""
     start = line
     while start and b"-" not in text[start : start + column]:
         earlier = text.rfind(b"\n", 0, start - 1) + 1

@@ -1,4 +1,4 @@
-"""Where a value ends: in quotes of any language, or without them."""
+"""Finds the extent of values, whether they are unquoted or quoted in the style of any language."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from gossip.schemas import lazy
 
 QUOTES = b"\"'`"
 _OPENING = lazy.regex(rb"""(?:[bruLfNE@$]|[\w.:\[\]]{1,24}\()?(\\{0,7})("{3}|["'`])""")
-"""With what marks or wraps a literal, as `N'`, `SecretStr("`; and the backslashes of JSON inside of JSON."""
+"""An opening quote, with any prefix or wrapper (`N'`, `SecretStr("`) and the backslashes of JSON nested in JSON."""
 _INSIDE = {
     ord('"'): lazy.regex(rb'[^"\\\r\n]*(?:\\[^\r\n][^"\\\r\n]*)*'),
     ord("'"): lazy.regex(rb"[^'\\\r\n]*(?:\\[^\r\n][^'\\\r\n]*)*"),
@@ -25,7 +25,7 @@ _EXPRESSION = lazy.regex(rb"[^,()\[{]*(?:(?:\([^()]*\)|\[[^\[\]]*\]|\{[^{}]*\})[
 
 
 def closing(text: bytes, start: int) -> int:
-    """The end of the value whose opening quote stands right before `start`; of one that is not closed, its line's."""
+    """Return the end of the value whose opening quote is just before `start`, or the line's end if it is not closed."""
     lead = text[max(0, start - 8) : start - 1]
     end = past(_INSIDE[text[start - 1]], text, start)
     if lead.endswith(b"\\"):
@@ -35,13 +35,13 @@ def closing(text: bytes, start: int) -> int:
 
 
 def past(pattern: re.Pattern[bytes], text: bytes, at: int) -> int:
-    """The end of what a pattern matches at `at`; `at` where it matches nothing."""
+    """Return the end of the pattern's match at `at`, or `at` if it does not match."""
     found = pattern.match(text, at)
     return found.end() if found else at
 
 
 def quoted(text: bytes, at: int) -> tuple[Span, int] | None:
-    """The text of a quoted literal that begins at `at`, and where the literal ends."""
+    """Return the span of the text in a quoted literal at `at` and the literal's end, or None if there is none."""
     opening = _OPENING.match(text, at)
     if opening is None:
         return None
@@ -51,13 +51,13 @@ def quoted(text: bytes, at: int) -> tuple[Span, int] | None:
 
 
 def unwrapped(text: bytes, span: Span) -> Span:
-    """The secret in `Bearer secret`, the default of a template, OpenSSL's `pass:secret`; else the value."""
+    """Narrow a span to the secret in `Bearer secret`, a template's default or OpenSSL's `pass:secret`, if it is one."""
     found = _WRAPPED.fullmatch(text, *span)
     return found.span(found.lastindex or 0) if found else span
 
 
 def arguments(text: bytes, at: int) -> Iterator[tuple[Span | None, int]]:
-    """For each item of the list in round brackets that goes on at `at`: its text if it is a literal, and its end."""
+    """For each item from `at` on in a parenthesised list, yield the span of its text (if a literal) and its end."""
     while True:
         span, at = quoted(text, past(_BLANKS, text, at)) or (None, at)
         at = past(_EXPRESSION, text, at)

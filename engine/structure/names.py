@@ -1,4 +1,4 @@
-"""What a name says of its value."""
+"""Classifies names by what they indicate about their values."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple
 from gossip.schemas import lazy
 
 Kind = Literal["password", "secret", "token", "key", "any token", "any key", "auth", ""]
-"""`any`: nothing says what it opens, and parsers, coins and dictionaries have such too."""
+"""The `any` kinds lack a qualifier such as `api`, and so may be a parser's token, a coin or a dictionary key."""
 
 WORD = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 NAME_BYTES = bytes(c for c in range(256) if c > 127 or re.match(r"[\w.$/-]", chr(c)))
@@ -28,12 +28,12 @@ _KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
     ("auth", lazy.regex(r"(?:auth(?:ori[sz]ation|entication|enticator|code)?|\A[th]?otp)\Z")),
 )
 _INSIDE = lazy.regex(r"password|secret(?!ar)|apikey|token(?!i[sz])")
-"""These count also where other letters follow them at once."""
+"""Words that count even if other letters follow them directly."""
 _OPENING = lazy.regex(
     r"api|access|secret|priv|auth|sign|crypt|cipher|master|licen[sc]e|account|app|admin|root|shared|session|jwt|hmac"
     r"|aes|client|consumer|subscription|service|server|deploy|bot|refresh|bearer|live|webhook|security|personal|vault"
 )
-"""Before `key` or `token`: it opens something."""
+"""Qualifiers before `key` or `token` that show it is a credential."""
 _PUBLIC = lazy.regex(
     r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum"
     r"|(?:pub|public|publishable|anon) ?(?:\w+ )?key|public key token|site ?key|recv keys?)\b"
@@ -46,7 +46,7 @@ _ABOUT = frozenset(
     ref regex rev revision scheme selector sha size source strategy suffix symbol table timeout title topic ttl tx type
     uid uri url user username uuid version""".split()
 )
-"""Last words of names whose values only tell of a secret, as `secretName`."""
+"""The last words of names whose values only describe a secret, as in `secretName`."""
 _FILE = lazy.regex(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
 _NO_SECRET = lazy.regex(
     r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
@@ -55,40 +55,38 @@ _NO_SECRET = lazy.regex(
     r"|item|list|cit\w+|alert|incident|group|order|translation|restore|resource) ?keys?"
     r"|(?:existing|pull) secrets?)\Z|\A(?:application|image|audio|video) (?:x|vnd) "
 )
-"""Tokens and keys that say where to go on, which request or coin is meant, or under what something is filed; media
-types.
-"""
+"""Tokens and keys that identify a page, a request, a coin or a stored item; and media types."""
 _MISNAMED = lazy.regex(r"(?:\Asecret_|(?:vault|role).?secret.?)id\Z|auth.user.info\Z", re.IGNORECASE)
-"""Passwords all the same: that of Vault's AppRole (https://developer.hashicorp.com/vault/docs/auth/approle), and the
-login of Kafka's schema registry.
+"""Names of passwords that look like identifiers: Vault's AppRole secret id
+(https://developer.hashicorp.com/vault/docs/auth/approle), and the login of Kafka's schema registry.
 """
 _SAME = frozenset(
     """b base bytes confirm confirmation data default dev hex inline live new old plain prod production raw
     repeat staging str string text val value""".split()
 )
-"""After the word for a secret, these still mean the secret."""
+"""Words that can follow the word for a secret without changing its meaning."""
 
 
 class Name(NamedTuple):
-    """A name, read."""
+    """An analysed name."""
 
     words: tuple[str, ...]
     kind: Kind
-    """By the last of its words that means a secret."""
+    """The kind of secret, taken from the last word that names one."""
     last: bool
-    """No word of another meaning follows that one."""
+    """Whether that word is followed only by words that do not change its meaning."""
     against: Literal["public", "about", ""]
-    """It says outright that its value is public or encrypted, or only tells of a secret."""
+    """Set if the name says that its value is public or encrypted (`public`), or only describes a secret (`about`)."""
 
     @property
     def telling(self) -> bool:
-        """Whether the value is a secret, if it is what the name says."""
+        """Whether the name clearly indicates a secret."""
         return bool(self.kind) and self.last and not self.against and self.kind != "any key"
 
 
 @lru_cache(maxsize=8192)
 def read_name(name: bytes) -> Name:
-    """A name in any style: `DB_PASSWORD`, `dbPassword`, `db password`, `PGPASSWORD`."""
+    """Analyse a name in any style: `DB_PASSWORD`, `dbPassword`, `db password`, `PGPASSWORD`."""
     text = _SYNONYM.sub(" password ", name.decode("utf-8", "replace"))
     words = tuple(word.lower() for word in WORD.findall(text) if not word.isdigit())
     spelled = " ".join(words)
@@ -101,7 +99,7 @@ def read_name(name: bytes) -> Name:
 
 
 def _kind(words: tuple[str, ...]) -> tuple[Kind, int]:
-    """The kind, and the number of the word that tells it."""
+    """Return the kind of secret, and the index of the word that names it."""
     for at in reversed(range(len(words))):
         for kind, pattern in _KINDS:
             if pattern.search(words[at]):

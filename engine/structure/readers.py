@@ -1,4 +1,4 @@
-"""The readers by the names that rules call them, and the stretch of text that each is given."""
+"""The table of readers, by the names that rules use, and the stretch of text that each one is given."""
 
 from __future__ import annotations
 
@@ -16,26 +16,26 @@ from gossip.engine.structure.records import FIELDS_BEHIND_BYTES, declaration, re
 from gossip.engine.structure.tables import table
 
 Read = Callable[[bytes, Span, Span], Iterable[Placed]]
-"""Takes a text, and in it the whole match and its group."""
+"""Reads entries, given a text and the spans of the whole match and of its group."""
 _VALUE_BYTES_MIN = 3
 _GLANCE_BYTES, _GLANCES_MAX = 400, 8192
-"""Text repeats, in a file and in its versions: the entries of so many glances are remembered."""
+"""A glance reads this many bytes past a match. Text repeats within and across files, so this many are cached."""
 
 
 class Reader(NamedTuple):
-    """One way to get from a match to entries."""
+    """A function that reads entries at a match, and the extent of the text that it sees."""
 
     read: Read
     lined: bool = False
-    """It sees the lines of the match, and no others."""
+    """Whether the reader sees only the lines of the match."""
     behind: int = READ_BEHIND_BYTES
     ahead: int = READ_AHEAD_BYTES
     glances: bool = False
-    """Its matches are many, and their values near: it reads on only where one goes on beyond a glance."""
+    """Whether to try a glance first (a short, cached read), for readers with many matches and nearby values."""
 
     def entries(self, data: bytes, full: Span, group: Span) -> tuple[list[tuple[Entry, Span, Span]], bool]:
-        """The entries of a match in `data`, each with what counts as its whole match, and with its value's place; and
-        whether a glance was enough. What lies beyond the reader's reach is cut off, so it cannot count.
+        """Return (entry, whole match, value span) for each entry at a match, and whether a glance was enough. Text
+        beyond the reader's reach is cut off, so it cannot affect the result.
         """
         low, high = max(0, full[0] - self.behind), group[1] + self.ahead
         if self.lined:
@@ -46,7 +46,7 @@ class Reader(NamedTuple):
             high = data.rfind(b"\n", full[1], high) + 1 or high
         match = (full[0] - low, full[1] - low), (group[0] - low, group[1] - low)
         near = min(high, full[1] + _GLANCE_BYTES)
-        found = _incremental(self, data[low:near], *match) if self.glances else []
+        found = _cached_read(self, data[low:near], *match) if self.glances else []
         enough = self.glances and not (near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found))
         if not enough:
             found = _read(self, data[low:high], *match)
@@ -56,7 +56,7 @@ class Reader(NamedTuple):
         ], enough
 
     def glanced(self, data: bytes, low: int, high: int) -> Span | None:
-        """All that glances at matches within data[low:high] depend on, and a byte more; None where that is not near."""
+        """Return the span that glances at matches in data[low:high] depend on, plus one byte; None if too long."""
         if not self.glances:
             return None
         last = high + _GLANCE_BYTES
@@ -77,7 +77,7 @@ def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:
     ]
 
 
-_incremental = lru_cache(_GLANCES_MAX)(_read)
+_cached_read = lru_cache(_GLANCES_MAX)(_read)
 
 
 READERS = {

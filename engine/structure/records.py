@@ -1,7 +1,7 @@
-"""A name and its value as two fields of one record, and the default in the declaration of a name.
+"""Readers for a name and value stored as two fields of one record, and for the default in a name's declaration.
 
-Fields look much the same in JSON, YAML, HCL, TOML, attributes of XML, options of commands and keyword arguments, so one
-walk reads them all. It ends at whatever is no field: a bracket, the dash of the next item, a line less indented.
+Fields look similar in JSON, YAML, HCL, TOML, XML attributes, command options and keyword arguments, so one parser reads
+them all. It stops at anything that is not a field: a bracket, the dash of the next item, a less indented line.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from gossip.schemas import lazy
 
 _FIELDS_MAX = 8
 FIELDS_BEHIND_BYTES = 600
-"""How far before its name a value is looked for."""
+"""Bytes before a name that are searched for its value."""
 _GAP = lazy.regex(rb"(?:\n\+|[\s,;]|\\[rnt\r\n]|(?<=\s)(?:#|//) [^\n]*)*")
-"""Between fields: also comments, the marks of a diff, and line ends inside of a string."""
+"""The text between fields, including comments, diff markers and escaped line ends inside a string."""
 _KEY = lazy.regex(
     rb"""(?:<\w+ \w+=)?"(?:\w+\.)?(?P<attribute>name|value)">"""
     rb"""|<(?P<element>[\w:.-]+)(?: [^<>]*)?>\s*(?:<!\[CDATA\[)?|--(?P<option>[\w-]+)[ =]+"""
@@ -33,7 +33,7 @@ _VALUE_KEY = lazy.regex(
 )
 _VALUE_WORD = lazy.regex(rb"(?i)value")
 _PART = lazy.regex(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
-"""After the name of a field of a form, its value and the next boundary: RFC 7578."""
+"""The value and the next boundary after the name of a multipart form field (RFC 7578)."""
 _NAME_KEY = lazy.regex(rb"(?i)name\Z|key\Z")
 _DECLARED = lazy.regex(
     rb"""(?i)(?:pass|pw|secret|token|key)[\w.-]{0,24}(?=(\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]"""
@@ -49,7 +49,7 @@ class _Field(NamedTuple):
 
 
 def record(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
-    """The value beside the name, whose field the match begins in: `{"name": "DB_PASSWORD", "value": "..."}`."""
+    """Yield the value paired with the matched name field, as in `{"name": "DB_PASSWORD", "value": "..."}`."""
     at = _key_start(text, full[0])
     fields = _fields(text, at, _indent(text, at))
     first = next(fields, None)
@@ -73,7 +73,7 @@ def record(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
 
 
 def declaration(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
-    """The defaults of the names that are declared in the match: `variable "db_password" { default = "..." }`."""
+    """Yield the defaults of the names declared in the match, as in `variable "db_password" { default = "..." }`."""
     for found in _DECLARED.finditer(text, *full):
         start = _key_start(text, found.start())
         name = text[start : found.end()].lstrip(b"<\\\"'")
@@ -88,7 +88,7 @@ def declaration(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
 
 
 def _fields(text: bytes, at: int, indent: int) -> Iterator[_Field]:
-    """The fields from `at` on, as long as those that begin a line are indented so far."""
+    """Yield the fields from `at` on, stopping at one that begins a line with less than `indent` indentation."""
     for _ in range(_FIELDS_MAX):
         at = past(_GAP, text, at)
         key, own = _KEY.match(text, at), _indent(text, at)
@@ -116,7 +116,7 @@ def _content(text: bytes, start: int) -> tuple[Span, int]:
 
 
 def _past_deeper(text: bytes, at: int, indent: int) -> int:
-    """The end of the lines that go on with a value of YAML."""
+    """Return the end of the more deeply indented lines that continue a YAML value."""
     deeper = b"\n" + b" " * (indent + 1)
     while text.startswith((deeper, b"\r" + deeper), at) and (end := text.find(b"\n", at + 2)) >= 0:
         at = end
@@ -124,19 +124,19 @@ def _past_deeper(text: bytes, at: int, indent: int) -> int:
 
 
 def _indent(text: bytes, at: int) -> int:
-    """The column of what begins a line or an item of YAML; -1 for anything else."""
+    """Return the column of `at` if it begins a line or a YAML item, else -1."""
     lead = text[text.rfind(b"\n", 0, at) + 1 : at]
     return -1 if lead.strip(b" \t-+") else len(lead)
 
 
 def _key_start(text: bytes, at: int) -> int:
-    """Where the key begins that `at` is in, with its quote or bracket."""
+    """Return the start of the key that contains `at`, including its quote or bracket."""
     floor = max(0, at - FIELDS_BEHIND_BYTES)
     return floor + len(text[floor:at].rstrip(NAME_BYTES).rstrip(b"<\\\"'"))
 
 
 def _value_before(text: bytes, at: int, name: Span) -> Span | None:
-    """The value from which fields lead to the name."""
+    """Return the span of a value field that precedes the name field in the same record, or None."""
     words = list(_VALUE_WORD.finditer(text, max(0, at - FIELDS_BEHIND_BYTES), at))
     for word in islice(reversed(words), 2):
         start = _key_start(text, word.start())
@@ -148,7 +148,7 @@ def _value_before(text: bytes, at: int, name: Span) -> Span | None:
 
 
 def _element_text(text: bytes, at: int) -> Span | None:
-    """What the element holds whose tag ends at `at`, itself or in a `<value>`."""
+    """Return the content of the element whose start tag ends at `at`, either its own text or a `<value>` child."""
     if not text.startswith(b">", at):
         return None
     child = next(_fields(text, at + 1, -1), None)

@@ -14,14 +14,14 @@ _VALUES = lazy.regex(rb"(?i)\)\s*values\s*\(\Z")
 _NEXT_ROW = lazy.regex(rb"\)\s*,\s*\(")
 _HEADING = lazy.regex(rb"[A-Za-z_\x80-\xff (). -]{0,40}[0-9]?")
 _PIPED = lazy.regex(rb"(?m)^\W*\|| \| ")
-"""A row, not the alternatives of a regex."""
+"""A table row with pipes, as opposed to the alternatives of a regex."""
 _RULER = lazy.regex(rb"[-+|:= \t\r]{5,}")
 _SEPARATED = lazy.regex(rb"(?![ \t]{2}.*, )")
-"""Not the indented arguments of a call."""
+"""Matches unless the line looks like the indented arguments of a call."""
 _EMPTY = lazy.regex(rb"[\s,;]*")
 _LINE, _QUOTING_LINE = lazy.regex(rb"[^\n]*"), re.compile(rb'[^"\n]*(?:(?:"[^"]*"|")[^"\n]*)*')
 _CELL = rb"""[ ]*(?:"([^"]*(?:""[^"]*)*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^@\r]*))[ \r]*(?:[@]|\Z)"""
-"""`@` stands for the mark between cells."""
+"""The pattern of one cell, in which `@` stands for the separator."""
 _CELLS = {
     b"|": lazy.regex(_CELL.replace(b"@", b"|")),
     b"\t": lazy.regex(_CELL.replace(b"@", b"\t")),
@@ -31,7 +31,7 @@ _CELLS = {
 
 
 def table(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
-    """The cells below or beside the name in the match."""
+    """Yield the cells below or beside the matched name."""
     if values := _VALUES.search(text, *full):
         yield from _inserted(text, text[text.rfind(b"(", 0, values.start()) + 1 : values.start()].split(b","), full[1])
         return
@@ -51,7 +51,7 @@ def table(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
 
 
 def _rows(text: bytes, at: int, mark: bytes, width: int) -> Iterator[list[Span]]:
-    """The cells of each row from `at` on, up to a line that is none of this table."""
+    """Yield the cells of each row from `at` on, up to the first line that is not part of this table."""
     for line in _lines(text, at, quoting=mark != b"|"):
         if (_RULER if mark == b"|" else _EMPTY).fullmatch(text, *line):
             continue
@@ -64,7 +64,7 @@ def _rows(text: bytes, at: int, mark: bytes, width: int) -> Iterator[list[Span]]
 
 
 def _inserted(text: bytes, names: list[bytes], at: int) -> Iterator[Placed]:
-    """The values of an INSERT, whose first row goes on at `at`."""
+    """Yield the secret values of an INSERT statement, whose first row continues at `at`."""
     while True:
         row = list(arguments(text, at))
         for name, (span, _) in zip(names, row, strict=False):
@@ -77,7 +77,7 @@ def _inserted(text: bytes, names: list[bytes], at: int) -> Iterator[Placed]:
 
 
 def _lines(text: bytes, at: int, *, quoting: bool = False) -> Iterator[Span]:
-    """`quoting`: a line end within quotes is none."""
+    """Yield the spans of the lines from `at` on. With `quoting`, line breaks inside quotes do not end a line."""
     while at <= len(text):
         end = past(_QUOTING_LINE if quoting else _LINE, text, at)
         yield at, end
@@ -85,7 +85,7 @@ def _lines(text: bytes, at: int, *, quoting: bool = False) -> Iterator[Span]:
 
 
 def _cells(text: bytes, line: Span, mark: bytes) -> list[Span]:
-    """The texts of a row, without quotes and blanks around them."""
+    """Return the spans of a row's cells, without surrounding quotes and spaces."""
     at, end = line
     cells = []
     while cell := _CELLS[mark].match(text, at, end):

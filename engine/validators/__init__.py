@@ -1,7 +1,7 @@
-"""Offline validators: what the structure of a secret proves about it, without asking anybody.
+"""Offline validators, which check a secret's checksum or structure.
 
-Pure functions of bytes, one file a family. A validator never raises, looks at no clock and no network, and does not
-look at more than `INPUT_BYTES_MAX` bytes. `registry.VALIDATORS` is the table.
+Each is a pure function of bytes, and each module holds one family. A validator never raises, uses no clock or network,
+and reads at most `INPUT_BYTES_MAX` bytes. `registry.VALIDATORS` lists them.
 """
 
 from gossip.engine.validators.base import INPUT_BYTES_MAX, Validator, Verdict

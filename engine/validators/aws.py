@@ -1,7 +1,7 @@
-"""AWS access key ids, which hold the number of the account that they belong to.
+"""AWS access key ids, which encode the number of their account.
 
-The first bit after the prefix is 1 in those that do. Older ones, such as `AKIAI...` and `AKIAJ...`, begin with 0, and
-nobody has found an account in them:
+Ids that do so have a 1 as the first bit after the prefix. Older ones, such as `AKIAI...` and `AKIAJ...`, have a 0, and
+no account number is known to be in them:
 https://labs.withsecure.com/publications/a-bitwise-analysis-of-aws-access-key-identifiers.html
 """
 
@@ -19,9 +19,9 @@ _ACCOUNT_MAX: Final = 999_999_999_999
 
 
 def access_key(secret: bytes) -> Verdict:
-    """The first 20 bytes: a known prefix, then base 32 whose bits 1 to 40 are an account number of twelve digits.
+    """Check the first 20 bytes: a known prefix, then base 32 whose bits 1 to 40 are a twelve-digit account number.
 
-    Other prefixes, shorter text and older keys are undecided. This is a test of range, not of a check digit: 91 in 100
+    Other prefixes, shorter text and older keys are indeterminate. This is a range check, not a checksum: 91 in 100
     random numbers pass it.
     """
     if len(secret) < 20 or _PREFIX.match(secret) is None:

@@ -1,4 +1,4 @@
-"""Azure's keys, which carry their service's mark and a checksum, and its signed URLs."""
+"""Azure keys, which contain a service marker and a checksum, and Azure's signed URLs."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _SEEDS: Final[dict[bytes, tuple[bytes, ...]]] = {
     b"+ACR": (b"ACRDflt0",),
     b"APIM": (b"Tenant00", b"IoTHub00", b"Gatewy00", b"GitKey00"),
 }
-"""The marks of services, and the seeds of the checksums of their kinds of keys (microsoft/security-utilities)."""
+"""The checksum seeds of each service's key types, by service marker (from microsoft/security-utilities)."""
 
 _SERVICES: Final = {
     b"+ASt": "storage",
@@ -55,9 +55,9 @@ _SIGNATURE_BYTES: Final = 32
 
 
 def annotated_key(secret: bytes) -> Verdict:
-    """A key with the mark of its service before a Marvin32 checksum of four bytes, or one in the common form.
+    """Check a key that has a service marker before a four-byte Marvin32 checksum, or is in the common annotated form.
 
-    A checksum that holds makes it valid. One that fails proves nothing: services add kinds of keys, with new seeds.
+    A correct checksum makes it valid. A wrong one proves nothing, because services add key types with new seeds.
     """
     common = _COMMON.fullmatch(secret)
     if common is not None:
@@ -76,7 +76,7 @@ def annotated_key(secret: bytes) -> Verdict:
 
 
 def _common_key(secret: bytes, found: re.Match[bytes]) -> Verdict:
-    """The common annotated form: the month of its making, then the mark, then three bytes of checksum."""
+    """Check the common annotated form: the month of issue, the service marker, then three bytes of checksum."""
     issued = f"{2024 + _LETTERS.index(found[1])}-{1 + _LETTERS.index(found[2]):02}"
     facts: Facts = (("issued", issued), ("service", found[3].decode()))
     raw = base64(secret) or b""
@@ -85,7 +85,7 @@ def _common_key(secret: bytes, found: re.Match[bytes]) -> Verdict:
 
 
 def storage_key(secret: bytes) -> Verdict:
-    """The key of a storage account: 64 bytes, in base64 of 88 characters; marked since 2022, before that random."""
+    """Check a storage account key: 64 bytes as 88 base64 characters. Keys before 2022 are random, without a marker."""
     if len(secret) != 88 or not secret.endswith(b"=="):
         return INDETERMINATE
     if base64(secret) is None:
@@ -94,7 +94,7 @@ def storage_key(secret: bytes) -> Verdict:
 
 
 def marvin32(data: bytes, seed: bytes) -> int:
-    """The Marvin checksum of `data`, 32 bits, seeded with the number that eight bytes of text are, big-endian."""
+    """Return the 32-bit Marvin checksum of `data`. `seed` is eight bytes, read as a big-endian number."""
     low, high = int.from_bytes(seed[4:], "big"), int.from_bytes(seed[:4], "big")
     whole = len(data) // 4 * 4
     for at in range(0, whole, 4):
@@ -118,9 +118,9 @@ def _rotated(word: int, bits: int) -> int:
 
 
 def sas(secret: bytes) -> Verdict:
-    """A shared access signature: fields of a query, of which `sig` is an HMAC of 32 bytes in base64.
+    """Check a shared access signature: a query string whose `sig` is a 32-byte HMAC in base64.
 
-    The bare signature is undecided. When it ends is a fact.
+    A bare signature is indeterminate. The expiry time is reported as a fact.
     """
     fields = dict(
         pair.partition(b"=")[::2]

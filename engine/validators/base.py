@@ -1,4 +1,4 @@
-"""What every validator shares: the verdict, the guard around each check, and how options of a spec are read."""
+"""Code shared by all validators: the verdict type, the guard around each check, and the parsing of options."""
 
 from __future__ import annotations
 
@@ -11,21 +11,22 @@ Facts = tuple[tuple[str, str], ...]
 Options = Mapping[str, object]
 
 INPUT_BYTES_MAX: Final = 64 * 1024
-"""Longer input is not looked at: no format here needs more, and the work of a validator must be bounded."""
+"""Longer input is indeterminate: no format here needs more, and a validator's work must be bounded."""
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What the structure of a secret says about it.
+    """The result of validating a secret.
 
-    `valid`: it holds what only a real one would; `invalid`: it provably is none; `indeterminate`: no statement.
-    `facts` are pairs of name and text read off the secret, safe to show: never bytes that help to use it.
+    `valid`: it has a checksum or structure that only a real secret would have. `invalid`: it provably is not one.
+    `indeterminate`: unknown. `facts` are (name, text) pairs read from the secret. They are safe to show, and never
+    include bytes that would help to use it.
     """
 
     status: Literal["valid", "invalid", "indeterminate"]
     facts: Facts = ()
     locked: bool = False
-    """Real, but of no use to a finder: it needs a passphrase that it does not hold, or is meant to be public."""
+    """Whether the secret is real but useless to a finder: it needs a separate passphrase, or is meant to be public."""
 
 
 Validator = Callable[[bytes], Verdict]
@@ -37,12 +38,12 @@ INDETERMINATE: Final = Verdict("indeterminate")
 
 
 def judged(holds: bool, facts: Facts = ()) -> Verdict:  # noqa: FBT001 - the answer of a checksum comparison
-    """`valid` with the facts where a checksum holds, `invalid` without any where it does not."""
+    """Return `valid` with the facts if the checksum is correct, else `invalid` without facts."""
     return Verdict("valid", facts) if holds else INVALID
 
 
 def guarded(check: Validator) -> Validator:
-    """`check` behind the promises of a validator: a bounded input, and a verdict for any bytes whatever happens."""
+    """Wrap `check` to give a validator's guarantees: its input is bounded, and it returns a verdict for any bytes."""
 
     @wraps(check)
     def validate(secret: bytes) -> Verdict:
@@ -51,7 +52,7 @@ def guarded(check: Validator) -> Validator:
         try:
             return check(secret)
         except Exception:
-            # Broad, because the promise is: a parser that chokes has proven nothing, and must not end a scan.
+            # Broad on purpose: a parser that fails has proven nothing, and must not end a scan.
             return INDETERMINATE
 
     return validate
@@ -76,7 +77,7 @@ def known_only(options: Options, known: tuple[str, ...]) -> None:
 
 
 def whole(options: Options, key: str, low: int, high: int, default: int | None = None) -> int:
-    """The whole number under `key`; ValueError where it is missing without a default, or not from `low` to `high`."""
+    """Return the integer option `key`. Raises ValueError if it is missing without a default, or out of range."""
     value = options.get(key, default)
     if value is None:
         raise ValueError(f"option {key!r} is missing: a whole number from {low} to {high}")
@@ -86,7 +87,7 @@ def whole(options: Options, key: str, low: int, high: int, default: int | None =
 
 
 def text(options: Options, key: str, choices: tuple[str, ...] | None = None, default: str | None = None) -> str:
-    """The text under `key`; ValueError where it is missing without a default, no text, or none of the choices."""
+    """Return the string option `key`. Raises ValueError if it is missing without a default, or not allowed."""
     value = options.get(key, default)
     wanted = f"one of {', '.join(choices)}" if choices else "a text"
     if value is None:

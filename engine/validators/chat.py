@@ -1,7 +1,4 @@
-"""Tokens of bots, which begin with the number of the bot.
-
-Slack's tokens, one form for each prefix.
-"""
+"""Tokens of chat services: Telegram and Discord bot tokens, which begin with the bot's id, and Slack tokens."""
 
 from __future__ import annotations
 
@@ -18,13 +15,13 @@ _DISCORD_EPOCH_MS: Final = 1_420_070_400_000
 
 
 def telegram_bot(secret: bytes) -> Verdict:
-    """The number of the bot is a fact; nothing in the token can be checked."""
+    """Report the bot's id as a fact. Nothing in a Telegram token can be checked."""
     found = _TELEGRAM.fullmatch(secret)
     return INDETERMINATE if found is None else Verdict("indeterminate", (("bot", found[1].decode()),))
 
 
 def discord_bot(secret: bytes) -> Verdict:
-    """The first part is base64 of the bot's snowflake, which holds when the bot was made."""
+    """Check that the first part is the base64 of a snowflake id, which also gives the bot's creation time."""
     found = _DISCORD.fullmatch(secret)
     if found is None:
         return INDETERMINATE
@@ -46,51 +43,51 @@ _LEGACY: Final = lazy.regex(rb"[0-9]+-[0-9]+-[0-9]+-[A-Fa-f0-9]+")
 _WORKSPACE: Final = lazy.regex(rb"(?:[0-9]-)?[A-Za-z0-9]{8,48}")
 _CONFIG_REFRESH: Final = lazy.regex(rb"[0-9]-[A-Za-z0-9]{146}")
 
-_FORMS: Final = (
+_SLACK_STRICT: Final = (
     (b"xoxp-", "user", _USER_TOKEN),
     (b"xapp-", "app-level", _APP),
     (b"xoxo-", "legacy", _LEGACY),
     (b"xoxs-", "legacy", _LEGACY),
 )
-"""Prefixes whose one form is known well enough for a violation to be proof."""
+"""Prefixes with a single well-known form, so that a token which does not fit is invalid."""
 
-_LENIENT: Final = (
+_SLACK_LENIENT: Final = (
     (b"xoxe.xoxb-", "configuration-access", _CONFIG_ACCESS),
     (b"xoxe.xoxp-", "configuration-access", _CONFIG_ACCESS),
     (b"xoxb-", "bot", _BOT),
     (b"xoxa-", "workspace", _WORKSPACE),
     (b"xoxr-", "workspace-refresh", _WORKSPACE),
 )
-"""Prefixes with forms beside the ones known here: what does not fit is undecided."""
+"""Prefixes that have other forms besides these, so that a token which does not fit is indeterminate."""
 
 
 def slack_token(secret: bytes) -> Verdict:
-    """One of Slack's seven forms, told apart by prefix. An unknown prefix is undecided.
+    """Check a token against the one of Slack's seven forms that its prefix selects. Other prefixes are indeterminate.
 
-    Invalid is said only of the forms that were the same for years: user, app-level and legacy tokens.
+    Only the forms that have been stable for years can be invalid: user, app-level and legacy tokens.
     """
-    for prefix, kind, form in _LENIENT:
+    for prefix, kind, form in _SLACK_LENIENT:
         if secret.startswith(prefix):
-            return _valid(kind, secret) if form.fullmatch(secret, len(prefix)) else INDETERMINATE
-    for prefix, kind, form in _FORMS:
+            return _valid_slack(kind, secret) if form.fullmatch(secret, len(prefix)) else INDETERMINATE
+    for prefix, kind, form in _SLACK_STRICT:
         if secret.startswith(prefix):
-            return _valid(kind, secret) if form.fullmatch(secret, len(prefix)) else INVALID
+            return _valid_slack(kind, secret) if form.fullmatch(secret, len(prefix)) else INVALID
     if secret.startswith(b"xoxe-"):
-        return _refresh(secret)
+        return _slack_refresh(secret)
     return INDETERMINATE
 
 
-def _refresh(secret: bytes) -> Verdict:
-    """`xoxe-`: a configuration refresh token, or a user token of an older kind, by the length of its first part."""
+def _slack_refresh(secret: bytes) -> Verdict:
+    """Check an `xoxe-` token: a configuration refresh token or an older user token, by its first part's length."""
     first = secret[5:].partition(b"-")[0]
     if len(first) == 1:
-        return _valid("configuration-refresh", secret) if _CONFIG_REFRESH.fullmatch(secret, 5) else INDETERMINATE
+        return _valid_slack("configuration-refresh", secret) if _CONFIG_REFRESH.fullmatch(secret, 5) else INDETERMINATE
     if first.isdigit() and 10 <= len(first) <= 13:
-        return _valid("user", secret) if _USER_TOKEN.fullmatch(secret, 5) else INVALID
+        return _valid_slack("user", secret) if _USER_TOKEN.fullmatch(secret, 5) else INVALID
     return INDETERMINATE
 
 
-def _valid(kind: str, secret: bytes) -> Verdict:
+def _valid_slack(kind: str, secret: bytes) -> Verdict:
     facts: Facts = (("kind", kind),)
     parts = secret.split(b"-")
     if kind in ("bot", "user") and parts[1].isdigit():

@@ -30,10 +30,10 @@ _BASE36: Final = b"0123456789abcdefghijklmnopqrstuvwxyz"
 
 
 def crc32_base62(options: Options) -> Validator:
-    """A CRC-32 in base 62 behind the payload that it is of.
+    """Build a validator for a payload followed by its CRC-32 in base 62.
 
-    Options: `prefix_skip` (0 to 256 bytes before the payload), `payload_len` (1 to 4096), `checksum_len` (1 to 6).
-    Text that is too short, or whose checksum is not in base 62, is undecided.
+    Options: `prefix_skip` (0 to 256 bytes before the payload), `payload_len` (1 to 4096), `checksum_len` (1 to 6). Text
+    that is too short, or whose checksum is not in base 62, is indeterminate.
     """
     known_only(options, _GEOMETRY)
     start = whole(options, "prefix_skip", 0, 256)
@@ -52,16 +52,16 @@ def crc32_base62(options: Options) -> Validator:
 
 
 def _checked(secret: bytes, start: int) -> Verdict:
-    """The verdict on six base-62 digits at the end, over what stands between `start` and them."""
+    """Check that the last six base-62 digits are the CRC-32 of the bytes from `start` up to them."""
     number = base62(secret[-6:])
     return INDETERMINATE if number is None else judged(number == zlib.crc32(secret[start:-6]))
 
 
 def github(secret: bytes) -> Verdict:
-    """`ghp_`, `gho_`, `ghu_`, `ghs_`, `ghr_`: 30 characters and the CRC-32 of them as six base-62 digits.
+    """`ghp_`, `gho_`, `ghu_`, `ghs_`, `ghr_`: 30 characters and their CRC-32 as six base-62 digits.
 
-    https://github.blog/2021-04-05-behind-githubs-new-authentication-token-formats/ documents 36 characters; for the
-    longer refresh and installation tokens only a checksum that holds says something.
+    https://github.blog/2021-04-05-behind-githubs-new-authentication-token-formats/ documents 36 characters. The longer
+    refresh and installation tokens are valid if the checksum is correct, and otherwise indeterminate.
     """
     if _GITHUB.fullmatch(secret) is None:
         return INDETERMINATE
@@ -70,10 +70,10 @@ def github(secret: bytes) -> Verdict:
 
 
 def github_fine_grained(secret: bytes) -> Verdict:
-    """`github_pat_`: valid where a checksum holds, never invalid.
+    """`github_pat_`: valid if a checksum is correct, and never invalid.
 
-    GitHub has not published how the checksum is made. Two readings are known to be in use by scanners: CRC-32 of the
-    first 87 characters as six base-62 digits, and eight characters of base32 of a SHA-256 over the first 77.
+    GitHub has not published the checksum algorithm. Scanners are known to use two: the CRC-32 of the first 87
+    characters as six base-62 digits, and eight base32 characters of the SHA-256 of the first 77.
     """
     if _FINE_GRAINED.fullmatch(secret) is None:
         return INDETERMINATE
@@ -100,8 +100,8 @@ def netbird(secret: bytes) -> Verdict:
 def matrix(secret: bytes) -> Verdict:
     """Tokens of Synapse (`syt_`, `syr_`) and of Matrix Authentication Service (`mat_`, `mar_`, `mct_`, `mcr_`).
 
-    Both end in `_` and the CRC-32 of all before it as six base-62 digits, as in their sources. Newer prefixes of the
-    service are known only by name: for them a checksum that does not hold proves nothing.
+    As their sources show, both end in `_` and the CRC-32 of the preceding text as six base-62 digits. The format of the
+    service's newer prefixes is not confirmed, so for them a wrong checksum proves nothing.
     """
     found = _MATRIX.fullmatch(secret)
     if found is None:
@@ -119,29 +119,29 @@ def grafana(secret: bytes) -> Verdict:
 
 
 def gitlab(secret: bytes) -> Verdict:
-    """A routable token of GitLab: payload, its length and a CRC-32 of all that stands before, both in base 36.
+    """A routable GitLab token: a payload, then its length and a CRC-32 of all preceding text, both in base 36.
 
-    The older form of 20 characters has no checksum and is undecided. Format:
+    The older form of 20 characters has no checksum and is indeterminate. Format:
     https://handbook.gitlab.com/handbook/engineering/architecture/design-documents/cells/routable_tokens/
     """
     found = _GITLAB.fullmatch(secret)
     if found is None:
         return INDETERMINATE
-    # An instance chooses what stands before the payload, so only the stated length says where that begins.
+    # Each instance chooses its own prefix, so only the stated length tells where the payload begins.
     head, length = found["head"], int(found["length"], 36)
     start = max(0, len(head) - length)
     routing = _routing(head[start:])
-    # In `acme-glpat-`, the first word is the instance's and under the checksum, or it only happens to stand there.
+    # In `acme-glpat-`, the first word is either an instance prefix, which the checksum covers, or unrelated text.
     checked = secret[:-7]
     if int(found["crc"], 36) in (zlib.crc32(checked), zlib.crc32(checked.partition(b"-")[2])):
         return Verdict("valid", routing)
-    # The instance's word may have been left out. So only a payload that routes nowhere proves a fake.
+    # The instance prefix may have been left out, so only a payload without routing data proves a fake.
     return judged(holds=False) if _GITLAB_PREFIX.fullmatch(head[:start]) and not routing else INDETERMINATE
 
 
 def _routing(payload: bytes) -> tuple[tuple[str, str], ...]:
-    """Where a token is routed to: lines of one letter and a base-36 number. They stand before the random bytes and the
-    count of these; in versioned tokens they come after the random bytes, and are what is counted.
+    """Return the routing facts of a payload, stored as lines of a letter and a base-36 number. They precede the random
+    bytes, whose count is the last byte. In versioned tokens they follow them, and the count is their own.
     """
     raw = base64(payload, url=True) or b"\0"
     cut = max(0, len(raw) - 1 - raw[-1])

@@ -1,4 +1,4 @@
-"""Encodings that tokens are written in, decoded strictly: None for whatever is not exactly of the form."""
+"""Strict decoders for the encodings used in tokens. They return None for malformed input."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from functools import cache
 from typing import Final
 
 BASE58_CHARS_MAX: Final = 128
-"""Decoding base 58 takes quadratic time; no key is longer than the 111 characters of an extended one."""
+"""Decoding base 58 takes quadratic time, and the longest key (an extended key) has 111 characters."""
 
 _DIGITS62: Final = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 _DIGITS58: Final = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
@@ -22,7 +22,7 @@ _URL_SAFE: Final = bytes.maketrans(b"-_", b"+/")
 
 
 def base62(digits: bytes) -> int | None:
-    """The number that base-62 digits (0-9, A-Z, a-z) write."""
+    """Decode a number from base-62 digits (0-9, A-Z, a-z)."""
     number = 0
     for char in digits:
         value = _BASE62.get(char)
@@ -33,7 +33,7 @@ def base62(digits: bytes) -> int | None:
 
 
 def base64(data: bytes, *, url: bool = False) -> bytes | None:
-    """Decoded base64, padded or not, of the standard alphabet or the one for URLs; unused bits are not looked at."""
+    """Decode base64, padded or not, in the standard or the URL-safe alphabet. Unused trailing bits are ignored."""
     body = data.rstrip(b"=")
     if len(data) - len(body) > 2:
         return None
@@ -48,7 +48,7 @@ def base64(data: bytes, *, url: bool = False) -> bytes | None:
 
 
 def base58check(data: bytes) -> bytes | None:
-    """The payload of base58check: all but the last four bytes, which must be its double SHA-256."""
+    """Decode base58check and return the payload, if the last four bytes match its double SHA-256."""
     if len(data) > BASE58_CHARS_MAX:
         return None
     number = 0
@@ -66,7 +66,7 @@ def base58check(data: bytes) -> bytes | None:
 
 
 def bech32_holds(data: bytes) -> bool | None:
-    """Whether the checksum of Bech32 holds (BIP 173, without its length limit); None for other characters or case."""
+    """Whether a Bech32 checksum is correct (BIP 173, with no length limit). None for bad characters or mixed case."""
     low = data.lower()
     if data not in (low, data.upper()):
         return None
@@ -88,7 +88,7 @@ def bech32_holds(data: bytes) -> bool | None:
 
 @cache
 def _bech32_table() -> tuple[int, ...]:
-    """What each value of the top five bits adds to the checksum."""
+    """Return the checksum term for each value of the top five bits."""
     table = [0]
     for term in _BECH32_GENERATOR:
         table += [known ^ term for known in table]
@@ -96,7 +96,7 @@ def _bech32_table() -> tuple[int, ...]:
 
 
 def json_object(data: bytes) -> dict[str, object] | None:
-    """The JSON object that `data` is, or None for anything else, also for nesting too deep to parse safely."""
+    """Parse `data` as a JSON object. Returns None for anything else, including nesting too deep to parse safely."""
     try:
         parsed = json.loads(data)
     except (ValueError, RecursionError):
@@ -105,7 +105,7 @@ def json_object(data: bytes) -> dict[str, object] | None:
 
 
 def utc(seconds: object) -> str | None:
-    """Seconds since 1970 as `2026-01-01T00:00:00Z`, or None for what is no number of a year from 1 to 9999."""
+    """Format seconds since 1970 as `2026-01-01T00:00:00Z`. Returns None unless it is a time in the years 1 to 9999."""
     if not isinstance(seconds, int | float) or isinstance(seconds, bool):
         return None
     try:

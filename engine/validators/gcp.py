@@ -15,9 +15,9 @@ _SHOWN: Final = frozenset({"type", "bits", "curve"})
 
 
 def service_account(secret: bytes) -> Verdict:
-    """JSON of type `service_account`, whose `private_key` decides; other JSON is undecided.
+    """Check the `private_key` in JSON of type `service_account`. Other JSON is indeterminate.
 
-    The project is a fact; the account's name is not, as it may be a person's.
+    The project is reported as a fact. The account's name is not, because it may be a person's.
     """
     found = json_object(secret)
     if found is None or found.get("type") != "service_account":

@@ -10,7 +10,6 @@ from gossip.engine.validators.base import INDETERMINATE, INVALID, Facts, Options
 from gossip.engine.validators.codec import base64, json_object, utc
 from gossip.schemas import lazy
 
-_FACT_CHARS_MAX: Final = 100
 _NAME: Final = lazy.regex(r"[A-Za-z0-9._:/@+-]{1,100}")
 _FORM: Final = lazy.regex(rb"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*\.[A-Za-z0-9_-]*")
 _SEALED_FORM: Final = lazy.regex(rb"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+){3}")
@@ -27,14 +26,14 @@ _SIGNATURE_BYTES: Final = {
     "Ed25519": (64,),
     "Ed448": (114,),
 }
-"""What a signature may have, where the algorithm fixes it (RFC 7518, 8037, 8812, 9864; EdDSA is over either curve)."""
+"""Signature lengths, if the algorithm fixes them (RFC 7518, 8037, 8812, 9864). EdDSA can use either of two curves."""
 
 _PLAYGROUND_KEYS: Final = (
     b"your-256-bit-secret",
     b"a-string-secret-at-least-256-bits-long",
     b"qwertyuiopasdfghjklzxcvbnm123456",
 )
-"""What jwt.io and the Online JWT Builder sign with, unless told otherwise: people make tokens for tests there."""
+"""The default signing keys of jwt.io and the Online JWT Builder, where people create tokens for tests."""
 _SAMPLE_CLAIMS: Final[tuple[dict[str, object], ...]] = (
     {"iss": None, "sub": "1234567890"},
     {"iss": None, "name": "John Doe"},
@@ -43,15 +42,14 @@ _SAMPLE_CLAIMS: Final[tuple[dict[str, object], ...]] = (
     {"iss": "Online JWT Builder"},
     {"iss": "supabase-demo"},
 )
-"""Of these two sites, of RFC 7515 and 7519, and of every local Supabase. None: the claim is not there."""
+"""Sample claims from those two sites, RFC 7515 and 7519, and local Supabase. None means that the claim is absent."""
 
 
 def token(secret: bytes) -> Verdict:
-    """A signed (three parts) or sealed (five parts) token: a header in JSON with `alg`, and claims in JSON.
+    """Check a signed (three parts) or encrypted (five parts) token: a JSON header with `alg`, and JSON claims.
 
-    A header that is no JSON object is proof of a fake; so is a signature of a length that its `alg` cannot have,
-    and so are the claims and keys of published samples.
-    Expiry is a fact, not a verdict: what the time is, only the caller knows.
+    It is invalid if its header is not a JSON object, its signature has the wrong length for its `alg`, or it has the
+    claims or key of a published sample. Expiry is only reported as a fact, because validators have no clock.
     """
     if _SEALED_FORM.fullmatch(secret):
         return _sealed(secret)
@@ -63,11 +61,11 @@ def token(secret: bytes) -> Verdict:
         return INVALID
     alg = header.get("alg")
     if not isinstance(alg, str):
-        # RFC 7515 demands `alg`, but tokens of some makers go without.
+        # RFC 7515 requires `alg`, but some issuers omit it.
         return INDETERMINATE
     claims = _part(body)
     if claims is None:
-        # A payload may be any bytes, compressed ones for instance; then it is a signature, but no token with claims.
+        # A signed payload may be any bytes, such as compressed data. It is then not a token with claims.
         return INDETERMINATE
     raw = base64(signature, url=True)
     wanted = _SIGNATURE_BYTES.get(alg)
@@ -75,14 +73,14 @@ def token(secret: bytes) -> Verdict:
         return INVALID
     if _sample(claims, head + b"." + body, raw):
         return INVALID
-    # Of a Supabase project's two keys, that with the role `anon` is sent to every browser.
+    # A Supabase project has two keys, and the one with the role `anon` is sent to every browser.
     role = claims.get("role") if claims.get("iss") == "supabase" else None
     facts = (*_name("alg", alg), *_name("type", header.get("typ")), *_claims(claims), *_name("role", role))
     return Verdict("valid", facts, locked=role == "anon")
 
 
 def _sample(claims: dict[str, object], signed: bytes, signature: bytes) -> bool:
-    """Whether a token says what a published one says, or is signed with a key that a playground fills in."""
+    """Whether a token has the claims of a published sample, or is signed with a playground's default key."""
     if any(all(claims.get(name) == value for name, value in sample.items()) for sample in _SAMPLE_CLAIMS):
         return True
     return any(hmac.digest(key, signed, "sha256") == signature for key in _PLAYGROUND_KEYS)
@@ -105,7 +103,7 @@ def _sealed(secret: bytes) -> Verdict:
 
 
 def _claims(claims: dict[str, object]) -> Facts:
-    """Times, and the host that issued the token. Subjects and audiences may name people: they stay out."""
+    """Return the times and the issuer's host as facts. Subjects and audiences are left out: they may name people."""
     facts: list[tuple[str, str]] = []
     issuer = claims.get("iss")
     if isinstance(issuer, str):
@@ -118,7 +116,7 @@ def _claims(claims: dict[str, object]) -> Facts:
 
 
 def host(address: str) -> str | None:
-    """The host of a URL, or None for what is no URL: user, password, path and query never leave it."""
+    """Return only the host of a URL, never its user, password, path or query. Returns None if it is not a URL."""
     try:
         return urlsplit(address).hostname if "://" in address else None
     except ValueError:
@@ -126,15 +124,15 @@ def host(address: str) -> str | None:
 
 
 def _name(fact: str, value: object) -> Facts:
-    """The fact, if its value is a short text of harmless characters."""
+    """Return the fact if its value is a short string of harmless characters, else no facts."""
     return ((fact, value),) if isinstance(value, str) and _NAME.fullmatch(value) else ()
 
 
 def json_token(options: Options) -> Validator:
-    """Base64 of a JSON object, behind a prefix.
+    """Build a validator for a prefix followed by the base64 of a JSON object.
 
-    Options: `prefix` (text before it), `keys` (comma-separated names that the object must have).
-    Without the prefix it is undecided; no base64, no JSON object or a missing key is proof of a fake.
+    Options: `prefix`, and `keys` (comma-separated names that the object must have). A secret without the prefix is
+    indeterminate. It is invalid if it is not base64, is not a JSON object, or lacks a key.
     """
     known_only(options, ("prefix", "keys"))
     prefix = text(options, "prefix", default="").encode()

@@ -1,4 +1,4 @@
-"""Key files with a check of their own: PGP's armour and PuTTY's PPK."""
+"""Key files that carry their own integrity check: ASCII-armoured PGP keys and PuTTY's PPK."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _CRC24_INIT: Final = 0xB704CE
 _CRC24_POLY: Final = 0x1864CFB
 _PGP_BYTES_MIN: Final = 12
 _PGP_BYTES_MAX: Final = 16 * 1024
-"""The checksum of more than this is not computed: it is a loop over bytes in Python."""
+"""Larger keys are indeterminate, because the checksum is a slow Python loop over their bytes."""
 
 _PPK: Final = lazy.regex(
     rb"PuTTY-User-Key-File-(?P<version>[23]): (?P<kind>[a-z0-9@.-]{1,60})\r?\n"
@@ -36,7 +36,7 @@ _PPK: Final = lazy.regex(
 
 
 def pgp(secret: bytes) -> Verdict:
-    """An armoured OpenPGP secret key: its first packet must be one. A wrong CRC-24 is no proof (RFC 9580, 6.1)."""
+    """Check that an armoured OpenPGP key starts with a secret-key packet. A wrong CRC is no proof (RFC 9580, 6.1)."""
     start = secret.find(_PGP_BEGIN)
     end = secret.find(_PGP_END, start)
     if start < 0 or end < 0:
@@ -61,7 +61,7 @@ def pgp(secret: bytes) -> Verdict:
 
 
 def _header_bytes(raw: bytes) -> int:
-    """How many bytes tag and length of the first packet take (RFC 9580, 4.2)."""
+    """Return the size of the first packet's tag and length fields (RFC 9580, 4.2)."""
     if raw[0] & 0x40:
         return 2 if raw[1] < 192 else 3 if raw[1] < 224 else 6 if raw[1] == 255 else 2
     return (2, 3, 5, 1)[raw[0] & 3]
@@ -78,7 +78,7 @@ def _crc24(data: bytes) -> int:
 
 @cache
 def _crc24_table() -> tuple[int, ...]:
-    """The checksum's remainder of each byte."""
+    """Return the CRC-24 remainder of each byte value."""
     table = []
     for byte in range(256):
         crc = byte << 16
@@ -89,9 +89,9 @@ def _crc24_table() -> tuple[int, ...]:
 
 
 def putty(secret: bytes) -> Verdict:
-    """A PPK file of version 2 or 3: its lines are counted, and in the clear its MAC has a known key.
+    """Check the line counts of a PPK file of version 2 or 3 and, if it is unencrypted, its MAC, whose key is known.
 
-    An encrypted file is valid when the counts and the kind in the public part are right.
+    An encrypted file is valid if the counts and the key type in the public part are correct.
     """
     found = _PPK.search(secret)
     if found is None:

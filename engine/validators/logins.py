@@ -1,4 +1,4 @@
-"""User and password in one text."""
+"""Secrets that combine a user name and a password: HTTP Basic credentials and connection URLs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _CONTROL: Final = lazy.regex(rb"[\x00-\x1f\x7f]")
 _TEMPLATE: Final = lazy.regex(
     rb"\$\{[^}]*\}|\$\([^)]*\)|\$[A-Z_]+|\{\{.*\}\}|\{[A-Za-z_.]*\}|<[^>]*>|%[A-Z_]+%|%\([a-z_]+\)s|%s|\*{3,}|\.{3}|\[[A-Z_]+\]"
 )
-"""A password that a program or a reader is to fill in, or that was struck out."""
+"""A password that is a placeholder for a program or a reader to fill in, or that was redacted."""
 _HOST: Final = lazy.regex(r"[A-Za-z0-9._:-]{1,253}")
 _SCHEME: Final = lazy.regex(r"[a-z][a-z0-9+.-]{0,40}")
 
@@ -34,7 +34,7 @@ def basic_auth(secret: bytes) -> Verdict:
 
 
 def connection_url(secret: bytes) -> Verdict:
-    """A URL with a password: scheme and host are facts, a password that is a template is proof of none."""
+    """Report the scheme and host of a URL with a password. It is invalid if the password is a template."""
     try:
         url = urlsplit(secret.decode())
         host, password = url.hostname, url.password

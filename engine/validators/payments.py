@@ -14,7 +14,7 @@ _DOUBLED: Final = (0, 2, 4, 6, 8, 1, 3, 5, 7, 9)
 
 
 def stripe(secret: bytes) -> Verdict:
-    """Kind and mode are facts; the rest of the key is random and proves nothing."""
+    """Report the kind and mode of a Stripe key as facts. The rest of the key is random and cannot be checked."""
     found = _STRIPE.fullmatch(secret)
     if found is None:
         return INDETERMINATE
@@ -22,14 +22,14 @@ def stripe(secret: bytes) -> Verdict:
 
 
 def luhn(secret: bytes) -> Verdict:
-    """12 to 19 digits, spaces and hyphens between them, whose last is the check digit of ISO/IEC 7812."""
+    """Check a card number: 12 to 19 digits, with any spaces and hyphens, ending in an ISO/IEC 7812 check digit."""
     digits = secret.replace(b" ", b"").replace(b"-", b"")
     if _CARD.fullmatch(digits) is None:
         return INDETERMINATE
     total = 0
     for place, char in enumerate(reversed(digits)):
         total += _DOUBLED[char - 48] if place % 2 else char - 48
-    # Digits that are all the same sum up right often enough, and are never a card.
+    # One repeated digit often passes the check, but is never a card number.
     if total % 10 or len(set(digits)) == 1:
         return INVALID
     return Verdict("valid", (("digits", str(len(digits))),))

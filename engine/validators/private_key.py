@@ -1,4 +1,4 @@
-"""Private keys in armour: PEM of every kind, OpenSSH's own, and base64 of either."""
+"""ASCII-armoured private keys: PEM of every kind, the OpenSSH format, and base64 of either."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ _SUMMED: Final = lazy.regex(rb"([A-Za-z0-9+/]+={0,2})(=[A-Za-z0-9+/]{4})?")
 """The body of an armoured key, and the checksum that OpenPGP has below it."""
 _HEADER: Final = lazy.regex(rb"[A-Za-z][A-Za-z0-9-]*:.*")
 _CONTINUED: Final = lazy.regex(rb"""["'][ \t]*+\+?[ \t]*+(?=[\r\n]|\Z)|(?:(?<=[\r\n])|\A)[ \t]*+\+?[ \t]*+["']""")
-"""How a string literal goes on in the next line: quote and plus at either end."""
+"""The quotes and plus sign with which a string literal continues on the next line."""
 _ESCAPED_LINE: Final = lazy.regex(rb"\\+[nr]")
 _CIPHER: Final = lazy.regex(rb"DEK-Info:[ \t]*([A-Z0-9]{3,12}-[A-Z0-9-]{3,12}),[0-9A-Fa-f]{16,32}")
 
 _LINE_CHARS: Final = {b"OPENSSH PRIVATE KEY": 70}
-"""How long the lines of a body are, where that is not 64 as RFC 7468 has it."""
+"""The line length of a key's body, if it is not the 64 of RFC 7468."""
 
 _LOCKED: Final = Verdict("valid", (("encrypted", "yes"),), locked=True)
 
@@ -38,10 +38,10 @@ _PKCS12_OID: Final = bytes.fromhex("060a2a864886f70d010c01")
 
 
 def armoured(secret: bytes) -> Verdict:
-    """A private key between its BEGIN and END lines: parsed, never decrypted.
+    """Check a private key between its BEGIN and END lines. It is parsed, but never decrypted.
 
-    Handles indentation, escaped line ends and string literals put together. What is cut, commented or of a kind not
-    known here is undecided; a body that is base64 of something that cannot be a key is proof of a fake.
+    Handles indentation, escaped line ends and concatenated string literals. A truncated, commented or unknown kind of
+    key is indeterminate. A body that is valid base64 of something that cannot be a key is invalid.
     """
     begin = _BEGIN.search(secret)
     end = secret.find(b"-----END " + begin[1] + b"-----", begin.end()) if begin else -1
@@ -64,8 +64,9 @@ def armoured(secret: bytes) -> Verdict:
 
 
 def as_saved(secret: bytes) -> bytes:
-    """An armoured key as its own program writes it to a file, however its lines were indented, quoted or broken since.
-    Any other secret as it is, but with the line ends of Unix.
+    """Return an armoured key as its own program would save it, undoing any later indenting, quoting or rewrapping.
+
+    Any other secret is returned with Unix line ends and is otherwise unchanged.
     """
     begin = _BEGIN.match(secret)
     end = b"-----END " + begin[1] + b"-----" if begin else b""
@@ -80,13 +81,13 @@ def as_saved(secret: bytes) -> bytes:
 
 
 def encoded(secret: bytes) -> Verdict:
-    """Base64 of an armoured private key, as in the files of Kubernetes; base64 of anything else is undecided."""
+    """Check the base64 of an armoured private key, as in Kubernetes files. Other base64 is indeterminate."""
     raw = base64(b"".join(secret.split()))
     return INDETERMINATE if raw is None else armoured(raw)
 
 
 def _contents(body: bytes) -> tuple[bytes, bytes]:
-    """The header lines of an armoured key, and its base64 without anything between."""
+    """Return the header lines of an armoured key, and its base64 without separators."""
     text = _ESCAPED_LINE.sub(b"\n", body) if b"\\" in body else body
     if b'"' in text or b"'" in text:
         text = _CONTINUED.sub(b"", text)
@@ -100,7 +101,7 @@ def _contents(body: bytes) -> tuple[bytes, bytes]:
 
 
 def _legacy_encrypted(headers: bytes, raw: bytes) -> Verdict:
-    """A key encrypted as RFC 1421 has it: only the cipher can be told, and that the blocks are whole."""
+    """Check a key encrypted as in RFC 1421. Only the cipher's name and the block alignment can be checked."""
     found = _CIPHER.search(headers)
     if found is None or b"ENCRYPTED" not in headers or len(raw) < 32 or len(raw) % 8:
         return INDETERMINATE
@@ -108,10 +109,10 @@ def _legacy_encrypted(headers: bytes, raw: bytes) -> Verdict:
 
 
 def _der(raw: bytes, *, encrypted: bool) -> Verdict:
-    """A key in DER: a SEQUENCE that begins with a version or, encrypted, with an algorithm. A library reads the rest.
+    """Check a DER key: a SEQUENCE that begins with a version or, if it is encrypted, with an algorithm.
 
-    A library that refuses has not proven much: curves and sizes go out of support while their keys live on, and of a
-    key that was cut a part has still leaked.
+    `cryptography` parses the rest, but a key that it refuses is only indeterminate: curves and sizes lose support while
+    their keys are still in use, and a truncated key is still a partial leak.
     """
     inner = _sequence(raw)
     if inner is None:
@@ -136,13 +137,13 @@ def _sequence(raw: bytes) -> bytes | None:
 
 
 def _parsed(raw: bytes) -> Facts | None:
-    """Kind and size of a key in the clear, or None where the library cannot read it."""
+    """Return the type and size of an unencrypted key, or None if `cryptography` cannot read it."""
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.asymmetric import ec, rsa
     from cryptography.hazmat.primitives.serialization import load_der_private_key
 
     try:
-        # Whether the primes of RSA are primes takes seconds for a big key: that is not structure.
+        # Testing the primes of a large RSA key takes seconds, and is not needed to check its structure.
         key = load_der_private_key(raw, None, unsafe_skip_rsa_key_validation=True)
     except (ValueError, TypeError, UnsupportedAlgorithm):
         return None
@@ -150,13 +151,13 @@ def _parsed(raw: bytes) -> Facts | None:
         return (("type", "RSA"), ("bits", str(key.key_size)))
     if isinstance(key, ec.EllipticCurvePrivateKey):
         return (("type", "EC"), ("curve", key.curve.name))
-    # By name: the library warns of whoever looks at its class of DSA keys.
+    # Compare by name, because `cryptography` warns on any access to its DSA key class.
     kind = type(key).__name__.removesuffix("PrivateKey").lstrip("_")
     return (("type", kind), ("bits", str(key.key_size))) if kind == "DSA" else (("type", kind),)  # type: ignore[union-attr]
 
 
 def _strings(raw: bytes) -> Iterator[bytes]:
-    """The strings of SSH's wire form: a length of four bytes, then the bytes. Stops where one is cut."""
+    """Yield strings in SSH wire format (a four-byte length, then the bytes), stopping at a truncated one."""
     at = 0
     while at + 4 <= len(raw):
         end = at + 4 + int.from_bytes(raw[at : at + 4], "big")
@@ -167,7 +168,7 @@ def _strings(raw: bytes) -> Iterator[bytes]:
 
 
 def _openssh(raw: bytes) -> Verdict:
-    """OpenSSH's form (PROTOCOL.key): in the clear, two equal check numbers begin the private part."""
+    """Check an OpenSSH key (PROTOCOL.key). Unencrypted, its private part begins with two equal check numbers."""
     if not raw.startswith(_OPENSSH_MAGIC):
         return INVALID
     at = len(_OPENSSH_MAGIC)
@@ -178,7 +179,7 @@ def _openssh(raw: bytes) -> Verdict:
     at += sum(4 + len(name) for name in names)
     rest = list(_strings(raw[at + 4 :]))
     if int.from_bytes(raw[at : at + 4], "big") != 1 or len(rest) < 2:
-        # More keys than one, or one that is cut: OpenSSH writes neither, but neither is proof.
+        # Several keys, or a truncated one. OpenSSH writes neither, but neither proves a fake.
         return INDETERMINATE
     public, private = rest[0], rest[1]
     facts = _ssh_facts(public)
@@ -191,7 +192,7 @@ def _openssh(raw: bytes) -> Verdict:
 
 
 def _ssh_facts(public: bytes) -> Facts:
-    """Kind and, for RSA, size, off the public half of an SSH key."""
+    """Return the type and, for RSA, the size of an SSH key, read from its public part."""
     parts = list(_strings(public))
     if not parts or re.fullmatch(rb"[a-z0-9@.-]{1,60}", parts[0]) is None:
         return ()
@@ -202,7 +203,7 @@ def _ssh_facts(public: bytes) -> Facts:
 
 
 def _sigstore(raw: bytes) -> Verdict:
-    """Cosign's form: JSON with the names of what derives the key and what encrypts it."""
+    """Check a Cosign key: JSON that names its key derivation function and cipher."""
     found = json_object(raw)
     if found is None:
         return INVALID

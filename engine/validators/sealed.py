@@ -21,7 +21,7 @@ _URL_BASE64: Final = lazy.regex(rb"[A-Za-z0-9_-]+={0,2}")
 def sentry(secret: bytes) -> Verdict:
     """`sntrys_`, base64 of JSON that begins with `iat`, `_`, and a signature of 43 characters.
 
-    Short signatures and statements of more than 512 bytes are undecided.
+    Tokens with a shorter signature, or a statement of more than 512 bytes, are indeterminate.
     """
     if not secret.startswith(b"sntrys_"):
         return INDETERMINATE
@@ -41,7 +41,7 @@ def sentry(secret: bytes) -> Verdict:
 
 
 def _sentry_facts(statement: dict[str, object]) -> Facts:
-    """Where the token belongs, and when it was made."""
+    """Return the token's time of issue and its host as facts."""
     url, issued = statement.get("url"), utc(statement.get("iat"))
     server = host(url) if isinstance(url, str) else None
     facts = [("issued", issued)] if issued else []
@@ -53,14 +53,14 @@ def _sentry_facts(statement: dict[str, object]) -> Facts:
 def pypi(secret: bytes) -> Verdict:
     """`pypi-` and a macaroon of version 2 whose location is the registry or its test instance.
 
-    Other hosts are undecided: a private index may mint such tokens.
+    Other hosts are indeterminate, because a private index may issue such tokens.
     """
     if not secret.startswith(b"pypi-") or len(secret) < 21:
         return INDETERMINATE
     body = secret[5:]
     if _URL_BASE64.fullmatch(body) is None:
         return INDETERMINATE
-    # Only whole groups of four characters: where a macaroon is cut is nobody's proof of anything.
+    # Decode only whole groups of four characters, so that a truncated macaroon is not judged invalid.
     start = base64(body[: min(len(body) // 4 * 4, 40)], url=True)
     if start is None or len(start) < 12 or start[:2] != b"\x02\x01":
         return INVALID

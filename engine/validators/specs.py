@@ -1,4 +1,4 @@
-"""The way from a rule's `validator` key to a function. The families are loaded then: most scans ask for none."""
+"""Builds a validator from a rule's `validator` key. The validators are imported lazily, as most scans need none."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def make_validator(spec: str | Mapping[str, object]) -> Validator:
     options = {"kind": spec} if isinstance(spec, str) else dict(spec)
     kind = options.pop("kind", None)
     if not isinstance(kind, str):
-        # ValueError throughout: whatever is wrong with a spec, its reader is told the same way.
+        # Always ValueError, even for a wrong type, so that the caller handles every bad spec in the same way.
         raise ValueError(f"a validator is a name, or a table with a name under 'kind', not {spec!r}")  # noqa: TRY004
     factory = VALIDATORS.get(kind)
     if factory is None:
@@ -38,11 +38,11 @@ def make_validator(spec: str | Mapping[str, object]) -> Validator:
         check = factory(options)
     except ValueError as err:
         raise ValueError(f"validator {kind!r}: {err}") from err
-    return guarded(check) if suppress else guarded(_keeping(check))
+    return guarded(check) if suppress else guarded(_never_invalid(check))
 
 
-def _keeping(check: Validator) -> Validator:
-    """`check` without its right to suppress."""
+def _never_invalid(check: Validator) -> Validator:
+    """Wrap `check` so that it returns `indeterminate` instead of `invalid`, and so suppresses nothing."""
 
     def validate(secret: bytes) -> Verdict:
         verdict = check(secret)

@@ -35,7 +35,7 @@ _STELLAR_SEED: Final = 18 << 3
 
 
 def age(secret: bytes) -> Verdict:
-    """An age identity: Bech32 in capitals. Of post-quantum ones a checksum that fails proves nothing here."""
+    """Check an age identity, which is upper-case Bech32. For post-quantum ones a wrong checksum is indeterminate."""
     found = _AGE.fullmatch(secret)
     if found is None:
         return INDETERMINATE
@@ -51,7 +51,7 @@ def nostr(secret: bytes) -> Verdict:
 
 
 def bitcoin_wif(secret: bytes) -> Verdict:
-    """A Bitcoin key in wallet import form: base58check of network, 32 bytes and, compressed, a 1."""
+    """A Bitcoin key in wallet import format: base58check of a network byte, 32 bytes and, if compressed, a 1."""
     if _WIF.fullmatch(secret) is None:
         return INDETERMINATE
     payload = base58check(secret)
@@ -63,7 +63,7 @@ def bitcoin_wif(secret: bytes) -> Verdict:
 
 
 def extended_key(secret: bytes) -> Verdict:
-    """An extended private key (BIP 32): base58check of 78 bytes. Version bytes of other coins are undecided."""
+    """An extended private key (BIP 32): base58check of 78 bytes. Version bytes of other coins are indeterminate."""
     if _EXTENDED.fullmatch(secret) is None:
         return INDETERMINATE
     payload = base58check(secret)
@@ -86,7 +86,7 @@ def stellar_seed(secret: bytes) -> Verdict:
 
 
 def ethereum(secret: bytes) -> Verdict:
-    """A number of secp256k1: 0, and what is not below the order of the curve, is no key; any other proves nothing."""
+    """A secp256k1 key is invalid if it is 0 or not below the order of the curve, and otherwise indeterminate."""
     found = _ETHEREUM.fullmatch(secret)
     if found is None:
         return INDETERMINATE

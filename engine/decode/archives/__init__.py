@@ -1,7 +1,7 @@
-"""Streaming readers of archives: bytes in, the files inside out, nothing ever written to disk.
+"""Streaming archive readers. Nothing is ever written to disk.
 
-`archive_kind` tells by content whether a document is an archive; `expand` gives every file inside, however deep the
-nesting up to the limit, and a `Problem` for whatever could not be read. Consumers see files only, never an archive.
+`archive_kind` recognises an archive by its content. `expand` yields every file inside the root (the outermost archive),
+opening nested archives up to the depth limit, and a `Problem` for whatever could not be read.
 """
 
 from importlib import import_module
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ArchiveLimits", "ChunkStream", "Member", "Problem", "archive_kind", "expand"]
 
-_PLACES = {
+_MODULES = {
     "ArchiveLimits": "model",
     "ChunkStream": "source",
     "Member": "model",
@@ -26,7 +26,7 @@ _PLACES = {
 
 
 def __getattr__(name: str) -> Any:
-    """Import what reads archives when there is one: most scans only ask whether there is."""
-    if name not in _PLACES:
+    """Import the archive readers on first use: most scans only need `archive_kind`."""
+    if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"{__name__}.{_PLACES[name]}"), name)
+    return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)

@@ -1,4 +1,4 @@
-"""Ar, and so deb: System V and BSD names."""
+"""Reader for ar archives, which include deb packages, with System V and BSD member names."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _TABLES = frozenset({b"/", b"/SYM64/", b"__.SYMDEF", b"__.SYMDEF SORTED"})
 
 
 def read_ar(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
-    """The members of an ar; what follows a damaged header is given under the name `<damaged>`."""
+    """Yield the members of an ar archive. Everything after a damaged header is yielded as `<damaged>`."""
     source.skip(8)
     names = b""
     while header := source.exactly(60):

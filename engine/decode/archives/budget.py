@@ -1,4 +1,4 @@
-"""What a root has cost so far, and the faults that end an entry, an archive or the root."""
+"""Resource accounting for a root (outermost) archive, and the faults that abort an entry, an archive or the root."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterator
 from gossip.engine.decode.archives.model import ArchiveLimits
 
 ENTRY, ARCHIVE, ROOT = 0, 1, 2
-"""How much a fault ends."""
+"""The scope of a fault: how much it aborts."""
 
 
 class Fault(Exception):
-    """Reading cannot go on. Raised once where it happens, then again by whatever is asked to read on past it.
+    """Reading cannot continue. Raised at the point of failure, and again by every later attempt to read past it.
 
-    `path` is filled in by the first that knows it; `reported` says that a Problem was given for it.
+    `path` is set by the first handler that knows it. `reported` is set once a Problem has been yielded for the fault.
     """
 
     def __init__(self, reason: str, detail: str, scope: int = ENTRY) -> None:
@@ -26,7 +26,7 @@ class Fault(Exception):
 
 
 class NotAnArchiveError(Fault):
-    """What might have been an archive is none, which is no problem: it is given raw, without a word."""
+    """The content turned out not to be an archive. It is yielded raw, and no Problem is reported."""
 
     def __init__(self) -> None:
         super().__init__("", "")
@@ -34,7 +34,7 @@ class NotAnArchiveError(Fault):
 
 
 class Budget:
-    """The running totals of one root."""
+    """The running totals of one root archive, checked against its limits."""
 
     def __init__(self, limits: ArchiveLimits, clock: Callable[[], float]) -> None:
         self.limits = limits
@@ -49,37 +49,37 @@ class Budget:
         self._ceiling: int | None = None
 
     def stop(self, reason: str, detail: str) -> Fault:
-        """The fault that ends the root: the same one for all who ask after it."""
+        """Return the fault that aborts the root. Later calls return the same fault."""
         if self.halt is None:
             self.halt = Fault(reason, detail, ROOT)
         return self.halt
 
     def tick(self) -> None:
-        """Raise the fault that has ended the root, or that the time is over."""
+        """Raise Fault if the root has been aborted or the deadline has passed."""
         if self.halt is not None:
             raise self.halt
         if self._clock() > self._deadline:
             raise self.stop("timeout", f"more than {self.limits.seconds_max:g} s")
 
     def ceiling(self, root_bytes: int) -> None:
-        """The root has this size: what is read twice does not count twice."""
+        """Record the size of the root, which caps the count of bytes read: rereading must not inflate it."""
         self._ceiling = root_bytes
 
     def took(self, count: int) -> None:
-        """`count` bytes of the root were read."""
+        """Record that `count` bytes of the root were read."""
         self._read += count
         if self._ceiling is not None and self._read > self._ceiling:
             self._read = self._ceiling
 
     def entry(self) -> None:
-        """One more entry. Raises Fault for the whole root where they are too many."""
+        """Count one entry. Raises Fault, with the scope of the root, if there are too many."""
         self.tick()
         self._entries += 1
         if self._entries > self.limits.entries_max:
             raise self.stop("too-many-entries", f"more than {self.limits.entries_max}")
 
     def made(self, count: int) -> Fault | None:
-        """`count` bytes were produced: the fault that ends the root, or None."""
+        """Count `count` bytes of output. Returns the fault that aborts the root if a limit is exceeded, else None."""
         self._made += count
         limits = self.limits
         if self._made > limits.root_bytes_max:
@@ -89,12 +89,12 @@ class Budget:
         return None
 
     def window(self) -> int:
-        """Bytes of memory that one more decoder may use."""
+        """Return the bytes of memory that one more decoder may use."""
         return max(self.limits.window_bytes_max >> self.windows, 16 << 20)
 
 
 class Layer:
-    """The totals of one archive."""
+    """The running totals of one archive, at any nesting level."""
 
     def __init__(self, budget: Budget, *, counted: bool = True) -> None:
         self.budget = budget
@@ -104,18 +104,18 @@ class Layer:
         self._metadata = 0
 
     def entry(self, name_bytes: int = 0) -> None:
-        """One more entry, whose headers hold this many bytes beyond the usual."""
+        """Count one entry whose headers hold `name_bytes` bytes beyond their fixed part."""
         self.budget.entry()
         self.metadata(name_bytes)
 
     def metadata(self, count: int) -> None:
-        """Headers are about to be read. Raises Fault for this archive where they are too many."""
+        """Count header bytes before they are read. Raises Fault for this archive if there are too many."""
         self._metadata += count
         if self._metadata > self.limits.metadata_bytes_max:
             raise Fault("too-large", f"more than {self.limits.metadata_bytes_max} bytes of headers", ARCHIVE)
 
     def charge(self, count: int) -> Fault | None:
-        """`count` bytes were produced: the fault that ends this archive or the root, or None."""
+        """Count `count` bytes of output. Returns the fault that aborts this archive or the root, or None."""
         if not self._counted:
             return None
         fault = self.budget.made(count)
@@ -127,7 +127,7 @@ class Layer:
         return None
 
     def drain(self, chunks: Iterator[bytes]) -> None:
-        """Read what a consumer left, to get to the next entry. Raises Fault where that ends more than the entry."""
+        """Discard the unread rest of an entry to reach the next. Raises Fault if more than the entry is aborted."""
         try:
             for chunk in chunks:
                 self.budget.tick()

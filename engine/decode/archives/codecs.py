@@ -1,7 +1,4 @@
-"""Decoders that give their output in bounded pieces, and what can be had of a damaged stream.
-
-Zstandard: frames one behind the other, and skippable ones between them (RFC 8878, section 3.1).
-"""
+"""Decompressors that produce output in bounded pieces and recover as much as possible of a damaged stream."""
 
 from __future__ import annotations
 
@@ -18,7 +15,7 @@ from gossip.engine.decode.archives.source import Source
 INPUT_BYTES = 64 * 1024
 OUTPUT_BYTES = 256 * 1024
 FINE_OUTPUT_BYTES = 32 * 1024
-"""Output per call of decoders that lose the output of the call that meets the damage."""
+"""Output per call for all decoders but Inflate. It is small because they lose the output of a call that fails."""
 
 
 class Decoder(Protocol):
@@ -30,18 +27,18 @@ class Decoder(Protocol):
 
     @property
     def needs_input(self) -> bool:
-        """Whether `decompress` can give no more without more input."""
+        """Whether `decompress` needs more input before it can produce more output."""
 
     @property
     def unused_data(self) -> bytes:
-        """Input behind the end."""
+        """The input that follows the end of the stream."""
 
     def decompress(self, data: bytes, /, max_length: int = -1) -> bytes:
-        """At most `max_length` bytes of output; input that is not needed for them is kept."""
+        """Return at most `max_length` bytes of output. Unconsumed input is kept for the next call."""
 
 
 class Inflate:
-    """Deflate as a Decoder that gives all output up to the very byte of a damage."""
+    """A deflate Decoder that returns all output up to the first damaged byte."""
 
     def __init__(self) -> None:
         self._zlib = zlib.decompressobj(-zlib.MAX_WBITS)
@@ -55,11 +52,11 @@ class Inflate:
 
     @property
     def unused_data(self) -> bytes:
-        """Input behind the end."""
+        """The input that follows the end of the stream."""
         return self._zlib.unused_data
 
     def decompress(self, data: bytes, /, max_length: int = -1) -> bytes:
-        """See Decoder. Raises zlib.error at the call after the one that met the damage."""
+        """See Decoder. After damage it returns what it could salvage, and the next call raises zlib.error."""
         if self._error is not None:
             raise self._error
         data = self._zlib.unconsumed_tail + data
@@ -75,7 +72,7 @@ class Inflate:
 
 
 def _salvage(decoder: Any, data: bytes) -> bytes:
-    """The output up to the damage, byte of input by byte."""
+    """Return the output up to the damage, by feeding the input one byte at a time."""
     out = bytearray()
     with suppress(zlib.error):
         for index in range(len(data)):
@@ -84,7 +81,7 @@ def _salvage(decoder: Any, data: bytes) -> bytes:
 
 
 def bounded_lzma(budget: Budget, form: int, filters: list[dict[str, Any]] | None = None) -> Decoder:
-    """An lzma decoder within the budget's window. Raises Fault where a raw filter asks for more."""
+    """Return an lzma decoder limited to the budget's window. Raises Fault if a raw filter needs more."""
     if filters is not None:
         needed = max((item.get("dict_size", 0) for item in filters), default=0)
         if needed > budget.window():
@@ -94,9 +91,9 @@ def bounded_lzma(budget: Budget, form: int, filters: list[dict[str, Any]] | None
 
 
 def raw_lzma(budget: Budget, filter_id: int, properties: bytes, output: int) -> Decoder:
-    """A decoder of raw LZMA1 or LZMA2 with its encoded properties. Raises Fault.
+    """Return a decoder for raw LZMA1 or LZMA2, given its encoded properties. Raises Fault.
 
-    No window is needed that is larger than the output, which archives of small files often ask for.
+    The window is capped at the output size: archives of small files often declare a larger one than they need.
     """
     try:
         if filter_id == lzma.FILTER_LZMA2:
@@ -119,9 +116,9 @@ def bunzip2(budget: Budget) -> Decoder:
 
 
 def run(decoder: Decoder, read: Callable[[int], bytes], size: int | None = None) -> Iterator[bytes]:
-    """Output of `decoder` fed by `read` until its end, or until `size` bytes where it has no end of its own.
+    """Yield the output of `decoder`, fed by `read`, up to the end marker or, if `size` is given, that many bytes.
 
-    Raises Fault where the input is damaged or ends early. What follows the end is in `decoder.unused_data`.
+    Raises Fault if the input is damaged or truncated. Input after the end is left in `decoder.unused_data`.
     """
     coarse = isinstance(decoder, Inflate)
     limit = OUTPUT_BYTES if coarse else FINE_OUTPUT_BYTES
@@ -149,7 +146,7 @@ def run(decoder: Decoder, read: Callable[[int], bytes], size: int | None = None)
 def streams(
     budget: Budget, source: Source, make: Callable[[], Decoder], follows: Callable[[Source], bool]
 ) -> Iterator[bytes]:
-    """The output of streams one behind the other, each by a new decoder, as long as another one follows."""
+    """Yield the output of concatenated streams, with a new decoder for each, for as long as `follows` is true."""
     while True:
         budget.tick()
         decoder = make()
@@ -159,12 +156,12 @@ def streams(
             return
 
 
-_MAGIC = b"\x28\xb5\x2f\xfd"
-_SKIPPABLE = b"\x2a\x4d\x18"
+_ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
+_ZSTD_SKIPPABLE = b"\x2a\x4d\x18"
 
 
 def unzstd(budget: Budget, source: Source) -> Iterator[bytes]:
-    """The output of all frames that follow one another. Raises Fault where one is damaged or ends early."""
+    """Yield the output of consecutive Zstandard frames (RFC 8878, 3.1). Raises Fault on a damaged or truncated one."""
     from backports.zstd import DecompressionParameter, ZstdDecompressor, ZstdError
 
     window: dict[int, int] = {DecompressionParameter.window_log_max: budget.window().bit_length() - 1}
@@ -180,4 +177,4 @@ def unzstd(budget: Budget, source: Source) -> Iterator[bytes]:
 
 def _frame_follows(source: Source) -> bool:
     head = source.peek(4)
-    return head == _MAGIC or (head[1:] == _SKIPPABLE and 0x50 <= head[0] < 0x60)
+    return head == _ZSTD_MAGIC or (head[1:] == _ZSTD_SKIPPABLE and 0x50 <= head[0] < 0x60)

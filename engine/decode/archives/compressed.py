@@ -16,7 +16,7 @@ Reader = Iterator[Entry | Trouble]
 
 
 class _Stream:
-    """The pieces of a stream, and whether they were read to the end."""
+    """The chunks of a stream, and a flag that is set once they have all been read."""
 
     def __init__(self, chunks: Iterator[bytes]) -> None:
         self.done = False
@@ -28,7 +28,7 @@ class _Stream:
 
 
 def _single(source: Source, layer: Layer, name: str, chunks: Iterator[bytes]) -> Reader:
-    """The one entry, then whatever follows it."""
+    """Yield the single entry of a compressed file, then any trailing data."""
     start = source.position
     stream = _Stream(chunks)
     layer.entry()
@@ -39,21 +39,21 @@ def _single(source: Source, layer: Layer, name: str, chunks: Iterator[bytes]) ->
 
 
 def trailing(source: Source) -> Reader:
-    """What follows the end of an archive, unless that is padding: named, and given as a file."""
+    """Report data after the end of an archive and yield it as the file `<trailing>`, unless it is only padding."""
     if source.skip_zeros():
         yield Trouble(None, "trailing-data", "something follows the end")
         yield Entry("<trailing>", source.rest())
 
 
 def read_gzip(source: Source, name: str, layer: Layer) -> Reader:
-    """A gzip file: its members as one stream, under the name stored in the first."""
+    """Read a gzip file: all its members form one entry, with the name stored in the first."""
     stored = _gzip_header(source, layer)
     label = display(stored, layer.limits.name_bytes_max) if stored else inner_name(name)
     return _single(source, layer, label, _gunzip(source, layer))
 
 
 def _gzip_header(source: Source, layer: Layer) -> bytes:
-    """Pass over a member's header; the name stored in it."""
+    """Consume a member's header and return the name stored in it."""
     header = source.needed(10, "a gzip header")
     flags = header[3]
     if header[:3] != b"\x1f\x8b\x08" or flags & 0xE0:
@@ -81,7 +81,7 @@ def _until_nul(source: Source, layer: Layer) -> bytes:
 
 
 def _gunzip(source: Source, layer: Layer) -> Iterator[bytes]:
-    """The output of all members; the header of the first was read."""
+    """Yield the output of all members. The header of the first has already been read."""
     while True:
         layer.budget.tick()
         decoder = codecs.Inflate()
@@ -102,7 +102,7 @@ def _gunzip(source: Source, layer: Layer) -> Iterator[bytes]:
 def _concatenated(
     source: Source, layer: Layer, make: Callable[[], codecs.Decoder], follows: Callable[[Source], bool]
 ) -> Iterator[bytes]:
-    """The output of streams one behind the other, as long as another one follows."""
+    """Yield the output of concatenated streams, counting the decoder's window against the budget meanwhile."""
     layer.budget.windows += 1
     try:
         yield from codecs.streams(layer.budget, source, make, follows)

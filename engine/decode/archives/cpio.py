@@ -1,4 +1,4 @@
-"""Cpio in its portable forms (newc, newc with checksum, odc), and rpm, which holds one behind its headers."""
+"""Readers for the portable cpio formats (newc, newc with checksum, odc) and for rpm, whose payload is a cpio."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _TRAILER = b"TRAILER!!!"
 
 
 def read_cpio(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
-    """The regular files of a cpio, and of those that follow it; what follows damage is given as `<damaged>`."""
+    """Yield the regular files of concatenated cpio archives. Everything after damage is yielded as `<damaged>`."""
     ended = False
     while True:
         if ended and not source.skip_zeros():
@@ -43,7 +43,7 @@ def read_cpio(source: Source, name: str, layer: Layer) -> Iterator[Entry | Troub
 
 
 def _fields(source: Source, magic: bytes) -> tuple[int, int, int, int, int] | None:
-    """Take a header: mode, size of the name, size of the content, alignment, size of the header. None: it is none."""
+    """Consume a header. Returns (mode, name size, content size, alignment, header size), or None if it is invalid."""
     form = {b"070701": 110, b"070702": 110, b"070707": 76}.get(magic)
     if form is None:
         return None
@@ -68,7 +68,7 @@ _PAYLOADS = {
 
 
 def read_rpm(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
-    """The payload of an rpm, decompressed: a cpio."""
+    """Yield the decompressed payload of an rpm, which is a cpio archive."""
     source.needed(96, "the lead")
     _rpm_header(source, layer, pad=True)
     _rpm_header(source, layer, pad=False)
@@ -86,7 +86,7 @@ def read_rpm(source: Source, name: str, layer: Layer) -> Iterator[Entry | Troubl
 
 
 def _rpm_header(source: Source, layer: Layer, *, pad: bool) -> None:
-    """Pass over the signature or the main header."""
+    """Skip the signature header or the main header."""
     intro = source.needed(16, "a header")
     if intro[:4] != b"\x8e\xad\xe8\x01":
         raise Fault("damaged", "a header is damaged")

@@ -1,4 +1,4 @@
-"""From one root to the files inside it, however deep."""
+"""Recursive expansion of a root (outermost) archive into the files inside it."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _READERS = {
     "zip-behind": "zipfile_:read_zip_behind",
     "zstd": "compressed:read_zstd",
 }
-"""Kind to module and function of this package; a module is imported when its kind is first met."""
+"""The reader of each kind, as `module:function` in this package. A module is imported on first use."""
 
 
 @cache
@@ -43,33 +43,33 @@ def _reader(kind: str) -> _Reader:
 def expand(
     kind: str, name: str, stream: BinaryIO, limits: ArchiveLimits, clock: Callable[[], float]
 ) -> Iterator[Member | Problem]:
-    """The files inside the archive `stream`, of the kind that `archive_kind` told, and what could not be read of it.
+    """Yield the files in the archive `stream`, and a Problem for whatever is unreadable. `kind` is `archive_kind`'s.
 
-    A seekable stream is read from its beginning, at random where the format asks for it; another is read forward.
-    Nothing in the bytes raises; a Gossip error of the stream itself passes through, an OSError becomes a Problem.
-    `clock` gives monotonic seconds.
+    A seekable stream is read from its beginning, with random access if the format needs it; any other is read forward.
+    Bad content never raises. A Gossip error from the stream itself propagates, and an OSError becomes a Problem.
+    `clock` returns monotonic seconds.
     """
     budget = Budget(limits, clock)
     yield from _Expansion(budget).archive(kind, name, root_source(stream, budget), _Place((), (), 1))
 
 
 class _Place:
-    """Where an archive is."""
+    """The position of an archive within the root."""
 
     __slots__ = ("counted", "depth", "path", "raw_path")
 
     def __init__(self, path: tuple[str, ...], raw_path: tuple[str, ...], depth: int, *, counted: bool = True) -> None:
         self.path = path
-        """Of the level that its members are on."""
+        """The path prefix of its members."""
         self.raw_path = raw_path
-        """Of itself, were it no archive."""
+        """Its own path, used if it has to be yielded raw."""
         self.depth = depth
         self.counted = counted
-        """Whether its output is not yet counted as that of the compression around it."""
+        """False if its output was already counted as the output of the compression around it."""
 
 
 class _Feed:
-    """The content of an entry on its way to a consumer or to the reader of an inner archive."""
+    """The content of an entry, metered as it is passed to a consumer or to the reader of a nested archive."""
 
     def __init__(self, entry: Entry, path: tuple[str, ...], layer: Layer) -> None:
         self.path = path
@@ -82,7 +82,7 @@ class _Feed:
         self._done = False
 
     def pull(self) -> bytes:
-        """The next bytes; none at the end. Raises the Fault that ended it, again and again."""
+        """Return the next chunk, or no bytes at the end. After a Fault, every call raises that Fault again."""
         return self._ahead.popleft() if self._ahead else self._fresh()
 
     def _fresh(self) -> bytes:
@@ -104,7 +104,7 @@ class _Feed:
         return chunk
 
     def _over(self) -> Fault | None:
-        """The cap of this entry that was passed."""
+        """Return the fault for a size or ratio limit that this entry has exceeded, or None."""
         limits = self._layer.limits
         if self.leaf and self.given > limits.entry_bytes_max:
             return Fault("too-large", f"more than {limits.entry_bytes_max} bytes in one file")
@@ -120,7 +120,7 @@ class _Feed:
         self.fault = fault
 
     def head(self) -> bytes:
-        """The first bytes, without taking them."""
+        """Return the first bytes without consuming them."""
         taken: list[bytes] = []
         size = 0
         try:
@@ -133,7 +133,7 @@ class _Feed:
         return b"".join(taken)[:_HEAD_BYTES] if len(taken) != 1 else taken[0][:_HEAD_BYTES]
 
     def chunks(self) -> Iterator[bytes]:
-        """What a consumer reads: a Fault just ends it."""
+        """Yield the content for a consumer. A Fault ends the iteration silently."""
         self.leaf = True
         try:
             while chunk := self.pull():
@@ -149,7 +149,7 @@ class _Expansion:
         self._budget = budget
 
     def archive(self, kind: str, name: str, source: Source, place: _Place) -> Iterator[Member | Problem]:
-        """All that is inside one archive."""
+        """Yield all files and problems of one archive."""
         try:
             yield from self._inside(kind, name, source, place)
         finally:
@@ -193,7 +193,7 @@ class _Expansion:
         return self._budget.halt is not None or (feed.fault is not None and feed.fault.scope >= ARCHIVE)
 
     def _entry(self, kind: str, name: str, feed: _Feed, head: bytes, place: _Place) -> Iterator[Member | Problem]:
-        """One entry: a file, or an archive and all that is inside it."""
+        """Yield one entry as a file or, if it is an archive, yield its contents."""
         inner = archive_kind(name, head)
         if inner is None:
             yield Member(feed.path, feed.chunks())
@@ -212,14 +212,14 @@ class _Expansion:
             yield Problem(fault.path if fault.path is not None else feed.path, fault.reason, fault.detail)
 
     def _raw(self, source: Source, place: _Place) -> Iterator[Member]:
-        """What could not be opened as an archive, as the file that it is."""
+        """Yield content that could not be opened as an archive as a plain file."""
         chunks = source.raw()
         if chunks is not None:
             yield Member(place.raw_path, _quiet(chunks))
 
 
 def _quiet(chunks: Iterator[bytes]) -> Iterator[bytes]:
-    """Pieces up to a Fault, which is reported by whoever it belongs to."""
+    """Yield chunks until a Fault occurs. The archive or entry that owns the fault reports it."""
     try:
         yield from chunks
     except Fault:

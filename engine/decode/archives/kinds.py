@@ -1,4 +1,4 @@
-"""Which archive, if any, begins with these bytes."""
+"""Recognition of archive formats by their first bytes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from gossip.engine.decode.archives.tarheader import parse
 from gossip.schemas import lazy
 
 SINGLE = frozenset({"gzip", "bzip2", "xz", "lzma", "zstd", "rpm"})
-"""Kinds that hold one stream. Where that is a tar or cpio the two count as one level."""
+"""Kinds that hold a single stream. If the stream is a tar or cpio, the two count as one nesting level."""
 
 _MAGICS: tuple[tuple[bytes, str], ...] = (
     (b"PK\x03\x04", "zip"),
@@ -22,7 +22,7 @@ _MAGICS: tuple[tuple[bytes, str], ...] = (
     (b"7z\xbc\xaf\x27\x1c", "7z"),
     (b"!<arch>\n", "ar"),
     (b"\xed\xab\xee\xdb", "rpm"),
-    # Known, and not read: what they hold is lost, which has to be said.
+    # Recognised but not read, so that their content can be reported as lost.
     (b"Rar!\x1a\x07", "rar"),
     (b"MSCF\x00\x00\x00\x00", "cab"),
     (b"\x04\x22\x4d\x18", "lz4"),
@@ -47,10 +47,10 @@ _PREPENDED_NAMES = (".exe", ".zip", ".jar", ".war", ".pyz", ".pex", ".par", ".cr
 
 
 def archive_kind(name: str, head: bytes) -> str | None:
-    """The kind of archive that a document called `name` and beginning with `head` is, or None.
+    """Return the kind of archive that a document is, given its name and first bytes, or None.
 
-    `head` is at least 512 bytes where there are so many. Content decides; the name only where there is no magic: raw
-    lzma, and programs with a zip behind them.
+    `head` must hold at least 512 bytes, unless the document is shorter. The content decides. The name matters only for
+    formats without a magic number: raw lzma, and programs with an appended zip.
     """
     if not head:
         return None

@@ -1,7 +1,4 @@
-"""What the readers of archives take and give.
-
-Names of members, as they are shown.
-"""
+"""The limits and result types of the archive readers, and the display names of members."""
 
 from __future__ import annotations
 
@@ -12,64 +9,66 @@ from hashlib import blake2b
 from gossip.schemas.errors import MisuseError
 
 CHUNK_BYTES_MAX = 1024 * 1024
-"""No piece of a member is larger."""
+"""The largest chunk of a member."""
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A file inside the root that is no archive itself, or one that could not be opened as an archive."""
+    """A file inside the root (outermost) archive. It is an archive itself only if that could not be opened."""
 
     path: tuple[str, ...]
-    """One name per nesting level, as stored, undecodable bytes as `\\xNN`. A compressed tar or cpio is one level.
-    Empty: the root itself, given raw because it could not be read as the archive that it seemed to be."""
+    """One name per nesting level, as stored, with undecodable bytes as `\\xNN`. A compressed tar or cpio is one level.
+    An empty path is the root itself, yielded raw because it could not be read as the archive that it seemed to be.
+    """
     chunks: Iterator[bytes]
-    """Content in pieces of at most 1 MiB. Read it before asking for the next member; an error in it ends the iterator
-    and comes as a Problem after the member."""
+    """The content, in chunks of at most 1 MiB. Read it before requesting the next member. An error ends the iterator
+    and is yielded as a Problem after the member.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Something inside the root that was not, or not wholly, given."""
+    """A report that content inside the root could not be read, wholly or in part."""
 
     path: tuple[str, ...]
-    """Where: a member, or the archive all of whose rest is concerned. Empty: the root."""
+    """The affected member, or the archive whose whole remainder is affected. Empty for the root."""
     reason: str
     """A stable code: `damaged`, `encrypted`, `overlap`, `ratio`, `timeout`, `too-deep`, `too-large`,
     `too-many-entries`, `trailing-data`, `unreadable`, `unsupported`."""
     detail: str
-    """Why, in a few words. Never content."""
+    """A short explanation, which never quotes content."""
 
 
 @dataclass(frozen=True, slots=True)
 class ArchiveLimits:
-    """What one root may cost. All must be positive; entry <= archive <= root."""
+    """Resource limits for one root archive. All must be positive, and entry <= archive <= root."""
 
     depth_max: int = 8
-    """Archives inside one another, the root counted. A deeper one is given raw, as a file."""
+    """Nesting depth, counting the root. A deeper archive is yielded raw, as a file."""
     entries_max: int = 262_144
     """Entries of any type, over all levels of the root."""
     entry_bytes_max: int = 1 << 30
-    """Content of one file. What is beyond is not given."""
+    """Content of one file. The rest is dropped."""
     archive_bytes_max: int = 8 << 30
     """Output of one archive on any level."""
     root_bytes_max: int = 16 << 30
     """Output of all archives of the root together, those of inner archives added to those of outer ones."""
     ratio_max: int = 128
-    """Output over input: of each compressed entry, and of the root."""
+    """Ratio of output to input, for each compressed entry and for the root."""
     ratio_floor_bytes: int = 16 << 20
-    """Output below this is never a matter of ratio."""
+    """The ratio limit applies only to output larger than this."""
     metadata_bytes_max: int = 16 << 20
     """Headers, long names and directories of one archive."""
     name_bytes_max: int = 4096
     """Longer names are cut and end in `~#` and 16 hex digits of their hash."""
     held_bytes_max: int = 64 << 20
-    """Archives that need random access and come as a stream are held in memory, all levels together up to this. Beyond,
-    a zip is read forward, a 7z is given raw."""
+    """Memory, over all levels, for streamed archives that need random access. Beyond it, a zip is read forward and a 7z
+    is yielded raw.
+    """
     window_bytes_max: int = 128 << 20
-    """Memory of one xz, lzma or zstd decoder; halved for each further one that is open at the same time,
-    down to 16 MiB."""
+    """Memory of one xz, lzma or zstd decoder. It is halved for each further open decoder, down to 16 MiB."""
     seconds_max: float = 300.0
-    """From the first member asked for, including the consumer's own time between members."""
+    """Time from the request for the first member, including the consumer's own time between members."""
 
     def __post_init__(self) -> None:
         for item in fields(self):
@@ -81,21 +80,21 @@ class ArchiveLimits:
 
 @dataclass(slots=True)
 class Entry:
-    """What a reader of one format gives: a file, perhaps an archive. For use inside this package."""
+    """A file, possibly an archive, as yielded by the reader of one format. Internal to this package."""
 
     name: str
     chunks: Iterator[bytes]
     """May raise Fault."""
     packed: Callable[[], int] | None = None
-    """Compressed bytes that the content comes from, so far or in all; None where nothing is compressed."""
+    """Returns the compressed size of the content, so far or in total. None if the content is not compressed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Trouble:
-    """What a reader of one format could not give, while it goes on. For use inside this package."""
+    """A failure after which the reader of one format continues. Internal to this package."""
 
     name: str | None
-    """None: the archive itself."""
+    """The affected entry, or None for the archive itself."""
     reason: str
     detail: str
 
@@ -117,14 +116,14 @@ _ENDINGS = {
 
 
 def display(name: bytes, bytes_max: int) -> str:
-    """A stored name as text: verbatim, undecodable bytes as `\\xNN`, cut with a hash where it is too long."""
+    """Return a stored name as text, with undecodable bytes as `\\xNN`. A long name is truncated and gets a hash."""
     if len(name) > bytes_max:
         name = name[:bytes_max] + b"~#" + blake2b(name, digest_size=8).hexdigest().encode()
     return name.decode("utf-8", "backslashreplace")
 
 
 def inner_name(name: str) -> str:
-    """What a compressed file is called once it is not: `logs/a.gz` is `a`, `a.tgz` is `a.tar`, others keep theirs."""
+    """Return the name of a file after decompression: `a` for `logs/a.gz`, `a.tar` for `a.tgz`, else its base name."""
     base = name.rpartition("/")[2]
     dot = base.rfind(".")
     if dot > 0 and (ending := _ENDINGS.get(base[dot:].lower())) is not None:

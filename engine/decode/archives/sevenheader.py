@@ -1,7 +1,7 @@
-"""The header of a 7z: which packed streams make which folders (blocks of members), and the members' names and sizes.
+"""Parser for the 7z header: packed streams, the folders (blocks of members) they form, and member names and sizes.
 
-Read here, not by py7zr, which makes an object of every entry that a header claims, and decodes a packed header without
-a bound on what one call makes.
+py7zr is not used: it creates an object for every entry that a header claims, and decodes a packed header with no bound
+on the output of one call.
 """
 
 from __future__ import annotations
@@ -31,23 +31,21 @@ class Folder:
     coders: list[Coder]
     packed_streams: int
     bonds: dict[int, int]
-    """Which output each bound input reads from."""
+    """Maps the index of each bound input to the output that it reads from."""
     sizes: list[int] = field(default_factory=list)
-    """Bytes of each output."""
+    """The size in bytes of each coder output."""
     crc: int | None = None
     members: int = 1
     member_sizes: list[int] = field(default_factory=list)
     member_crcs: list[int | None] = field(default_factory=list)
 
     def size(self) -> int:
-        """Bytes of the output that no coder reads: the folder's own."""
+        """Return the unpacked size of the folder, which is that of the output that no coder reads."""
         bound = set(self.bonds.values())
         return next((size for index, size in enumerate(self.sizes) if index not in bound), self.sizes[-1])
 
     def steps(self) -> list[tuple[Coder, int]]:
-        """The coders in the order in which packed bytes pass them, each with the size of its output. None where they
-        are not a chain.
-        """
+        """Return the coders in decoding order, each with its output size. Empty if they do not form a chain."""
         into = {output: entry for entry, output in self.bonds.items()}
         index = next((index for index in range(len(self.coders)) if index not in self.bonds), None)
         steps: list[tuple[Coder, int]] = []
@@ -65,30 +63,30 @@ class Streams:
     packed: list[int] = field(default_factory=list)
     folders: list[Folder] = field(default_factory=list)
     starts: list[int] = field(default_factory=list)
-    """Where each packed stream begins, from the end of the signature header."""
+    """The offset of each packed stream from the end of the signature header."""
 
 
 @dataclass(slots=True)
 class SevenFile:
-    """An entry, in the order of the content."""
+    """An entry of the archive. Entries are listed in the order of their content."""
 
     name: bytes
     """UTF-8; a lone surrogate is replaced."""
     content: bool
-    """Whether it has a part in a folder."""
+    """Whether the entry has content in a folder."""
     attributes: int = 0
     folder: bool = False
 
 
 class Fields:
-    """The header's bytes, taken from the front. Raises Fault where they end early or claim the impossible."""
+    """A cursor over the header's bytes. Raises Fault if they are truncated or hold impossible values."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
         self._at = 0
 
     def left(self) -> int:
-        """Bytes not taken."""
+        """Return the number of unread bytes."""
         return len(self._data) - self._at
 
     def take(self, count: int) -> bytes:
@@ -103,7 +101,7 @@ class Fields:
         return self.take(1)[0]
 
     def number(self) -> int:
-        """A number of variable length: the leading ones of the first byte tell how many follow."""
+        """Read a variable-length number. The leading one bits of the first byte say how many bytes follow."""
         first = self.byte()
         value, mask = 0, 0x80
         for index in range(8):
@@ -114,7 +112,7 @@ class Fields:
         return value
 
     def count(self) -> int:
-        """A number of things that take at least a bit each."""
+        """Read a count of items, and check it against the bytes left: each item takes at least one bit."""
         value = self.number()
         if value > min(8 * self.left() + 8, _COUNT_MAX):
             raise Fault("damaged", "header")
@@ -126,16 +124,16 @@ class Fields:
         return [bool(data[index >> 3] & 0x80 >> (index & 7)) for index in range(count)]
 
     def some_bits(self, count: int) -> list[bool]:
-        """A vector of bits that may say `all`."""
+        """Read a bit vector that is preceded by an `all are set` flag."""
         return [True] * count if self.byte() else self.bits(count)
 
     def crcs(self, count: int) -> list[int | None]:
-        """Checksums, where defined."""
+        """Read `count` checksums, with None for those that are not defined."""
         return [int.from_bytes(self.take(4), "little") if known else None for known in self.some_bits(count)]
 
 
 def read_streams(fields: Fields) -> Streams:
-    """Packed streams, folders, and how folders divide into members."""
+    """Read the packed streams, the folders, and the division of folders into members."""
     streams = Streams()
     divided = False
     while (kind := fields.byte()) != 0:
@@ -282,6 +280,6 @@ def read_files(fields: Fields) -> list[SevenFile]:
 
 
 def _names(data: bytes, count: int) -> list[bytes]:
-    """Names in UTF-16, each with a NUL behind it."""
+    """Convert NUL-terminated UTF-16 names to UTF-8."""
     parts = data.decode("utf-16-le", "replace").split("\0")
     return [part.encode("utf-8", "replace") for part in parts[:count]]

@@ -1,4 +1,4 @@
-"""7z: folder by folder, each decoded as one stream that its members are cut from."""
+"""Reader for 7z archives. Each folder (block of members) is decoded as one stream and split into its members."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def read_sevenzip(source: Source, name: str, layer: Layer) -> Iterator[Entry | T
 
 
 def _header(window: Window, layer: Layer) -> tuple[Streams, list[SevenFile]]:
-    """The header, unpacked where it is packed."""
+    """Read the header, unpacking it if necessary."""
     start = window.read_at(0, _SIGNATURE_BYTES)
     if len(start) < _SIGNATURE_BYTES or zlib.crc32(start[12:]) != int.from_bytes(start[8:12], "little"):
         raise Fault("damaged", "start header")
@@ -112,7 +112,7 @@ def _entries(window: Window, layer: Layer, streams: Streams, files: list[SevenFi
 def _members(
     window: Window, layer: Layer, streams: Streams, first: int, folder: Folder, files: list[SevenFile]
 ) -> Iterator[Entry | Trouble]:
-    """The members of one folder. What is damaged takes the rest of the folder with it."""
+    """Yield the members of one folder. After damage, the rest of the folder is lost."""
     packed = sum(streams.packed[first : first + folder.packed_streams])
     try:
         content = _Cutter(_folder(window, layer, streams, first, folder))
@@ -139,7 +139,7 @@ def _unix_link(attributes: int) -> bool:
 
 
 class _Cutter:
-    """Members cut from the output of a folder."""
+    """Splits the output of a folder into its members."""
 
     def __init__(self, chunks: Iterator[bytes]) -> None:
         self.fault: Fault | None = None
@@ -147,7 +147,7 @@ class _Cutter:
         self._rest = b""
 
     def member(self, size: int, crc: int | None) -> Iterator[bytes]:
-        """The next `size` bytes. Raises Fault for damage, a wrong checksum too."""
+        """Yield the next `size` bytes. Raises Fault on damage, which includes a wrong checksum."""
         check = Check()
         yield from check.follow(self._take(size))
         if crc is not None:
@@ -171,7 +171,7 @@ class _Cutter:
 
 
 def _folder(window: Window, layer: Layer, streams: Streams, first: int, folder: Folder) -> Iterator[bytes]:
-    """The output of a folder. Raises Fault at once where it cannot be decoded."""
+    """Return the decoded chunks of a folder. Raises Fault immediately if the folder cannot be decoded."""
     if any(coder.method == _AES for coder in folder.coders):
         raise Fault("encrypted", "needs a password")
     if folder.packed_streams != 1 or not all(coder.simple for coder in folder.coders):
@@ -187,7 +187,7 @@ def _folder(window: Window, layer: Layer, streams: Streams, first: int, folder: 
 
 
 def _decode(layer: Layer, coder: Coder, size: int, chunks: Iterator[bytes]) -> Iterator[bytes]:
-    """One step. Raises Fault at once where the method is not known."""
+    """Apply one coder to `chunks`. Raises Fault immediately if its method is unknown."""
     budget, method, properties = layer.budget, coder.method, coder.properties
 
     def read(count: int) -> bytes:
@@ -223,7 +223,7 @@ def _windowed(layer: Layer, chunks: Iterator[bytes]) -> Iterator[bytes]:
 
 
 def _delta(chunks: Iterator[bytes], distance: int) -> Iterator[bytes]:
-    """Undo the delta filter: each byte is the difference to the one `distance` before."""
+    """Undo the delta filter, which stores each byte as its difference from the byte `distance` positions earlier."""
     last = bytearray(distance)
     for chunk in chunks:
         out = bytearray(chunk)
@@ -236,7 +236,7 @@ def _delta(chunks: Iterator[bytes], distance: int) -> Iterator[bytes]:
 
 
 def _branch(decoder: Any, chunks: Iterator[bytes]) -> Iterator[bytes]:
-    """Undo a filter of branch addresses in programs."""
+    """Undo a BCJ filter, which rewrites the branch addresses in machine code."""
     for chunk in chunks:
         yield decoder.decode(chunk)
     yield decoder.decode(b"")

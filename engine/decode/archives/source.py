@@ -1,4 +1,4 @@
-"""Reading forward with look-ahead, and at random where the bytes can be had so."""
+"""Input for the archive readers: forward reading with look-ahead, and random access where that is possible."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from gossip.engine.decode.archives.model import CHUNK_BYTES_MAX
 
 READ_BYTES = 256 * 1024
 RECORD_BYTES_MAX = 4 * 1024 * 1024
-"""How much of a nested stream is kept until its first entry was read, to be given raw where that fails."""
+"""Bytes of a nested stream that are kept until its first entry is read, so that it can be yielded raw on failure."""
 
 
 class ChunkStream(io.RawIOBase):
-    """A forward-only file over pieces of bytes, such as those of a Git blob or of an object read over the network."""
+    """A forward-only file over chunks of bytes, such as those of a Git blob or of an object read over the network."""
 
     def __init__(self, chunks: Iterable[bytes]) -> None:
         super().__init__()
@@ -23,11 +23,11 @@ class ChunkStream(io.RawIOBase):
         self._rest = memoryview(b"")
 
     def readable(self) -> bool:
-        """Always."""
+        """Return True."""
         return True
 
     def readinto(self, buffer: memoryview) -> int:  # type: ignore[override]
-        """Fill `buffer` with at most one piece; 0 at the end."""
+        """Fill `buffer` from at most one chunk and return the number of bytes, which is 0 at the end."""
         while not self._rest:
             piece = next(self._chunks, None)
             if piece is None:
@@ -65,7 +65,7 @@ class Window:
         return data
 
     def chunks(self, start: int, end: int) -> Iterator[bytes]:
-        """The bytes from `start` to `end` or to the end of the file, in pieces."""
+        """Yield the bytes from `start` to `end`, or to the end of the file, in chunks."""
         while start < end:
             data = self.read_at(start, min(READ_BYTES, end - start))
             if not data:
@@ -75,7 +75,7 @@ class Window:
 
 
 def _read_all(file: BinaryIO, count: int) -> bytes:
-    """`count` bytes of a file whose reads may be short; fewer at its end."""
+    """Read `count` bytes from a file whose reads may be short. Returns fewer only at the end of the file."""
     data = file.read(count)
     while data and len(data) < count:
         more = file.read(count - len(data))
@@ -86,13 +86,13 @@ def _read_all(file: BinaryIO, count: int) -> bytes:
 
 
 class Source:
-    """A stream of bytes read forward, with look-ahead. A Fault of what it reads from comes again at each later read."""
+    """A forward byte stream with look-ahead. A Fault from the underlying input is raised again by every later read."""
 
     def __init__(self, pull: Callable[[], bytes], budget: Budget, file: BinaryIO | None = None) -> None:
-        """`pull` gives the next bytes, none at the end. `file` is the same content where it is seekable."""
+        """`pull` returns the next chunk, or no bytes at the end. `file` is the same content, if it is seekable."""
         self.budget = budget
         self.position = 0
-        """Bytes handed out so far."""
+        """Bytes consumed so far."""
         self._pull = pull
         self._tail = pull
         self._file = file
@@ -112,11 +112,11 @@ class Source:
         return data
 
     def commit(self) -> None:
-        """The first entry was read: the beginning need not be kept any longer."""
+        """Stop keeping the beginning of the stream for `raw`. Called once the first entry has been read."""
         self._record = None
 
     def raw(self) -> Iterator[bytes] | None:
-        """The whole stream from its beginning, or None where that is gone."""
+        """Return the whole stream from its beginning, or None if the beginning has been discarded."""
         if self._file is not None:
             return Window(self._file, self.budget, root=False).chunks(0, 1 << 62)
         if self._held is not None:
@@ -131,8 +131,8 @@ class Source:
             yield data
 
     def window(self) -> Window | None:
-        """Random access: to the file, or to what fits into memory. None where it does not: the source is then still at
-        its beginning, to be read forward.
+        """Return random access to the file, or to a copy of the stream in memory. Returns None if the stream does not
+        fit; the source is then still at its beginning and can be read forward.
         """
         if self._file is not None:
             return Window(self._file, self.budget, root=True)
@@ -153,13 +153,13 @@ class Source:
         return Window(held, self.budget, root=False)
 
     def release(self) -> None:
-        """Forget what was held."""
+        """Free the copy in memory and return its size to the budget."""
         if self._held is not None:
             self.budget.held -= self._held.seek(0, io.SEEK_END)
             self._held = None
 
     def some(self, count: int = READ_BYTES) -> bytes:
-        """Between one and `count` bytes; none at the end only."""
+        """Read between one and `count` bytes. Returns no bytes only at the end."""
         if self._offset >= len(self._buffer):
             self._buffer, self._offset = self._more(), 0
         end = min(self._offset + count, len(self._buffer))
@@ -169,7 +169,7 @@ class Source:
         return data
 
     def exactly(self, count: int) -> bytes:
-        """`count` bytes, fewer at the end only."""
+        """Read `count` bytes. Returns fewer only at the end."""
         start, end = self._offset, self._offset + count
         if end <= len(self._buffer):
             self._offset = end
@@ -182,14 +182,14 @@ class Source:
         return b"".join(parts)
 
     def needed(self, count: int, what: str) -> bytes:
-        """`count` bytes; raises Fault where the source ends before."""
+        """Read `count` bytes. Raises Fault if the source ends first."""
         data = self.exactly(count)
         if len(data) < count:
             raise Fault("damaged", f"ends inside {what}")
         return data
 
     def peek(self, count: int) -> bytes:
-        """The next `count` bytes without taking them; fewer at the end only."""
+        """Return the next `count` bytes without consuming them; fewer only at the end."""
         data = self.exactly(count)
         self.unread(data)
         return data
@@ -206,7 +206,7 @@ class Source:
             self._buffer, self._offset = data + self._buffer[self._offset :], 0
 
     def skip(self, count: int) -> bool:
-        """Pass over `count` bytes. Whether there were as many."""
+        """Skip `count` bytes. Returns False if the source ends first."""
         while count > 0:
             data = self.some(min(count, CHUNK_BYTES_MAX))
             if not data:
@@ -215,7 +215,7 @@ class Source:
         return True
 
     def take(self, count: int, what: str) -> Iterator[bytes]:
-        """The next `count` bytes in pieces; raises Fault where the source ends before."""
+        """Yield the next `count` bytes in chunks. Raises Fault if the source ends first."""
         while count > 0:
             data = self.some(min(count, READ_BYTES))
             if not data:
@@ -224,12 +224,12 @@ class Source:
             yield data
 
     def rest(self) -> Iterator[bytes]:
-        """All that is left, in pieces."""
+        """Yield all remaining bytes in chunks."""
         while data := self.some():
             yield data
 
     def skip_zeros(self) -> bool:
-        """Pass over NUL bytes. Whether something else follows."""
+        """Skip NUL bytes. Returns whether anything follows them."""
         while data := self.some():
             self.budget.tick()
             left = data.lstrip(b"\0")
@@ -256,7 +256,7 @@ def _puller(chunks: Iterator[bytes]) -> Callable[[], bytes]:
 
 
 def root_source(stream: BinaryIO, budget: Budget) -> Source:
-    """The source of a root: a file from its beginning where it can seek, else what comes next."""
+    """Return the Source of a root archive. A seekable stream is rewound; any other is read from its position."""
     seekable = stream.seekable()
     if seekable:
         stream.seek(0)

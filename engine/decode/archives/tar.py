@@ -1,7 +1,7 @@
-"""Tar: V7, ustar, GNU and PAX, sparse members, with a way on behind damage.
+"""Reader for tar archives (V7, ustar, GNU and PAX), which continues after damage and expands sparse members.
 
-An own reader of 512-byte blocks: tarfile's stream mode stops at the first bad header, or takes it for the end, and
-keeps every header that it has seen.
+tarfile is not used: its stream mode stops at the first bad header, or takes it for the end, and keeps every header that
+it has seen.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ _NO_CONTENT = frozenset(b"2 3 4 5 6 K V N D g".split())
 
 @dataclass(slots=True)
 class _Next:
-    """What extension headers say of the member that follows them."""
+    """The values that extension headers set for the member that follows them."""
 
     name: bytes | None = None
     pax: dict[bytes, bytes] = field(default_factory=dict)
     segments: list[tuple[bytes, bytes]] = field(default_factory=list)
-    """Sparse records of PAX, which repeat their keys."""
+    """PAX sparse records. They are a list because their keys repeat."""
 
 
 def read_tar(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
-    """The regular files of a tar. Content of a damaged stretch is given under the name `<damaged>`."""
+    """Yield the regular files of a tar archive. The content of a damaged stretch is yielded as `<damaged>`."""
     coming = _Next()
     ended = False
     while block := source.exactly(BLOCK):
@@ -68,7 +68,7 @@ def _padded(size: int) -> int:
 
 
 def _gap(source: Source, layer: Layer) -> Iterator[bytes]:
-    """The blocks up to the next that is a header."""
+    """Yield the blocks up to the next valid header."""
     while block := source.exactly(BLOCK):
         layer.budget.tick()
         if block[257:262] == b"ustar" and parse(block) is not None:
@@ -78,7 +78,7 @@ def _gap(source: Source, layer: Layer) -> Iterator[bytes]:
 
 
 def _extend(source: Source, layer: Layer, header: Header, coming: _Next) -> None:
-    """Take up a long name or PAX records."""
+    """Read a long name or PAX records into `coming`."""
     layer.metadata(header.size)
     data = source.needed(_padded(header.size), "an extension header")[: header.size]
     if header.type == b"L":
@@ -93,7 +93,7 @@ def _extend(source: Source, layer: Layer, header: Header, coming: _Next) -> None
 
 
 def _records(data: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """PAX records: `length key=value\\n`. What does not parse ends them."""
+    """Yield the PAX records (`length key=value\\n`) up to the first malformed one."""
     at = 0
     while at < len(data):
         space = data.find(b" ", at, at + 20)
@@ -109,7 +109,7 @@ def _records(data: bytes) -> Iterator[tuple[bytes, bytes]]:
 
 
 def _member(source: Source, layer: Layer, header: Header, coming: _Next) -> Iterator[Entry]:
-    """The entry of a header where it has content; then to the end of what is stored for it."""
+    """Yield the entry of a header, if it has content, then skip to the end of its stored data."""
     pax = coming.pax
     size = header.size
     if (stated := pax.get(b"size", b"")).isdigit() and len(stated) < 20:
@@ -141,6 +141,6 @@ def _member(source: Source, layer: Layer, header: Header, coming: _Next) -> Iter
 
 
 def _header_follows(source: Source) -> bool:
-    """Whether the next block is a header or zeros: the size of such an entry is then not one of content."""
+    """Whether the next block is a header or zeros, in which case the entry has no content, whatever its size field."""
     block = source.peek(BLOCK)
     return block in {ZEROS, b""} or parse(block) is not None

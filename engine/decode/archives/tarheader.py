@@ -10,7 +10,7 @@ ZEROS = b"\0" * BLOCK
 
 @dataclass(slots=True)
 class Header:
-    """The fields that matter here."""
+    """The header fields that the reader needs."""
 
     name: bytes
     size: int
@@ -21,7 +21,7 @@ class Header:
 
 
 def checksum_holds(block: bytes) -> bool:
-    """Whether 512 bytes are a tar header, by its checksum, whether of signed or unsigned bytes."""
+    """Whether a block has a valid tar header checksum, computed over either signed or unsigned bytes."""
     if len(block) < BLOCK:
         return False
     stored = _octal(block[148:156])
@@ -35,7 +35,7 @@ def checksum_holds(block: bytes) -> bool:
 
 
 def parse(block: bytes) -> Header | None:
-    """The header in 512 bytes, or None where they are none."""
+    """Parse a 512-byte block as a header. Returns None if it is not one."""
     if not checksum_holds(block):
         return None
     size = number(block[124:136])
@@ -49,7 +49,7 @@ def parse(block: bytes) -> Header | None:
 
 
 def number(field: bytes) -> int | None:
-    """A numeric field, octal or binary; None where it is neither, or negative."""
+    """Parse an octal or binary numeric field. Returns None if it is malformed or negative."""
     if field[0] == 0x80:
         return int.from_bytes(field[1:], "big")
     if field[0] & 0x80:

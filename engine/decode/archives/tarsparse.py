@@ -9,21 +9,22 @@ from gossip.engine.decode.archives.source import Source
 from gossip.engine.decode.archives.tarheader import BLOCK, Header, number
 
 HOLE_BYTES_MAX = 64 * 1024
-"""A hole is given as zeros, of which so many are enough: there is no secret in it and no line ends in it."""
+"""The most zeros yielded for a hole in a sparse member. A hole holds no secret and no line break."""
 
 SPANS_MAX = 65_536
-"""A map of more spans is not followed: the stored content is given without its holes."""
+"""A sparse map with more spans is ignored, and the stored content is yielded without its holes."""
 
 Spans = list[tuple[int, int]]
 Sparse = tuple[int, int, int, Spans]
-"""Bytes of maps that the size of the member does not count; bytes of content stored (0: what is left of the member's
-size); size with the holes; the spans of content, offset and length."""
+"""A sparse map: the bytes of the map that the member's size does not include; the bytes of stored content (0 for the
+remainder of the member's size); the size with holes; and the (offset, length) spans of content.
+"""
 
 
 def segments(
     source: Source, layer: Layer, header: Header, pax: dict[bytes, bytes], records: list[tuple[bytes, bytes]]
 ) -> Sparse | None:
-    """The map of a sparse member, read to where its content begins; None for an ordinary one. Raises Fault."""
+    """Read a sparse map (old GNU, or PAX 0.0, 0.1 or 1.0). Returns None for an ordinary member. Raises Fault."""
     try:
         if header.type == b"S":
             return _old(source, layer, header)
@@ -70,7 +71,7 @@ def _old(source: Source, layer: Layer, header: Header) -> Sparse:
 
 
 def _map_in_content(source: Source, layer: Layer) -> Spans:
-    """Decimal numbers, a line each, the first their count; padded to a whole block."""
+    """Read a PAX 1.0 map: one decimal number per line, starting with the count of spans, padded to a whole block."""
     numbers: list[int] = []
     text = b""
     wanted = None
@@ -88,7 +89,7 @@ def _map_in_content(source: Source, layer: Layer) -> Spans:
 
 
 def content(source: Source, spans: Spans, total: int, stored: int) -> Iterator[bytes]:
-    """Stored content with its holes as zeros. Raises Fault where the source ends early."""
+    """Yield the stored content with its holes as zeros. Raises Fault if the source ends early."""
     at = 0
     for offset, stated in spans:
         length = min(stated, stored)

@@ -1,7 +1,7 @@
-"""Zip by its central directory, with Zip64, prepended data and overlapping members.
+"""Reader for zip archives that uses the central directory. Handles Zip64, prepended data and overlapping members.
 
-Not by the standard library's zipfile: it holds the whole directory as objects, gives up at the first thing wrong with
-it, and decompresses without a bound on what one call makes.
+The standard library's zipfile is not used: it holds the whole directory as objects, gives up at the first error in it,
+and decompresses with no bound on the output of one call.
 """
 
 from __future__ import annotations
@@ -35,23 +35,23 @@ _CANDIDATES_MAX = 16
 
 @dataclass(slots=True)
 class _Directory:
-    """Where the central directory is."""
+    """The location of the central directory."""
 
     start: int
     size: int
     count: int
     shift: int
-    """What was prepended: to be added to every offset."""
+    """The length of prepended data, which must be added to every offset."""
 
 
 @dataclass(slots=True)
 class _Progress:
-    """What was seen of a zip, for what the directory does not tell."""
+    """A record of the members read so far, used to find those that a damaged directory misses."""
 
     seen: set[int] = field(default_factory=set)
     """Offsets of local headers that were read."""
     lost: bool = False
-    """Some entry of the directory led nowhere."""
+    """Whether the directory is damaged or has an entry without a local header."""
 
 
 def read_zip(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
@@ -64,7 +64,7 @@ def read_zip(source: Source, name: str, layer: Layer) -> Iterator[Entry | Troubl
 
 
 def read_zip_behind(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
-    """The files of a zip behind a program or script, and what is before it. None there: raises NotAnArchiveError."""
+    """Yield a program or script and the files of the zip appended to it. Raises NotAnArchiveError if there is none."""
     window = source.window()
     directory = _directory(window) if window is not None else None
     if window is None or directory is None or not directory.count:
@@ -73,7 +73,7 @@ def read_zip_behind(source: Source, name: str, layer: Layer) -> Iterator[Entry |
 
 
 def _directory(window: Window) -> _Directory | None:
-    """Find the end record, from the end backwards, that leads to a directory."""
+    """Search backwards from the end of the file for an end record that points to a central directory."""
     start = max(window.size - _TAIL_BYTES, 0)
     tail = window.read_at(start, _TAIL_BYTES)
     at = len(tail)
@@ -108,7 +108,7 @@ def _end_record(window: Window, record: bytes, at: int) -> _Directory | None:
 
 
 def _members(window: Window, layer: Layer, directory: _Directory) -> Iterator[ZipMember]:
-    """The entries of the directory. Raises Fault where it is damaged."""
+    """Yield the entries of the central directory. Raises Fault if it is damaged."""
     at, end = directory.start, min(directory.start + directory.size, window.size)
     buffer, base = b"", at
     while at < end:
@@ -133,7 +133,7 @@ def _members(window: Window, layer: Layer, directory: _Directory) -> Iterator[Zi
 
 
 def _by_directory(window: Window, layer: Layer, directory: _Directory | None) -> Iterator[Entry | Trouble]:
-    """Members as the directory has them, then those that only local headers tell of where it is damaged."""
+    """Yield the members that the directory lists and, if it is damaged, those found only by their local headers."""
     progress = _Progress()
     if directory is None:
         first = window.read_at(0, 4)
@@ -161,7 +161,7 @@ def _by_directory(window: Window, layer: Layer, directory: _Directory | None) ->
 
 
 def _forward_only(source: Source, layer: Layer) -> Iterator[Entry | Trouble]:
-    """Members of a stream that is too large to be held."""
+    """Yield the members of a stream that is too large to hold in memory."""
     items = forward(source, layer)
     first = next(items, None)
     if first is None:
@@ -171,7 +171,7 @@ def _forward_only(source: Source, layer: Layer) -> Iterator[Entry | Trouble]:
 
 
 def _without_directory(items: Iterator[Entry | Trouble]) -> Iterator[Entry | Trouble]:
-    """Members by local headers alone, said to be so. Raises Fault where there is none."""
+    """Report the missing directory, then yield the members found by local headers. Raises Fault if there are none."""
     first = next(items, None)
     if first is None:
         raise Fault("damaged", "no central directory")
@@ -181,11 +181,11 @@ def _without_directory(items: Iterator[Entry | Trouble]) -> Iterator[Entry | Tro
 
 
 def _survey(window: Window, layer: Layer, directory: _Directory) -> tuple[int, int]:
-    """Offset of the first member (the directory's own where there is none), and how many members overlap others."""
+    """Return the offset of the first member (of the directory, if there is none) and how many members overlap."""
     starts, ends = array("Q"), array("Q")
-    look = Layer(layer.budget)
+    scratch = Layer(layer.budget)
     try:
-        for member in _members(window, look, directory):
+        for member in _members(window, scratch, directory):
             if 0 <= member.offset < window.size and len(starts) <= layer.limits.entries_max:
                 starts.append(member.offset)
                 ends.append(min(member.offset + 30 + len(member.name) + member.packed, window.size))
@@ -234,7 +234,7 @@ def _content(window: Window, layer: Layer, member: ZipMember, start: int) -> Ite
 
 
 def _leftovers(window: Window, layer: Layer, progress: _Progress) -> Iterator[Entry | Trouble]:
-    """Members by their local headers that the directory did not lead to."""
+    """Yield the members that the directory did not lead to, found by their local headers."""
     chunks = window.chunks(0, window.size)
     source = Source(lambda: next(chunks, b""), layer.budget)
     source.commit()

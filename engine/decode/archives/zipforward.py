@@ -1,4 +1,4 @@
-"""Zip read forward, by local headers alone: where there is no random access or no usable central directory."""
+"""Reader for zip archives that uses only local headers, for when random access or the central directory is missing."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from gossip.engine.decode.archives.zipmember import (
 
 
 def forward(source: Source, layer: Layer, known: set[int] | frozenset[int] = frozenset()) -> Iterator[Entry | Trouble]:
-    """The members whose local headers are found, but for those at the offsets `known`."""
+    """Yield the members whose local headers are found, except those at the offsets in `known`."""
     while _to_header(source, layer):
         offset = source.position
         header = source.exactly(30)
@@ -59,7 +59,7 @@ def forward(source: Source, layer: Layer, known: set[int] | frozenset[int] = fro
 
 
 def _to_header(source: Source, layer: Layer) -> bool:
-    """Forward to the next local header. Whether there is one."""
+    """Advance to the next local header. Returns whether one was found."""
     while True:
         layer.budget.tick()
         head = source.peek(10)
@@ -68,13 +68,13 @@ def _to_header(source: Source, layer: Layer) -> bool:
         if len(head) < 4:
             return False
         if head[:4] == CENTRAL:
-            # The directory holds no header of a member: names could look like one.
+            # Skip directory entries whole: a name inside one could look like a local header.
             fixed = source.exactly(46)
             lengths = [int.from_bytes(fixed[at : at + 2], "little") for at in (28, 30, 32)]
             if len(fixed) < 46 or not source.skip(sum(lengths)):
                 return False
             continue
-        # Small pieces: what looks like a header and is none makes the rest of a piece be read again.
+        # Read small pieces, because each false header causes the rest of its piece to be read again.
         data = source.some(4096)
         at = data.find(b"PK", 1)
         while at >= 0 and not LOCAL.startswith(data[at : at + 4]) and not CENTRAL.startswith(data[at : at + 4]):
@@ -86,7 +86,7 @@ def _to_header(source: Source, layer: Layer) -> bool:
 
 
 def _sized(source: Source, layer: Layer, member: ZipMember) -> Iterator[bytes]:
-    """Content whose packed size the header tells."""
+    """Yield the content of a member whose header states its packed size."""
     left = member.packed
 
     def read(count: int) -> bytes:
@@ -110,7 +110,7 @@ def _sized(source: Source, layer: Layer, member: ZipMember) -> Iterator[bytes]:
 
 
 def _unsized(source: Source, layer: Layer, member: ZipMember) -> Iterator[bytes]:
-    """Content whose end only the content tells; sizes and checksum follow it."""
+    """Yield the content of a member of unknown size, whose sizes and checksum follow in a data descriptor."""
     if member.method == 0:
         yield from _stored(source, layer)
         return
@@ -129,7 +129,7 @@ def _unsized(source: Source, layer: Layer, member: ZipMember) -> Iterator[bytes]
 
 
 def _stored(source: Source, layer: Layer) -> Iterator[bytes]:
-    """Stored content up to the descriptor that fits it: its checksum and its size are those of what came before."""
+    """Yield uncompressed content up to the first data descriptor whose checksum and size match the bytes before it."""
     crc = size = 0
     pending = b""
     while data := source.some(8192):

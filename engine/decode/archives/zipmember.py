@@ -1,4 +1,4 @@
-"""What the two ways of reading a zip share: fields of headers, and the content of one member."""
+"""Header fields and member decompression, shared by the two zip readers."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ FULL = 0xFFFFFFFF
 
 @dataclass(slots=True)
 class ZipMember:
-    """A member as its local or central header tells it."""
+    """A member as described by its local or central header."""
 
     name: bytes
     flags: int
@@ -37,28 +37,28 @@ class ZipMember:
 
     @property
     def encrypted(self) -> bool:
-        """By the traditional, the strong or the AES method."""
+        """Whether the member is encrypted, by the traditional, strong or AES method."""
         return bool(self.flags & 0x41) or self.method == 99
 
     @property
     def described(self) -> bool:
-        """Whether sizes and checksum follow the content."""
+        """Whether the sizes and checksum follow the content, in a data descriptor."""
         return bool(self.flags & 8)
 
     @property
     def folder(self) -> bool:
-        """A directory."""
+        """Whether the member is a directory."""
         return self.name.endswith(b"/") and self.size == 0
 
     @property
     def link(self) -> bool:
-        """A symbolic link, or a device or pipe, of a Unix archiver."""
+        """Whether the member is a Unix symbolic link, device or pipe."""
         kind = self.attributes >> 28
         return self.system == 3 and kind not in {0, 4, 8}
 
 
 def zip64(member: ZipMember, extra: bytes, *, central: bool) -> None:
-    """Put in the 64-bit values of the extra field. What does not parse is left."""
+    """Update `member` with the 64-bit values of the extra field. Malformed data is ignored."""
     at = 0
     while at + 4 <= len(extra):
         kind, length = struct.unpack_from("<HH", extra, at)
@@ -84,7 +84,7 @@ def local_member(header: bytes, name: bytes, extra: bytes) -> ZipMember:
 
 
 def plausible(head: bytes) -> bool:
-    """Whether 10 bytes, or as many as there are, can begin a local header: version and method are such as exist."""
+    """Whether the first 10 bytes of a local header name a real version and method. True if there are fewer bytes."""
     if len(head) < 10:
         return True
     version, method = head[4], int.from_bytes(head[8:10], "little")
@@ -92,7 +92,7 @@ def plausible(head: bytes) -> bool:
 
 
 def refusal(member: ZipMember) -> tuple[str, str] | None:
-    """Why the content of a member cannot be read: reason and detail."""
+    """Return (reason, detail) if the content of a member cannot be read, else None."""
     if member.encrypted:
         return "encrypted", "needs a password"
     if member.method not in {0, 8, 12, 14, 93, 95}:
@@ -101,9 +101,9 @@ def refusal(member: ZipMember) -> tuple[str, str] | None:
 
 
 def unpack(member: ZipMember, read: Callable[[int], bytes], budget: Budget, rest: list[bytes]) -> Iterator[bytes]:
-    """The content of a member whose packed bytes `read` gives; those behind its end are put into `rest`.
+    """Yield the content of a member, given `read` for its packed bytes. Input after its end is appended to `rest`.
 
-    Raises Fault for damage, which a wrong checksum is too, at the very end.
+    Raises Fault on damage. The caller verifies the checksum, with `Check`.
     """
     method = member.method
     size = member.size if not member.described or member.size else None
@@ -146,21 +146,21 @@ def _exactly(read: Callable[[int], bytes], count: int) -> bytes:
 
 
 class Check:
-    """Checksum and size of content that passes through."""
+    """The running checksum and size of streamed content."""
 
     def __init__(self) -> None:
         self.crc = 0
         self.size = 0
 
     def follow(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
-        """The same pieces."""
+        """Yield `chunks` unchanged, updating the checksum and size."""
         for chunk in chunks:
             self.crc = zlib.crc32(chunk, self.crc)
             self.size += len(chunk)
             yield chunk
 
     def verify(self, crc: int, size: int) -> None:
-        """Raise Fault unless they are those."""
+        """Raise Fault unless the content had this checksum and size."""
         if self.size != size:
             raise Fault("damaged", "the size is not the stated one")
         if self.crc != crc:

@@ -11,16 +11,16 @@ _SIZES = {3: 4, 4: 4, 5: 8, 6: 8, 7: 2, 8: 2, 9: 4, 10: 4, 11: 4, 12: 4, 15: 3, 
 """Bytes after the tag of a constant, by tag. Utf8 (1) carries its own length."""
 
 _WIDE = frozenset({5, 6})
-"""Long and double take two slots of the pool: a decision of 1995 that its authors regret in the specification."""
+"""The tags of long and double constants, which take two slots of the pool."""
 
 _POOL_START = 10
 
 
 def extract_class(data: bytes, out: Output, _name: str) -> None:
-    """Two parts: `constants`, the Utf8 entries of the constant pool, one per line; and `fields`, a line
-    `NAME = "value"` per field that is a constant string, so that rules which look at names can see the pair.
+    """Add two parts: `constants`, with one line per Utf8 entry of the constant pool, and `fields`, with a line `NAME =
+    "value"` per constant string field, so that rules which look at names can see the pair.
 
-    An unknown tag ends the pool; what was read before it is kept.
+    An unknown tag ends the pool; everything read before it is kept.
     """
     if not data.startswith(b"\xca\xfe\xba\xbe"):
         out.damaged("not a class file")
@@ -33,7 +33,7 @@ def extract_class(data: bytes, out: Output, _name: str) -> None:
 
 
 def _pool(data: bytes, out: Output) -> tuple[dict[int, bytes], dict[int, int], int]:
-    """Utf8 constants by index, String constants (index to index of their Utf8), and where the pool ends."""
+    """Return the Utf8 constants by index, the Utf8 index of each String constant, and the offset of the pool's end."""
     texts: dict[int, bytes] = {}
     strings: dict[int, int] = {}
     count = int.from_bytes(data[8:10], "big")
@@ -59,7 +59,7 @@ def _pool(data: bytes, out: Output) -> tuple[dict[int, bytes], dict[int, int], i
 
 
 def _fields(data: bytes, start: int, out: Output, texts: dict[int, bytes], strings: dict[int, int]) -> None:
-    """Add the lines of constant string fields; what is cut short has fewer."""
+    """Add a line for each constant string field. A truncated file yields the fields before the cut."""
     lines: list[bytes] = []
     size = 0
     position = start
@@ -75,7 +75,7 @@ def _fields(data: bytes, start: int, out: Output, texts: dict[int, bytes], strin
                 kind, length, value = struct.unpack_from(">HIH", data, position)
                 position += 6 + length
                 text = texts.get(strings.get(value, 0))
-                # Constants may be used again and again: the lines can be many times the file.
+                # Many fields can share one constant, so the lines can be many times the size of the file.
                 if texts.get(kind) == b"ConstantValue" and text is not None and size < OUTPUT_BYTES_MAX:
                     lines.append(texts.get(name, b"") + b' = "' + text + b'"\n')
                     size += len(lines[-1])

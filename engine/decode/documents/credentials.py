@@ -1,4 +1,4 @@
-"""Credential files of package managers and network tools: what they spread over lines or encode, on one line."""
+"""Credential files of package managers and network tools. Values are decoded and put on one line with their names."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _NETRC_FIELDS = frozenset({"login", "account", "password"})
 
 
 def extract_npmrc(data: bytes, out: Output, _name: str) -> None:
-    """One part: a line `key = "value"` per setting. Before it, one for each `_auth` and `_password`, in base64."""
+    """Add a part with a line `key = "value"` per setting, after one per base64 `_auth` and `_password`, decoded."""
     text = []
     for line in _lines(data, out):
         key, equals, value = line.partition("=")
@@ -32,7 +32,7 @@ def extract_npmrc(data: bytes, out: Output, _name: str) -> None:
 
 
 def extract_pypirc(data: bytes, out: Output, _name: str) -> None:
-    """One part: a line `section.key = "value"` per setting. Repositories' URLs precede what opens them."""
+    """Add a part with a line `section.key = "value"` per setting. Repository URLs precede their credentials."""
     text, section = [], ""
     for line in _lines(data, out):
         stripped = line.strip()
@@ -46,7 +46,7 @@ def extract_pypirc(data: bytes, out: Output, _name: str) -> None:
 
 
 def extract_netrc(data: bytes, out: Output, _name: str) -> None:
-    """One part: a line per machine, `machine = "host" login = "user" password = "..."`. Macros are skipped."""
+    """Add a part with a line `machine = "host" login = "user" password = "..."` per machine. Macros are skipped."""
     text: list[str] = []
     entry: list[str] = []
     tokens = _netrc_tokens(data, out)
@@ -79,8 +79,8 @@ def _netrc_tokens(data: bytes, out: Output) -> Iterator[str]:
 
 
 def extract_docker_config(data: bytes, out: Output, _name: str) -> None:
-    """One part per credential of a Docker client configuration, labelled with the registry: `auth` is base64 of
-    `user:password` and becomes two lines; identity tokens and plain fields are lines as they are.
+    """Add a part per credential of a Docker client configuration, labelled with the registry. `auth` is the base64 of
+    `user:password` and becomes two lines; identity tokens and plain fields are copied unchanged.
     """
     for leaf in leaves(data, out):
         if len(leaf.path) < 2:
@@ -97,14 +97,14 @@ def extract_docker_config(data: bytes, out: Output, _name: str) -> None:
 
 
 def _lines(data: bytes, out: Output) -> list[str]:
-    """Lines of the beginning of a text file."""
+    """Return the lines in the first SETTINGS_BYTES_MAX bytes of a text file."""
     if len(data) > SETTINGS_BYTES_MAX:
         out.cut()
     return data[:SETTINGS_BYTES_MAX].removeprefix(b"\xef\xbb\xbf").decode("utf-8", "replace").split("\n")
 
 
 def _base64_text(value: str) -> str:
-    """The text that `value` encodes, or nothing if it does not."""
+    """Return the text that `value` encodes in base64, or an empty string if it is invalid."""
     try:
         # Docker and npm pad, hand-written files may not; too many equals signs do no harm.
         return base64.b64decode(value + "==", validate=False).decode("utf-8").strip("\0\r\n")
@@ -113,7 +113,7 @@ def _base64_text(value: str) -> str:
 
 
 def _user_password(prefix: str, plain: str) -> list[str]:
-    """Lines for `user:password`."""
+    """Return assignment lines for the two halves of `user:password`."""
     user, colon, password = plain.partition(":")
     if not colon:
         return [assignment(f"{prefix}auth.plain", plain)]

@@ -18,12 +18,12 @@ _COMMENT = re.compile(rb"(?:^|[ \t])#")
 
 
 def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
-    """One part: a line KEY=VALUE per entry. A value that held quoted line breaks keeps them.
+    """Add a part with a line KEY=VALUE per entry. Line breaks inside quoted values are kept.
 
-    Blank lines and comments are skipped, and a lowercase `export`. Unquoted values are trimmed and end at a `#` that is
-    their first byte or follows white space. Single quotes are literal; in double quotes \\n, \\r, \\t, \\\\ and \\"
-    are read, and any other \\x is x. A quote that is not closed within DOTENV_QUOTED_LINES_MAX lines is no quote: the
-    first line is read as unquoted and reading goes on after it.
+    Blank lines, comments and a lowercase `export` are skipped. Unquoted values are trimmed and end at a `#` that is
+    their first byte or follows white space. Single quotes are literal; in double quotes \\n, \\r, \\t, \\\\ and \\" are
+    unescaped, and any other \\x is x. If a quote is not closed within DOTENV_QUOTED_LINES_MAX lines, the first line is
+    read as unquoted and parsing continues on the next.
     """
     if len(data) > SETTINGS_BYTES_MAX:
         data = data[:SETTINGS_BYTES_MAX]
@@ -51,8 +51,8 @@ def _value(data: bytes, start: int, line_end: int) -> tuple[bytes, int]:
     raw = data[start:line_end]
     begin = start + len(raw) - len(raw.lstrip())
     pattern = _QUOTED.get(data[begin : begin + 1])
-    # The search may run to the end of the document, but not again and again: an opening quote closes any earlier one,
-    # so between an opening quote and what closes it, too far away, there is no other that would be tried.
+    # The search may run to the end of the document, but the total stays linear: any opening quote also closes an
+    # earlier one, so no other quote is tried between an opening quote and its distant closing quote.
     quoted = pattern.match(data, begin) if pattern else None
     if quoted and data.count(b"\n", begin, quoted.end()) < DOTENV_QUOTED_LINES_MAX:
         value: bytes = quoted[1]

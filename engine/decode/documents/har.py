@@ -1,4 +1,4 @@
-"""HTTP archives: what browsers save of their traffic, cookies and bearer tokens included."""
+"""HTTP archives (HAR): traffic saved by a browser, including cookies and bearer tokens."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ _PAIRS = frozenset({"headers", "cookies", "params"})
 
 
 def extract_har(data: bytes, out: Output, _name: str) -> None:
-    """Parts per entry, counted from 1: `entry 3 request` (method, URL, a line per header), `entry 3 request body`,
-    `entry 3 response`, `entry 3 response body` (decoded if it is base64).
+    """Add parts for each entry, numbered from 1: `entry 3 request` (method, URL, a line per header), `entry 3 request
+    body`, `entry 3 response` and `entry 3 response body` (decoded if it is base64).
     """
     for label, group in groupby(leaves(data, out), _message):
         for message in batches(group) if label else ():
@@ -21,7 +21,7 @@ def extract_har(data: bytes, out: Output, _name: str) -> None:
 
 
 def _message(leaf: Leaf) -> str:
-    """Label of the request or response that a value belongs to; nothing for the rest."""
+    """Return the label of the request or response that a value belongs to, or an empty string."""
     path = leaf.path
     if len(path) < 5 or path[:2] != ("log", "entries") or path[3] not in {"request", "response"}:
         return ""

@@ -14,17 +14,17 @@ _TERMINAL_COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 
 
 def extract_ipynb(data: bytes, out: Output, _name: str) -> None:
-    """Parts: the source of each cell (`cell 3`, counted from 1), and each text of each of its outputs (`cell 3 output
-    1`): streams, text/plain and other text types, tracebacks.
+    """Add a part for the source of each cell (`cell 3`, numbered from 1) and for each text of its outputs (`cell 3
+    output 1`): streams, text/plain and other text types, and tracebacks.
 
-    The reference system ignored outputs. Much of what leaks from notebooks leaks there: a printed environment, a data
-    frame of users, the URL in a stack trace.
+    Outputs are read because many notebook leaks are there: a printed environment, a data frame of users, the URL in a
+    stack trace.
     """
     for key, group in groupby(leaves(data, out), _unit):
         for found in batches(group) if key else ():
             text = "".join(leaf.value for leaf in found)
             if "output" in key:
-                # Colours come between the characters of a traceback and would split a token.
+                # Colour codes occur between the characters of a traceback and would split a token.
                 text = _TERMINAL_COLOUR.sub("", text)
             if text.strip():
                 text = text if text.endswith("\n") else text + "\n"
@@ -32,9 +32,7 @@ def extract_ipynb(data: bytes, out: Output, _name: str) -> None:
 
 
 def _unit(leaf: Leaf) -> str:
-    """Which unit of text a value belongs to: its label, a colon, and what tells units with one label apart;
-    nothing if it is no text.
-    """
+    """Return the key that groups the values of one part, as `label:discriminator`; empty if the value is not text."""
     path = leaf.path
     if len(path) > 2 and path[0] == "worksheets":
         worksheet, path = path[1], path[2:]

@@ -1,7 +1,7 @@
-"""The string leaves of a JSON text, one by one, with their place in the bytes.
+"""A streaming reader for the string values of a JSON text, with their byte offsets.
 
-Not `json.loads`: its tree takes up to fifty times the text, all of it is lost when the last bracket is missing, and it
-does not tell where a value stood. Strings are still read by the C scanner of the standard library.
+`json.loads` is not used: its tree takes up to fifty times the size of the text, all of it is lost if the last bracket
+is missing, and it gives no offsets. Strings are still parsed by the standard library's C scanner.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class Leaf(NamedTuple):
     """A string value of a JSON text."""
 
     path: tuple[str | int, ...]
-    """Names and 0-based indexes that lead to it."""
+    """The keys and 0-based indexes that lead to the value."""
     value: str
     start: int
     """Half-open span [start, end) in the bytes, quotes included."""
@@ -81,11 +81,11 @@ def _string(text: str, position: int, data: bytes) -> tuple[str, int]:
     try:
         value, end = scanstring(text, position, False)
         if len(value) > OUTPUT_BYTES_MAX:
-            # Nobody can keep all of it, and the exact way below takes several times its size. Escapes of what is not
-            # Latin-1 are lost here.
+            # The value exceeds the output cap anyway, and the exact decoding below needs several times its size in
+            # memory. Escapes of characters outside Latin-1 are lost here.
             value = value[: OUTPUT_BYTES_MAX + 1].encode("latin-1", "replace").decode("utf-8", "replace")
         elif not value.isascii():
-            # Now the bytes must be read as what they are: UTF-8.
+            # The string is not ASCII, so parse its bytes again as UTF-8.
             value, _ = scanstring(data[position:end].decode("utf-8", "replace"), 0, False)
     except ValueError:
         return "", -1
@@ -93,12 +93,12 @@ def _string(text: str, position: int, data: bytes) -> tuple[str, int]:
 
 
 def batches(group: Iterator[Leaf]) -> Iterator[list[Leaf]]:
-    """The leaves of one group in lists that are short enough to be held."""
+    """Yield the leaves of one group in lists of at most JSON_GROUP_LEAVES_MAX, to bound memory."""
     while batch := list(islice(group, JSON_GROUP_LEAVES_MAX)):
         yield batch
 
 
 def dotted(path: tuple[str | int, ...]) -> str:
-    """A path for people: `auths.registry.auth`, `users[3].name`."""
+    """Format a path for display: `auths.registry.auth`, `users[3].name`."""
     text = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path[-NAMES_MAX:])
     return text.removeprefix(".")

@@ -1,4 +1,4 @@
-"""Java keystores: that there is one, and what its entries are called. Their contents need a password."""
+"""Java keystores: their type and the names of their entries. The contents need a password and are not read."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ _FRIENDLY_NAME = bytes.fromhex("06092a864886f70d010914")
 
 
 def extract_keystore(data: bytes, out: Output, _name: str) -> None:
-    """First part: a sentence such as `Java keystore (JKS), 3 entries`. Then a part `alias` per entry, `private key:
-    server`, as far as names are not encrypted (PKCS12 often hides those of certificates).
+    """Add a part such as `Java keystore (JKS), 3 entries`, then a part labelled `alias` per entry, such as `private
+    key: server`. Encrypted names are left out (PKCS12 often encrypts those of certificates).
     """
     form = _JAVA.get(data[:4])
     if form is None:
@@ -33,7 +33,7 @@ def extract_keystore(data: bytes, out: Output, _name: str) -> None:
 
 
 def _entries(data: bytes, count: int, out: Output) -> None:
-    """Aliases of JKS and JCEKS. Raises struct.error when the file ends too soon."""
+    """Add the aliases of a JKS or JCEKS keystore. Raises struct.error if the file is truncated."""
     (version,) = struct.unpack_from(">I", data, 4)
     position = 12
     for number in range(count):
@@ -50,7 +50,7 @@ def _entries(data: bytes, count: int, out: Output) -> None:
             return
         out.add(f"{_ENTRY_KINDS[tag]}: {alias}\n", "alias", position, end)
         if tag == 3:
-            # A serialised Java object without a length: what follows it cannot be found.
+            # A secret key is a serialised Java object without a length, so the next entry cannot be found.
             return
         certificates = 1
         if tag == 1:

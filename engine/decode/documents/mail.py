@@ -1,7 +1,7 @@
 """Mail: single messages and mailboxes. Bodies and attachments are decoded.
 
-The structure is searched for with the find of bytes, not with the parser of the standard library: that one goes line by
-line through every enclosing multipart, and does not tell where a body was.
+The MIME structure is located with `bytes.find`. The standard library's parser passes every line through each enclosing
+multipart, and does not report the offset of a body.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _FOLD = re.compile(rb"\r?\n[ \t]+")
 _PARAMETER = re.compile(r';\s*+([\w-]+)(\*?)(?:0\*?)?\s*+=\s*+(?:"([^"\\]*+(?:\\.[^"\\]*+)*)"|([^;\s]*+))')
 _FROM_LINE = re.compile(rb"^From [^\n]*\n", re.MULTILINE)
 
-# Codecs are looked up by a name from the document: those that are no character set, or slow, must not be.
+# The document names the codec, so allow only real character sets that decode quickly.
 _CHARSET = re.compile(
     r"utf-?(?:7|8|16|16le|16be|32)|(?:us-)?ascii|iso-?8859-\d+|windows-125\d|cp\d{3,4}|koi8-[ru]|gb2312|gbk|gb18030|big5"
     r"|euc-(?:jp|kr)|shift_jis|iso-2022-(?:jp|kr)|macintosh"
@@ -37,7 +37,7 @@ _SAME_BYTES = frozenset({"", "ascii", "us-ascii", "utf-8", "utf8"})
 
 
 class _Body(NamedTuple):
-    """A leaf of a message."""
+    """A leaf MIME part: a body or an attachment."""
 
     label: str
     start: int
@@ -46,14 +46,14 @@ class _Body(NamedTuple):
 
 
 def extract_eml(data: bytes, out: Output, _name: str) -> None:
-    """A part per body and attachment (`body`, `html body`, or the file's name), and one for headers with encoded words.
-    Bodies are UTF-8, attachments the bytes that were attached.
+    """Add a part per body and attachment (`body`, `html body`, or the file name), and one for headers with encoded
+    words. Bodies are converted to UTF-8; attachments keep their original bytes.
     """
     _messages(data, [(0, len(data), "")], out)
 
 
 def extract_mbox(data: bytes, out: Output, _name: str) -> None:
-    """As for a message, with `message 3: ` in front of each label. Messages are counted from 1."""
+    """Like `extract_eml`, with a prefix such as `message 3: ` on each label. Messages are numbered from 1."""
     starts: list[tuple[int, int]] = []
     for line in _FROM_LINE.finditer(data):
         if len(starts) == MAIL_PARTS_MAX:
@@ -66,8 +66,8 @@ def extract_mbox(data: bytes, out: Output, _name: str) -> None:
 
 
 def _messages(data: bytes, spans: list[tuple[int, int, str]], out: Output) -> None:
-    """Emit what is encoded first: when the text is too much, what the raw scan cannot see is worth more than what it
-    can. The parts are put in the order of the document at the end.
+    """Add the bodies of the messages in `spans`, sorted into document order at the end. Encoded bodies are added first,
+    so that if the cap is hit, the bodies dropped are those that the raw scan sees anyway.
     """
     found = _Finder(data, out)
     for start, end, prefix in spans:
@@ -82,7 +82,7 @@ def _messages(data: bytes, spans: list[tuple[int, int, str]], out: Output) -> No
 
 
 class _Finder:
-    """Finds the leaves of messages."""
+    """Finds the leaf MIME parts of messages."""
 
     def __init__(self, data: bytes, out: Output) -> None:
         self.bodies: list[_Body] = []
@@ -90,7 +90,7 @@ class _Finder:
         self._out = out
 
     def entity(self, start: int, end: int, prefix: str, depth: int) -> None:
-        """Find the leaves of what begins with headers at `start`."""
+        """Find the leaf parts of the MIME entity whose headers begin at `start`."""
         if depth > MAIL_DEPTH_MAX or len(self.bodies) >= MAIL_PARTS_MAX:
             self._out.cut()
             return
@@ -117,13 +117,13 @@ class _Finder:
         at = start
         while (at := self._data.find(mark, at, end)) >= 0:
             after = at + len(mark)
-            # One boundary may be the beginning of another.
+            # One boundary may be a prefix of another.
             longer = after < end and self._data[after] not in b"\r\n\t -"
             if longer or (at != start and self._data[at - 1] != 0x0A):
                 at = after
                 continue
             if opened >= 0:
-                # The line break in front of the mark belongs to it.
+                # The line break before a boundary belongs to the boundary.
                 stop = at - (2 if self._data[at - 2 : at] == b"\r\n" else 1)
                 yield opened, max(opened, stop)
             line_end = self._data.find(b"\n", after, end)
@@ -137,7 +137,7 @@ class _Finder:
 
 
 def _headers(block: bytes) -> dict[str, str]:
-    """Fields that say how to read a body, by lower-case name, and, as `decoded`, lines for those with encoded words."""
+    """Return the Content-* fields by lower-case name. The key `decoded` holds the fields with encoded words."""
     found: dict[str, str] = {}
     decoded = []
     for raw in _FOLD.sub(b" ", block).split(b"\n"):
@@ -154,7 +154,7 @@ def _headers(block: bytes) -> dict[str, str]:
 
 
 def _words(value: str) -> str:
-    """A header field with its encoded words decoded, or nothing."""
+    """Return a header field with its encoded words decoded, or an empty string on failure."""
     try:
         return str(make_header(decode_header(value)))
     except (HeaderParseError, LookupError, ValueError):
@@ -183,7 +183,7 @@ def _encoding(body: _Body) -> str:
 
 
 def _charset(body: _Body) -> str:
-    """Character set of a text, or nothing for what is to stay as it is."""
+    """Return the character set of a text body, or an empty string if the body is not to be converted."""
     field = body.headers.get("content-type", "text/plain")
     name = _parameter(field, "charset").lower()
     return name if field.lower().startswith("text/") and _CHARSET.fullmatch(name) else ""
@@ -214,7 +214,7 @@ def _emit(data: bytes, body: _Body, out: Output) -> None:
 
 
 def _base64(text: bytes, out: Output, *, whole: bool) -> bytes:
-    """Decoded bytes; of a body that is cut short, the whole groups."""
+    """Decode a base64 body. If it is truncated, decode its complete groups."""
     try:
         return binascii.a2b_base64(text)
     except binascii.Error:

@@ -11,7 +11,7 @@ from gossip.engine.decode.documents.xmlsafe import read_xml
 
 @dataclass(frozen=True, slots=True)
 class _Dialect:
-    """Which elements, by local name, matter."""
+    """The local names of the elements that carry text in one file format."""
 
     units: frozenset[str]
     """Paragraphs and cells: one line each."""
@@ -37,14 +37,14 @@ _SPACES_MAX = 1000
 """Spaces that one OpenDocument element may stand for."""
 
 _PHONETIC = "rPh"
-"""How a cell is pronounced: not part of its text."""
+"""The element that holds a cell's pronunciation, which is not part of its text."""
 
 
 def extract_office(data: bytes, out: Output, name: str) -> None:
-    """One part: a line per paragraph or cell of the member called `name`, labelled with its file name (`slide3`).
+    """Add a part with a line per paragraph or cell of the member `name`, labelled with its file name (`slide3`).
 
-    Runs of a paragraph are joined, however many elements a change of font or a spelling mark splits a token over.
-    Numbers in cells are skipped, formulas and their text results are not.
+    The runs of a paragraph are joined, because a font change or spelling mark can split a token over several elements.
+    Numbers in cells are skipped; formulas and their text results are kept.
     """
     member = _MEMBER.search(name)
     dialect = _DIALECTS[member[1].lower()] if member else _OPENDOCUMENT
@@ -62,13 +62,13 @@ class _Reader:
         self.lines: list[str] = []
         self._dialect = dialect
         self._units: list[list[str]] = []
-        # Whether text is wanted, for each open element, and for what is outside of all.
+        # Whether text is collected, for the top level and for each open element.
         self._wanted = [False]
         self._cell_type = ""
         self._muted = 0
 
     def start(self, name: str, attributes: dict[str, str]) -> None:
-        """Open a line, a text, or add what an empty element stands for."""
+        """Begin a line or a text element, or add the characters that an empty element stands for."""
         dialect = self._dialect
         if name in dialect.units:
             self._units.append([])
@@ -102,7 +102,7 @@ class _Reader:
             self._muted -= 1
 
     def text(self, data: str) -> None:
-        """Characters of the innermost open line."""
+        """Add characters to the innermost open line."""
         if self._wanted[-1] and self._units and not self._muted:
             self._units[-1].append(data)
 

@@ -1,7 +1,4 @@
-"""What an extractor gives back, and the bounded place where it puts it.
-
-Printable runs of damaged or deleted content, like `strings`.
-"""
+"""The results of an extractor, the bounded collector that builds them, and helpers that produce their text."""
 
 from __future__ import annotations
 
@@ -22,43 +19,39 @@ class Part:
     """One readable unit of a document."""
 
     text: bytes
-    """The extracted text: UTF-8, or the raw bytes of what is not text (an attachment, a BLOB)."""
+    """The extracted text as UTF-8, or the raw bytes of binary content (an attachment, a BLOB)."""
     label: str = ""
-    """Where in the document, for people: `cell 3`, `users.token`, `page 2`, the name of an attachment. Printable, but
-    taken from the document: as trustworthy as that.
-    """
+    """A location to display: `cell 3`, `users.token`, `page 2`, an attachment's name. Printable, but untrusted."""
     start: int = 0
-    """Half-open span [start, end) in the document's own bytes that the part came from: the whole document if it cannot
-    be told more exactly.
-    """
+    """The part came from the document's bytes [start, end). That is the whole document if no closer span is known."""
     end: int = 0
 
 
 @dataclass(frozen=True, slots=True)
 class Extracted:
-    """What one extractor read from one document."""
+    """The result of running one extractor on one document."""
 
     kind: str
-    """Which extractor it was; becomes an element of a finding's decode path."""
+    """The kind of extractor. It becomes an element of a finding's decode path."""
     parts: tuple[Part, ...]
     """In the order of the document. A part whose text equals the bytes of its span is verbatim."""
     truncated: bool = False
     """Whether a cap was hit, so that there is more text than the parts hold."""
     problem: str = ""
-    """What was damaged, encrypted or refused, without a byte of the document; empty if nothing was. What could be read
-    before it is in the parts.
+    """A description of damage, encryption or refusal, or empty. It never quotes the document. Anything read before the
+    problem is in `parts`.
     """
 
 
 class FullError(Exception):
-    """A cap was hit: the extractor is to stop. Never leaves this package."""
+    """Raised to stop an extractor when a cap is hit. Never leaves this package."""
 
 
 class Output:
     """Collects parts under the caps on text and count. Keeps what it has when an extractor fails half-way."""
 
     def __init__(self, size: int) -> None:
-        """For a document of `size` bytes."""
+        """`size` is the length of the document in bytes."""
         self.size = size
         self.parts: list[Part] = []
         self.truncated = False
@@ -83,34 +76,32 @@ class Output:
             self.stop()
 
     def stop(self) -> None:
-        """A cap was hit: say so and raise FullError."""
+        """Mark the output as truncated and stop the extractor by raising FullError."""
         self.truncated = True
         raise FullError
 
     def cut(self) -> None:
-        """A cap was hit, but there is more to read elsewhere in the document."""
+        """Mark the output as truncated, but let the extractor continue elsewhere in the document."""
         self.truncated = True
 
     def damaged(self, why: str) -> None:
-        """Note what is wrong with the document, in words that hold no byte of it. The same words count once."""
+        """Record a problem, ignoring duplicates. `why` must not quote the document."""
         if why not in self.problems:
             self.problems.append(why)
 
     def extracted(self, kind: str) -> Extracted:
-        """All that was collected."""
+        """Return everything collected so far."""
         return Extracted(kind, tuple(self.parts), self.truncated, "; ".join(self.problems)[:PROBLEM_CHARS_MAX])
 
 
 def _printable(label: str) -> str:
-    """A label that is safe to show in a terminal and short."""
+    """Return the label truncated and made safe to show in a terminal."""
     label = label[:LABEL_CHARS_MAX]
     return label if label.isprintable() else "".join(c if c.isprintable() else "?" for c in label)
 
 
 def assignment(key: str, value: str) -> str:
-    """A line that rules which look at the name of a value can read: `key = "value"`. Quotes inside stay as they are:
-    escaping would change a secret.
-    """
+    """Return the line `key = "value"`, for rules that read names. Quotes are not escaped: that would alter secrets."""
     return f'{key} = "{value}"\n'
 
 

@@ -1,12 +1,10 @@
-"""Text of PDF documents, by pypdf.
+"""Text of PDF documents, extracted by pypdf with a bound on the work.
 
-A bound on the work of reading one PDF.
-
-A file can make its reader work for hours: drawings that draw each other, long streams or fonts named by every page. A
-clock would end that at another place on every machine, so steps are counted, in two ways. What a page's content costs
-follows from its bytes, and is paid beforehand. What objects and fonts cost does not (twenty bytes may stand for 65,536
-characters), so there each call of a function is a step. Tracing calls makes the reader three times slower, but most of
-its time goes to content, and to fonts that it has made before.
+A file can keep its reader busy for hours, with forms that draw each other, or long streams or fonts that every page
+uses. A timeout would stop at a different point on each machine, so steps are counted instead, in two ways. The cost of
+a page's content is computed from its bytes and charged in advance. The cost of objects and fonts cannot be (twenty
+bytes may stand for 65,536 characters), so for those each function call is a step. Tracing calls makes the reader three
+times slower, but most of its time goes to content and to fonts that it has built before, which are not traced.
 """
 
 from __future__ import annotations
@@ -37,44 +35,44 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 _SEPARATORS = b"\0\t\n\f\r ()<>[]{}/%'\""
-"""One of them stands at every operand or operator, or at its neighbour."""
+"""Every operand or operator, or its neighbour, has one of these bytes, so counting them estimates the tokens."""
 _TEXT_MARKS = b"(<T'\""
-"""So begin strings and the operators of text, which cost more than numbers and lines."""
+"""The first bytes of strings and text operators, which cost more than numbers and lines."""
 _STEPS_PER_TEXT_MARK = 5
 _BYTES_PER_STEP = 4
 """Strings and comments are read byte by byte."""
 _INFLATED_BYTES_PER_STEP = 64
-"""Content without text is inflated and looked through, but not parsed."""
+"""Content without text is inflated and searched, but not parsed."""
 
 
 class SpentError(BaseException):
-    """The budget is spent. Not an Exception, because the library goes on after many of those."""
+    """The budget is exhausted. Not an Exception, because pypdf catches many of those and continues."""
 
 
 class Budget:
-    """The steps that this thread may take while it is entered. Raises SpentError when there are too many."""
+    """A context manager that limits the steps of this thread. Raises SpentError when they run out."""
 
     def __init__(self, steps: int) -> None:
         self._left = steps
         self._before = sys.gettrace()
         self._fonts: dict[int, tuple[object, list[int]]] = {}
-        """By `id`: the font, so that no other gets its id, and the steps that it took each time it was traced."""
+        """By `id`: the font (kept alive so that its id is not reused) and the steps of each traced build."""
 
     def spend(self, steps: int) -> None:
-        """Pay for what is not traced."""
+        """Charge steps for work that is not traced."""
         self._left -= steps
         if self._left < 0:
             self.trace(calls=False)
             raise SpentError
 
     def trace(self, *, calls: bool) -> None:
-        """Say whether calls count from here on. Once all is spent none does: those that clean up must not fail."""
+        """Turn the counting of calls on or off. It stays off once the budget is spent, so that clean-up can run."""
         sys.settrace(self._count if calls and self._left >= 0 else self._before)
 
     @contextmanager
     def making(self, font: object) -> Iterator[None]:
-        """The library makes a font anew for every page. The first time its objects are parsed too; from the second
-        time on it costs the same, and need not be traced again.
+        """Charge for building a font, which pypdf does for every page. The first build also parses the font's objects.
+        Later builds all cost the same as the second, so they are charged that much and not traced.
         """
         _, took = self._fonts.setdefault(id(font), (font, []))
         if len(took) < 2:
@@ -101,7 +99,7 @@ class Budget:
 
 
 def page_text(page: PageObject, budget: Budget) -> str:
-    """What `page.extract_text()` gives."""
+    """Return `page.extract_text()`, charging the work to `budget`."""
     try:
         return _Page(page, budget).extract_text()
     finally:
@@ -109,8 +107,8 @@ def page_text(page: PageObject, budget: Budget) -> str:
 
 
 class _Page(PageObject):
-    """A page whose content, and that of the drawings on it, is `_Content`. Were the library to get at content in
-    another way, that would be traced: slow, but bounded.
+    """A page whose content streams, and those of its forms, are wrapped in `_Content`. If pypdf reached content in
+    another way, that work would be traced: slow, but still bounded.
     """
 
     def __init__(self, page: PageObject, budget: Budget) -> None:
@@ -124,7 +122,7 @@ class _Page(PageObject):
         return _Content(value, self.pdf, self._budget) if key == "/Contents" else value
 
     def extract_xform_text(self, xform: Any, *args: Any, **kwargs: Any) -> str:
-        """The text of a drawing."""
+        """Return the text of a form XObject (a reusable drawing)."""
         content: Any = _Content(xform, self.pdf, self._budget)
         self._budget.spend(len(xform))
         content.update(xform)  # its fonts and drawings
@@ -133,7 +131,7 @@ class _Page(PageObject):
 
 
 def _count_fonts(owner: Any, budget: Budget) -> None:
-    """Let the resources of a page or a drawing, which others may share, have `_Fonts`."""
+    """Wrap the fonts of a page or form in `_Fonts`. Other pages may share the same resources."""
     resources = owner["/Resources"] if "/Resources" in owner else None  # noqa: SIM401 - `get` follows no reference
     if isinstance(resources, DictionaryObject) and "/Font" in resources:
         fonts = resources["/Font"]
@@ -143,7 +141,7 @@ def _count_fonts(owner: Any, budget: Budget) -> None:
 
 
 class _Fonts(DictionaryObject):
-    """Fonts by name. The library makes each before it asks for the next name."""
+    """Fonts by name. pypdf builds each font before it takes the next name, so iteration can meter the builds."""
 
     def __init__(self, fonts: DictionaryObject, budget: Budget) -> None:
         super().__init__(fonts)
@@ -156,7 +154,7 @@ class _Fonts(DictionaryObject):
 
 
 class _Content(ContentStream):
-    """Operations that are paid for by their bytes, and then parsed and carried out at full speed."""
+    """A content stream that is charged by its bytes, then parsed and executed without tracing."""
 
     def __init__(self, stream: Any, pdf: Any, budget: Budget) -> None:
         super().__init__(stream, pdf, "bytes")
@@ -165,7 +163,7 @@ class _Content(ContentStream):
 
     @property  # type: ignore[misc]
     def operations(self) -> Iterator[tuple[Any, bytes]]:  # type: ignore[override]
-        """Each one when the one before it is done."""
+        """Yield the operations lazily, so that tracing can be turned on for just those that draw an XObject."""
         self._budget.spend(_steps(self.get_data()))
         self._budget.trace(calls=False)
         for operation in super().operations:
@@ -178,7 +176,7 @@ class _Content(ContentStream):
 
 
 def _steps(content: bytes) -> int:
-    """What content costs. No more than PDF_OPERANDS_MAX of its words are parsed."""
+    """Return the cost of a content stream in steps. At most PDF_OPERANDS_MAX of its tokens are parsed."""
     separators, text_marks = (
         min(len(content) - len(content.translate(None, counted)), PDF_OPERANDS_MAX)
         for counted in (_SEPARATORS, _TEXT_MARKS)
@@ -187,9 +185,9 @@ def _steps(content: bytes) -> int:
 
 
 def extract_pdf(data: bytes, out: Output, _name: str) -> None:
-    """A part per page with text, `page 2`, and one for the document's properties. Spans are the whole document.
+    """Add a part per page with text (`page 2`) and one for the properties. Each part spans the whole document.
 
-    Documents that are encrypted with an empty password, as many with restrictions are, are read.
+    Documents encrypted with an empty password, as many with usage restrictions are, are read.
     """
     if len(data) > PDF_INPUT_BYTES_MAX:
         out.damaged(f"PDF of {len(data)} bytes, at most {PDF_INPUT_BYTES_MAX} are opened")
@@ -202,9 +200,9 @@ def extract_pdf(data: bytes, out: Output, _name: str) -> None:
 
 
 def _read(data: bytes, out: Output, budget: Budget) -> None:
-    # The library reports damage to the log, in words that quote the document.
+    # pypdf logs damage in messages that quote the document.
     logging.getLogger("pypdf").setLevel(logging.CRITICAL + 1)
-    # Images are no text, and the library would start a program to decode some.
+    # Images hold no text, and pypdf would start an external program to decode JBIG2.
     with apply_configuration(
         jbig2dec_binary=None,
         maximum_declared_stream_length=PDF_STREAM_BYTES_MAX,
@@ -230,16 +228,16 @@ def _read(data: bytes, out: Output, budget: Budget) -> None:
 
 
 def _properties(reader: PdfReader, out: Output) -> None:
-    """Add title, author and whatever else a program left there."""
-    found: dict[Any, Any] = reader.metadata or {}  # asked by key, it follows references
-    lines = [assignment(str(key).lstrip("/")[:NAME_CHARS_MAX], _said(found[key])) for key in found]
+    """Add the title, the author and all other document properties."""
+    found: dict[Any, Any] = reader.metadata or {}  # indexing by key follows references
+    lines = [assignment(str(key).lstrip("/")[:NAME_CHARS_MAX], _as_text(found[key])) for key in found]
     out.add("".join(lines), "properties")
 
 
-def _said(value: object) -> str:
-    """A property as text. One that holds others says what they say, less references, whose text is an address."""
+def _as_text(value: object) -> str:
+    """Return a property as text. Containers are flattened; references are dropped, as they print as addresses."""
     if isinstance(value, dict | list):
-        return " ".join(map(_said, value.values() if isinstance(value, dict) else value))
+        return " ".join(map(_as_text, value.values() if isinstance(value, dict) else value))
     return "" if isinstance(value, IndirectObject) else str(value)
 
 
@@ -251,7 +249,7 @@ def _pages(reader: PdfReader, out: Output, budget: Budget) -> None:
         try:
             text = page_text(page, budget)
         except Exception as err:
-            # Broad as in `extract`: fonts and encodings fail in every way there is.
+            # As broad as in `extract`: fonts and encodings can raise any kind of exception.
             out.damaged(f"a page is damaged: reading stopped with {type(err).__name__}")
             continue
         out.add(text, f"page {number}")

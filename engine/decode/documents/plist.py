@@ -12,12 +12,12 @@ from gossip.engine.decode.documents.xmlsafe import read_xml
 _BINARY = b"bplist00"
 _TRAILER_BYTES = 32
 _Place = tuple[int, int | None]
-"""Number of a container, and of the key in it."""
+"""The object numbers of a container and, for a dictionary, of the key under which it holds a value."""
 _NOWHERE: _Place = (-1, None)
 
 
 def extract_plist(data: bytes, out: Output, _name: str) -> None:
-    """First part: a line `outer.inner = "value"` per string. Then a part per data value, labelled with its path."""
+    """Add a part with a line `outer.inner = "value"` per string, then one per data value, labelled with its path."""
     if data.startswith(b"bplist"):
         _binary(data, out)
         return
@@ -43,7 +43,7 @@ class _Lines:
             self._lines.append(assignment(path, value) if path else value + "\n")
 
     def emit(self, out: Output) -> None:
-        """Hand everything over."""
+        """Add the collected values to `out`."""
         out.add("".join(self._lines))
         for path, blob in self._blobs:
             out.add(blob, path or "data")
@@ -58,13 +58,13 @@ class _Reader(_Lines):
         self._text: list[str] = []
 
     def start(self, name: str, attributes: dict[str, str]) -> None:
-        """A container opens a level of names."""
+        """Open a nesting level if the element is a container."""
         self._text = []
         if name in {"dict", "array"}:
             self._keys.append("")
 
     def end(self, name: str) -> None:
-        """A key names what follows; a string or data value is kept."""
+        """Close a container, remember a key for the next value, or keep a string or data value."""
         text = "".join(self._text)
         if name in {"dict", "array"} and self._keys:
             self._keys.pop()
@@ -76,7 +76,7 @@ class _Reader(_Lines):
         self._text = []
 
     def text(self, data: str) -> None:
-        """Characters of the innermost element."""
+        """Collect characters of the innermost element."""
         self._text.append(data)
 
 
@@ -88,8 +88,8 @@ def _decoded(text: str) -> bytes:
 
 
 def _binary(data: bytes, out: Output) -> None:
-    """Read the table of objects from first to last, so that references, which may form rings, are never followed down.
-    The path of a value is found by going up.
+    """Read a binary property list in table order, then find each value's path by walking up through its containers.
+    References are never followed downwards, because they may form cycles.
     """
     if not data.startswith(_BINARY) or len(data) < len(_BINARY) + _TRAILER_BYTES:
         out.damaged("not a binary property list of the known version, or cut short")
@@ -124,8 +124,8 @@ class _Objects:
         self._data = data
         self._width = reference_bytes
         self._values: dict[int, str | bytes] = {}
-        # Who holds an object, and under which key (an object, too). Writers keep equal strings once: there may be many.
-        # The outermost has a place of its own, whatever else it may be.
+        # For each object, the containers and keys that refer to it. Writers store equal strings once, so there may be
+        # many. The root always has a top-level entry, even if something also refers to it.
         self._holders: defaultdict[int, list[_Place]] = defaultdict(list, {root: [_NOWHERE]})
         self._keys: set[int] = set()
         self._references = 0
@@ -134,7 +134,7 @@ class _Objects:
         self.cut = False
 
     def read(self, number: int, offset: int) -> None:
-        """Read one object: strings and data are kept, containers say who holds what."""
+        """Read one object. Strings and data are kept; a container is recorded as the holder of its elements."""
         kind, size = self._data[offset] >> 4 if offset < len(self._data) else 0, 0
         if kind in {0x4, 0x5, 0x6, 0xA, 0xC, 0xD}:
             size, offset = self._size(offset)
@@ -157,7 +157,7 @@ class _Objects:
                 self._holders[held].append((number, key))
 
     def lines(self) -> _Lines:
-        """All values, once for each place, less those that are only keys."""
+        """Return all values, once for each reference to them, except strings that are only used as keys."""
         lines = _Lines()
         room = 2 * OUTPUT_BYTES_MAX
         for number, value in self._values.items():
@@ -170,7 +170,7 @@ class _Objects:
         return lines
 
     def _size(self, offset: int) -> tuple[int, int]:
-        """Length of an object and where its content begins."""
+        """Return the length of an object and the offset of its content."""
         low = self._data[offset] & 0x0F
         if low != 0x0F:
             return low, offset + 1
@@ -178,7 +178,7 @@ class _Objects:
         return int.from_bytes(self._data[offset + 2 : offset + 2 + width], "big"), offset + 2 + width
 
     def _refs(self, offset: int, count: int) -> list[int]:
-        """References of a container. Containers may overlap, so what they hold together is capped."""
+        """Return the references of a container. Containers may overlap, so their total is capped."""
         fits = min(count, max(0, len(self._data) - offset) // self._width, PLIST_OBJECTS_MAX - self._references)
         self.wrong |= fits < count
         self._references += fits
@@ -186,7 +186,7 @@ class _Objects:
         return [int.from_bytes(data[at : at + width], "big") for at in range(offset, offset + fits * width, width)]
 
     def _path(self, place: _Place) -> str:
-        """Names on the way to a place, outermost first."""
+        """Return the dotted keys that lead to a place, outermost first."""
         names: list[str] = []
         for _ in range(NAMES_MAX):
             holder, key = place

@@ -1,4 +1,4 @@
-"""Compiled Python. Marshalled data is walked with an explicit stack, never loaded: loading runs on trust."""
+"""Compiled Python. Marshalled data is walked with an explicit stack, because `marshal` is unsafe on untrusted input."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ _TOO_MANY = "too many values"
 
 
 class _Todo(NamedTuple):
-    """What follows in the bytes: `objects` marshalled values, or, if there are none, `skip` plain bytes."""
+    """The next items to read: `objects` marshalled values or, if that is 0, `skip` raw bytes."""
 
     objects: int
     skip: int = 0
     quiet: bool = False
-    """Whether strings are machine code or tables of positions, which are no text."""
+    """Whether strings here are bytecode or position tables rather than text."""
 
 
 _FOREVER = 1 << 62
@@ -32,7 +32,7 @@ _CODE_TABLE = _Todo(1, 0, True)
 
 
 def _layout(numbers: int, after_code: tuple[_Todo, ...]) -> tuple[_Todo, ...]:
-    """Fields of a code object, last first: that many 32-bit numbers, the machine code, the rest."""
+    """Return the fields of a code object in reverse order: `numbers` 32-bit integers, the bytecode, the rest."""
     return (_Todo(0, 4 * numbers), _CODE_TABLE, *after_code)[::-1]
 
 
@@ -62,8 +62,8 @@ def _form(magic: int) -> tuple[int, tuple[_Todo, ...]]:
 
 
 def extract_pyc(data: bytes, out: Output, _name: str) -> None:
-    """First part: the strings and bytes of all constants and names, one per line. If the data cannot be followed to its
-    end, a second part, `rest`, holds the printable runs after that point.
+    """Add a part with the strings and bytes of all constants and names, one per line. If the data cannot be parsed to
+    its end, a second part, `rest`, holds the printable runs after that point.
     """
     if data[2:4] != b"\r\n":
         out.damaged("not compiled Python")
@@ -89,7 +89,7 @@ class _Walk:
         self._todo = [_Todo(1)]
 
     def run(self) -> str:
-        """Read until nothing is left to do; what went wrong, or nothing. `position` is after the last whole value."""
+        """Walk the data and return a problem text, empty on success. `position` ends after the last whole value."""
         for _ in range(MARSHAL_OBJECTS_MAX):
             if not self._todo:
                 return ""
@@ -107,7 +107,7 @@ class _Walk:
         return _TOO_MANY
 
     def _value(self, start: int, *, quiet: bool) -> int:
-        """Read the value at `start` without what it contains; its end, or -1 if its type is unknown."""
+        """Read the value at `start`, without its elements. Returns its end, or -1 if its type is unknown."""
         data = self._data
         if start >= len(data):
             return len(data) + 1
@@ -125,7 +125,7 @@ class _Walk:
         return self._container(code, at, quiet=quiet)
 
     def _container(self, code: int, at: int, *, quiet: bool) -> int:
-        """Read what comes before the values of a container, and the rarer numbers."""
+        """Read the header of a container, or one of the rarer number types. Returns the end, as `_value` does."""
         data = self._data
         if code in _LONG_SEQUENCES or code == ord(")"):
             width = 4 if code in _LONG_SEQUENCES else 1

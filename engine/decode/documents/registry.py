@@ -1,7 +1,4 @@
-"""The table of extractors, and the one way to call them.
-
-Which extractor a document is for. This runs on every document: two look-ups, and more only for a likely hit.
-"""
+"""The table of extractors: selects the extractor for a document, and runs it safely."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ from gossip.engine.decode.documents.parts import Extracted, FullError, Output
 from gossip.schemas import lazy
 
 Extractor = Callable[[bytes, Output, str], None]
-"""Reads a document (bytes, where to put parts, its name). May raise anything: what it put in place before is kept."""
+"""Reads a document, given its bytes, the output and its name. It may raise anything; parts already added are kept."""
 
 EXTRACTORS = {
     "class": "classfile:extract_class",
@@ -34,7 +31,7 @@ EXTRACTORS = {
     "tfstate": "tfstate:extract_tfstate",
     "xml-text": "office:extract_office",
 }
-"""Kind to module and function of this package; a module is imported when its kind is first met."""
+"""The extractor of each kind, as `module:function` in this package. A module is imported on first use."""
 
 assert list(EXTRACTORS) == sorted(EXTRACTORS)
 
@@ -42,10 +39,10 @@ _loaded: dict[str, Extractor] = {}
 
 
 def extract(kind: str, name: str, data: bytes) -> Extracted:
-    """The text of a document of a kind that `extractor_for` named. Never raises: what is wrong is in `problem`.
+    """Extract the text of a document whose kind `extractor_for` returned. Never raises: errors go into `problem`.
 
-    Time and memory are bounded by the caps in `limits`, whatever the bytes are. The raw bytes of a text document are
-    to be scanned all the same: an extractor shows what they hide, and may drop what they show.
+    The caps in `limits` bound time and memory for any input. The raw bytes of a text document must still be scanned: an
+    extractor reveals encoded text, but may drop text that is plain in the raw bytes.
     """
     out = Output(len(data))
     try:
@@ -57,8 +54,8 @@ def extract(kind: str, name: str, data: bytes) -> Extracted:
     except MemoryError:
         out.damaged("needs too much memory")
     except Exception as err:
-        # Broad on purpose: libraries answer damage with whatever breaks first, and one document must not end a scan.
-        # The message of an error may quote the document; its class does not.
+        # Broad on purpose: libraries raise arbitrary errors on damaged input, and one document must not end a scan.
+        # Only the class is reported, because the message may quote the document.
         out.damaged(f"damaged: reading stopped with {type(err).__name__}")
     return out.extracted(kind)
 
@@ -122,9 +119,7 @@ _BY_MAGIC = {
 }
 
 _CLASS_MAJOR_MIN = 45
-"""Java's first version. Universal Mach-O files share the magic number; where a class has its version they have a count
-of processors, which is small.
-"""
+"""The first class file version. Universal Mach-O files have the same magic, and a small CPU count in its place."""
 
 _OFFICE = lazy.regex(
     r"(?:^|[/\\!:])(?:"
@@ -137,10 +132,11 @@ _OPENDOCUMENT = lazy.regex(r"(?:^|[/\\!:])(?:content|styles)\.xml\Z")
 
 
 def extractor_for(name: str, head: bytes) -> str | None:
-    """The kind of extractor for a document called `name` (a path; case does not matter) that begins with `head`
-    (4 KiB are plenty, 16 bytes suffice for most), or None.
+    """Return the kind of extractor for a document, or None. `name` is a path, compared without case. `head` is the
+    start of the content: 4 KiB are plenty, and 16 bytes suffice for most formats.
 
-    Office files are archives: their members are recognised by their path inside (`word/document.xml`).
+    This runs on every document, so a miss costs only a few look-ups. Office files are archives, and their members are
+    recognised by their path inside (`word/document.xml`).
     """
     kind = _BY_MAGIC.get(head[:4])
     if kind is not None and _confirmed(kind, head):
@@ -151,7 +147,7 @@ def extractor_for(name: str, head: bytes) -> str | None:
     suffix = base[base.rfind(".") + 1 :]
     kind = _BY_NAME.get(base) or _BY_SUFFIX.get(suffix)
     if kind is not None:
-        # A .class or .pfx that is something else has no text for us; text with such a name is scanned as text.
+        # A .class or .pfx file of another format has nothing to extract. If it is text, it is scanned as text.
         return kind if kind not in _BY_CONTENT or _BY_CONTENT[kind](head) else None
     if base.startswith(".env."):
         return "dotenv"
@@ -165,7 +161,7 @@ def extractor_for(name: str, head: bytes) -> str | None:
 
 
 def _confirmed(kind: str, head: bytes) -> bool:
-    """Whether more than the first four bytes speak for the kind."""
+    """Whether the bytes after the four-byte magic number confirm the kind."""
     if kind == "sqlite":
         return head.startswith(b"SQLite format 3\0")
     if kind == "plist":
@@ -192,7 +188,7 @@ _BY_CONTENT = {"class": _is_class, "keystore": _is_keystore, "pyc": _is_pyc}
 
 
 def _member(name: str, head: bytes) -> str | None:
-    """The kind of an XML file by its path: members of office files only."""
+    """Return the kind of an XML file if its path is that of an office file's member, else None."""
     path = name.lower()
     if _OFFICE.search(path) or (_OPENDOCUMENT.search(path) and b"urn:oasis:names:tc:opendocument" in head):
         return "xml-text"

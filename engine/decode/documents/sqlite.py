@@ -1,9 +1,7 @@
 """SQLite databases, read page by page from the bytes.
 
-Not by the library: it would run the database's own schema, needs the file on disk or a copy of it in memory, and does
-not show what was deleted. Rows that are gone stay in the file until something needs the space, and so do tokens.
-
-Names of tables and columns, from the text of CREATE TABLE.
+The SQLite library is not used: it would run the database's own schema, needs the file on disk or a copy in memory, and
+does not show deleted rows. Those stay in the file, with any tokens in them, until the space is reused.
 """
 
 from __future__ import annotations
@@ -21,9 +19,9 @@ from gossip.engine.decode.documents.parts import Output, printable_runs
 from gossip.engine.decode.documents.sqlite_pages import Pages, Value, carve, gaps, values
 
 _SQL_BYTES_MAX = 64 * 1024
-"""Text of one CREATE TABLE that is looked at."""
+"""Most bytes of a CREATE TABLE statement that are parsed."""
 
-_TOKEN = re.compile(
+_SQL_TOKEN = re.compile(
     r"--[^\n]*+|/\*.*?\*/|'[^']*+(?:''[^']*+)*'(?!')|\"([^\"]*+(?:\"\"[^\"]*+)*)\"(?!\")|`([^`]*+)`|\[([^\]]*+)\]"
     r"|([\w$]++)|([(),])",
     re.DOTALL,
@@ -32,15 +30,15 @@ _CONSTRAINTS = frozenset({"CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"}
 
 
 class Table(NamedTuple):
-    """A table as its rows are shown."""
+    """The table and column names that label rows in the output."""
 
     name: str
     columns: tuple[str, ...]
-    """In the order of the record; fewer than there are if the text could not be read."""
+    """Names in record order. Some are missing if the CREATE TABLE statement could not be parsed."""
 
 
 def table_of(row: tuple[Value, ...]) -> tuple[int, Table] | None:
-    """Root page and table that a row of the schema describes; None for what has no rows of its own."""
+    """Return the root page and table that a schema row describes, or None if the object stores no rows of its own."""
     if len(row) < 5 or row[0] != b"table":
         return None
     name, root, sql = row[1], row[3], row[4]
@@ -51,13 +49,13 @@ def table_of(row: tuple[Value, ...]) -> tuple[int, Table] | None:
 
 
 def columns(sql: str) -> tuple[str, ...]:
-    """Names of the columns of `CREATE TABLE name (column type, ...)`, in their order. A table WITHOUT ROWID keeps its
-    primary key first, which this does not know.
+    """Return the column names of `CREATE TABLE name (column type, ...)` in order. This ignores that a WITHOUT ROWID
+    table stores its primary key first.
     """
     found: list[str] = []
     depth, first = 0, False
-    # A comment or quote without end is quadratic to look for, so only the beginning of a long text is read.
-    for token in _TOKEN.finditer(sql[:_SQL_BYTES_MAX]):
+    # Unterminated comments or quotes make the search quadratic, so only the beginning of a long statement is read.
+    for token in _SQL_TOKEN.finditer(sql[:_SQL_BYTES_MAX]):
         quoted = token[1] if token[1] is not None else token[2] if token[2] is not None else token[3]
         mark, word = token[5], token[4] if quoted is None else quoted
         if mark == "(":
@@ -77,7 +75,7 @@ def columns(sql: str) -> tuple[str, ...]:
 
 
 _GROUP_BYTES = 256 * 1024
-"""Lines of rows that are held before they become a part."""
+"""Bytes of row lines that are buffered before they become a part."""
 
 _TABLE_LEAF, _TABLE_INTERIOR, _INDEX_LEAF, _INDEX_INTERIOR = 13, 5, 10, 2
 _PAIR_FIELDS = frozenset({"content", "data", "secret", "val", "value"})
@@ -87,13 +85,12 @@ _COLUMNS_GUESSED = 32
 
 
 def extract_sqlite(data: bytes, out: Output, _name: str) -> None:
-    """Parts, labelled with the table (`users`, or `users.token` if only one column has text): per page of the file, a
-    line `token = "..."` per text value, row by row; BLOBs that are not small are parts of their own, as bytes. Where
-    a row is a name and a value, the line is `name = "value"`. Then the remains of deleted rows, labelled `deleted` or
-    with the table and `deleted`. Spans are those of pages, also for rows that continue elsewhere.
+    """Add a part per page, labelled with the table (`users`, or `users.token` if only one column has text). It has a
+    line `token = "..."` per text value, row by row, or `name = "value"` if the row is a name and a value. Large BLOBs
+    become parts of their own. Remains of deleted rows are labelled `deleted`, after the table's name if that is known.
+    The span of a part is its page, even if a row continues elsewhere.
 
-    Indexes are skipped, as they repeat what is in tables. A database whose header is damaged is swept for printable
-    runs.
+    Indexes are skipped, as they repeat the tables. If the header is damaged, only printable runs are extracted.
     """
     pages = Pages.of(data)
     if pages is None:
@@ -110,7 +107,7 @@ def extract_sqlite(data: bytes, out: Output, _name: str) -> None:
 
 
 class _Reader:
-    """Walks the trees of a database and hands over their rows."""
+    """Walks the B-trees of a database and adds their rows to the output."""
 
     def __init__(self, pages: Pages, out: Output) -> None:
         self._pages = pages
@@ -120,18 +117,18 @@ class _Reader:
         self._schema: list[tuple[Value, ...]] = []
 
     def tables(self) -> None:
-        """Hand over the rows of the schema and of every table."""
+        """Add the rows of the schema and of every table."""
         self._walk(1, Table("schema", ("type", "name", "tbl_name", "rootpage", "sql")))
         tables = [found for row in self._schema if (found := table_of(row)) is not None]
         for root, table in tables:
             self._walk(root, table)
-        # What remains of indexes' pages is no news; marking them leaves those that belong to nothing.
+        # Indexes only repeat the tables. Mark their pages as seen, so that `unreached` skips them.
         for row in self._schema:
             if row[0] == b"index" and len(row) > 3 and isinstance(row[3], int):
                 self._walk(row[3], None)
 
     def unreached(self) -> None:
-        """Hand over what can be read of pages that belong to no tree: freed ones, and those whose tree is damaged."""
+        """Add the readable content of pages that belong to no tree: freed pages, and those of a damaged tree."""
         for number in range(1, self._pages.count + 1):
             if number not in self._seen and number not in self._pages.followed:
                 start, end = self._pages.span(number)
@@ -141,7 +138,7 @@ class _Reader:
                     self._out.add(self._runs(start, end), _DELETED, start, end)
 
     def _walk(self, root: int, table: Table | None) -> None:
-        """Visit every page of one tree; of an index, for which `table` is None, without reading rows."""
+        """Visit every page of one tree and add its rows. For an index, `table` is None and no rows are read."""
         todo = [root]
         while todo:
             number = todo.pop()
@@ -155,7 +152,7 @@ class _Reader:
                 self._rows(number, table)
 
     def _rows(self, number: int, table: Table) -> None:
-        """Hand over the live rows of one page, then what remains of deleted ones."""
+        """Add the live rows of one page, then the remains of deleted ones."""
         kind = self._pages.kind(number)
         group = _Group(self._out, table, self._pages.span(number))
         if kind in {_TABLE_LEAF, _INDEX_LEAF, _INDEX_INTERIOR}:
@@ -173,14 +170,14 @@ class _Reader:
             self._remains(number, table)
 
     def _remains(self, number: int, table: Table) -> None:
-        """Hand over rows, or at least printable runs, from the parts of a page that nothing refers to."""
+        """Add the rows, or at least the printable runs, in the unreferenced parts of a page."""
         label = _DELETED if table.name == _DELETED else f"{table.name} ({_DELETED})"
         group = _Group(self._out, Table(label, table.columns), self._pages.span(number))
         runs = []
         for start, end in gaps(self._pages, number):
             row = carve(self._pages, start, end, len(table.columns) or _COLUMNS_GUESSED)
             if row:
-                # The first column may be lost with the overwritten bytes; names would be a guess.
+                # The overwritten bytes may have held the first columns, so align the row with the last ones.
                 group.add((None,) * max(0, len(table.columns) - len(row)) + row)
             else:
                 runs.append(self._runs(start, end))
@@ -192,7 +189,7 @@ class _Reader:
         """Printable runs of a span."""
         if self._pages.charset == "utf-8":
             return printable_runs(self._pages.data, start, end)
-        # What is ASCII is text once its zeros are gone.
+        # In UTF-16, removing the zero bytes makes ASCII text readable.
         return printable_runs(self._pages.data[start:end].replace(b"\0", b""))
 
 
@@ -208,7 +205,7 @@ class _Group:
         self._columns: set[str] = set()
 
     def add(self, row: tuple[Value, ...]) -> None:
-        """Take the texts and BLOBs of a row."""
+        """Add the text and BLOB values of a row."""
         names = self._table.columns
         pair = self._pair(row)
         for index, value in enumerate(row):
@@ -226,7 +223,7 @@ class _Group:
             self.flush()
 
     def flush(self) -> None:
-        """Make a part of the lines."""
+        """Add the buffered lines to the output as one part."""
         label = self._table.name
         if len(self._columns) == 1:
             label += f".{next(iter(self._columns))}"
@@ -236,7 +233,7 @@ class _Group:
         self._size = 0
 
     def _pair(self, row: tuple[Value, ...]) -> str:
-        """The name that a row of two columns gives to its value, if it is such a row."""
+        """Return the name in a two-column row of name and value, or an empty string for any other row."""
         columns = self._table.columns
         if len(row) != 2 or len(columns) < 2 or columns[1].lower() not in _PAIR_FIELDS:
             return ""

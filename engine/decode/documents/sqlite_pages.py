@@ -1,4 +1,4 @@
-"""The file format of SQLite: pages, cells, records. Every number is checked against the bytes there are."""
+"""The SQLite file format: pages, cells and records. Every offset and length is checked against the actual bytes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from gossip.engine.decode.documents.limits import SQLITE_COLUMNS_MAX
 
 Value = bytes | bytearray | int | None
-"""Of a column: text as UTF-8 bytes, a BLOB as a bytearray, an integer, or None for all that holds no text."""
+"""A column value: text as UTF-8 bytes, a BLOB as a bytearray, an integer, or None for NULL and floats."""
 
 _HEADER_BYTES = 100
 _CHARSETS = {2: "utf-16-le", 3: "utf-16-be"}
@@ -16,8 +16,8 @@ _POINTERS_AT = {2: 12, 5: 12, 10: 8, 13: 8}
 
 _INTEGER_BYTES = {1: 1, 2: 2, 3: 3, 4: 4, 5: 6, 6: 8, 7: 8}
 _CARVE_OFFSETS = range(3, 12)
-"""Where the types of a deleted row's columns may begin: four bytes are overwritten, and the row's length, number and
-header length in front of them take three bytes or more.
+"""Possible offsets of the column types in a deleted row. Deletion overwrites the first four bytes, and the row length,
+rowid and header length before the types take three bytes or more.
 """
 
 
@@ -30,15 +30,15 @@ class Pages:
         self.charset = _CHARSETS.get(int.from_bytes(data[56:60], "big"), "utf-8")
         self.count = -(-len(data) // page_bytes)
         self.followed: set[int] = set()
-        """Pages that hold the end of a long row."""
+        """The overflow pages visited so far. They hold the rest of a long row."""
         self._page_bytes = page_bytes
         self._usable = page_bytes - data[20]
-        # Rows do not overlap, unless somebody made them: together they are no longer than the file.
+        # In a valid file rows do not overlap, so their total size is capped at the size of the file.
         self._room = len(data)
 
     @staticmethod
     def of(data: bytes) -> Pages | None:
-        """The pages of a file; None if its header says nothing sensible."""
+        """Return the pages of a file, or None if its header is invalid."""
         if len(data) < _HEADER_BYTES or not data.startswith(b"SQLite format 3\0"):
             return None
         size = int.from_bytes(data[16:18], "big")
@@ -53,7 +53,7 @@ class Pages:
         return start, min(start + self._page_bytes, len(self.data))
 
     def header_at(self, number: int) -> int:
-        """Where a page's own header begins: the first page has that of the file in front of it."""
+        """Return the offset of a page's header. On the first page it follows the file header."""
         return _HEADER_BYTES if number == 1 else (number - 1) * self._page_bytes
 
     def kind(self, number: int) -> int:
@@ -104,7 +104,7 @@ class Pages:
         return length, at, local if local <= largest else least
 
     def payloads(self, number: int) -> Iterator[bytes]:
-        """Records of a page, each joined from where it is spread over; a damaged one is as long as it can be read."""
+        """Yield the records of a page, joined with their overflow pages. A damaged one yields its readable part."""
         kind = self.kind(number)
         _, end = self.span(number)
         for position in self.cells(number):
@@ -120,14 +120,14 @@ class Pages:
             yield piece
 
     def _overflow(self, at: int, left: int) -> Iterator[bytes]:
-        """Pieces of a long record after the first; `at` is where the number of the next page is."""
+        """Yield the overflow pieces of a long record. `at` is the offset of the first overflow page's number."""
         number, room = self.u32(at), self._room
         while left > 0 and 1 <= number <= self.count and room > 0:
             self.followed.add(number)
             start, end = self.span(number)
             piece = self.data[start + 4 : min(start + 4 + left, start + self._usable, end)]
             left -= len(piece)
-            # An empty piece, on a page that is cut off, must not let a ring of pages go on for ever.
+            # Add one, so that a cycle of truncated pages with empty pieces still ends.
             room -= len(piece) + 1
             yield piece
             number = self.u32(start)
@@ -151,7 +151,7 @@ def varint(data: bytes, at: int, end: int | None = None) -> tuple[int, int]:
 
 
 def values(record: bytes, charset: str) -> tuple[Value, ...]:
-    """The columns of a record, as far as it goes."""
+    """Return the column values of a record; fewer if it is truncated."""
     header_bytes, at = varint(record, 0)
     stop = min(header_bytes, len(record))
     found: list[Value] = []
@@ -164,7 +164,7 @@ def values(record: bytes, charset: str) -> tuple[Value, ...]:
 
 
 def _value(data: bytes, at: int, kind: int, charset: str) -> tuple[Value, int]:
-    """One column of type `kind` that begins at a position; where the next begins."""
+    """Return the value of the column of type `kind` at offset `at`, and the offset of the next column."""
     end = at + content_bytes(kind)
     if kind >= 12:
         raw = data[at:end]
@@ -182,7 +182,7 @@ def content_bytes(kind: int) -> int:
 
 
 def gaps(pages: Pages, number: int) -> list[tuple[int, int]]:
-    """Spans of a leaf page that nothing refers to: between the pointers and the cells, and freed cells among them."""
+    """Return the unreferenced spans of a leaf page: the space between pointers and cells, and freed cells."""
     kind = pages.kind(number)
     _, end = pages.span(number)
     cells = pages.cells(number)
@@ -199,9 +199,10 @@ def gaps(pages: Pages, number: int) -> list[tuple[int, int]]:
 
 
 def carve(pages: Pages, start: int, end: int, columns: int) -> tuple[Value, ...]:
-    """The last columns of the deleted row that fills data[start:end], at most `columns`, without those whose type was
-    overwritten; empty if no reading of its header gives exactly the length of the gap. Cells are at least four bytes
-    and a freed one loses its first four; nothing says where the header was, but only a right guess adds up.
+    """Recover the last columns (at most `columns`) of the deleted row that fills data[start:end].
+
+    A freed cell loses its first four bytes, so the header's position is guessed, and columns whose type was overwritten
+    are lost. A guess is accepted if the sizes add up to exactly the length of the gap. Returns () if none does.
     """
     data = pages.data
     for offset in _CARVE_OFFSETS:

@@ -13,15 +13,15 @@ _PLUMBING = frozenset({"mode", "type", "name", "provider", "module", "each", "sc
 
 
 def extract_tfstate(data: bytes, out: Output, _name: str) -> None:
-    """A part per resource, labelled with its address: a line `aws_db_instance.main.password = "..."` per string
-    attribute. Outputs and everything else are parts between them, with their path as the name.
+    """Add a part per resource, labelled with its address, with a line `aws_db_instance.main.password = "..."` per
+    string attribute. Outputs and all other values form further parts, in which each is named by its path.
     """
     for index, group in groupby(leaves(data, out), _resource):
         for found in batches(group):
             if index is None:
                 text, label = "".join(assignment(_plain(leaf.path), leaf.value) for leaf in found), ""
             else:
-                # The address may stand after the attributes: a resource is read as a whole.
+                # The address may come after the attributes, so a resource is read as a whole.
                 text, label = _resource_text(found)
             out.add(text, label, found[0].start, found[-1].end)
 

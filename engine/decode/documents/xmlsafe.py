@@ -1,4 +1,4 @@
-"""XML read as a stream, without what makes it dangerous: entities, and anything outside the bytes at hand."""
+"""A streaming XML reader that is safe on untrusted input: it expands no entities and loads nothing external."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _LONG_TAG = re.compile(rb"<[^<]{%d}" % XML_TAG_BYTES_MAX)
 
 
 class Handler(Protocol):
-    """What reads the stream. Names come without their namespace prefix."""
+    """The receiver of parser events. Element names have no namespace prefix."""
 
     def start(self, name: str, attributes: dict[str, str]) -> None:
         """An element begins."""
@@ -26,7 +26,7 @@ class Handler(Protocol):
 
 
 class _RefusedError(Exception):
-    """The document has what is not read."""
+    """The document declares entities or is nested too deeply."""
 
 
 def read_xml(data: bytes, handler: Handler, out: Output) -> None:
@@ -54,7 +54,7 @@ def read_xml(data: bytes, handler: Handler, out: Output) -> None:
         handler.end(name.rpartition(":")[2])
 
     def refuse(*_declaration: object) -> None:
-        # Entities that stand for entities grow without bound, and office programs write none.
+        # Nested entities can expand without bound, and office programs never write any.
         raise _RefusedError("XML declares entities, which are not expanded")
 
     parser.StartElementHandler = start

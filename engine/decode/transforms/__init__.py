@@ -1,7 +1,7 @@
-"""Reversible encodings of text: where they stand in a buffer, and what they say.
+"""Reversible text encodings: finding them in a buffer, and decoding them.
 
-One file a family. Each offers generic `PROBES` (expressions that need no rule), turns hits into spans, and decodes a
-span into a `Decoded`, which can say where in the outer buffer each decoded byte came from.
+Each module holds one family. A transform offers `forms` (expressions that are independent of any rule), turns hits into
+spans, and decodes each span into a `Decoded`, which maps decoded bytes back to the outer buffer.
 """
 
 from __future__ import annotations
@@ -23,4 +23,4 @@ TRANSFORMS: tuple[Transform, ...] = (
     HtmlEntity(),
     QuotedPrintable(),
 )
-"""In the order in which they are tried. A probe of a compiled program names one by its index."""
+"""The transforms, in the order in which they are tried. A probe of a compiled program refers to one by its index."""

@@ -1,4 +1,4 @@
-"""What every transform offers."""
+"""The interface of a transform, and helpers that the transforms share."""
 
 from __future__ import annotations
 
@@ -6,23 +6,23 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple, Protocol
 
 Origin = Callable[[int, int], tuple[int, int]]
-"""Half-open span of decoded bytes -> half-open span of the buffer that they were decoded from."""
+"""Maps a half-open span of decoded bytes to the half-open span of the buffer that they were decoded from."""
 
 
 class Form(NamedTuple):
     """An expression that finds encoded text without knowing any rule."""
 
     expression: bytes
-    """For Vectorscan; at most `width` bytes long where it matches."""
+    """A Vectorscan expression whose matches are at most `width` bytes long."""
     width: int
     phase: int = 0
     """Position of its first byte within the encoding's group (four characters in base64)."""
     breaks: int = 0
-    """The most line breaks in it."""
+    """The most line breaks in a match."""
 
 
 class Hit(NamedTuple):
-    """Where an expression matched, as far as Vectorscan tells: it ends at `end` and is at most `width` bytes long."""
+    """A match of an expression. Vectorscan reports only its `end`; it is at most `width` bytes long."""
 
     end: int
     width: int
@@ -38,32 +38,32 @@ class Decoded(NamedTuple):
     origin: Origin
     start: int
     end: int
-    """Half-open span in the outer buffer; so `start`."""
+    """`start` and `end` are the half-open span in the outer buffer."""
     escaped: bool = False
-    """Text with a few bytes written otherwise: what it holds stands readable around them."""
+    """Whether the span is plain text with a few escaped bytes, and so is mostly readable without decoding."""
 
 
 class Transform(Protocol):
     """One encoding."""
 
     forms: tuple[Form, ...]
-    """Found whatever the rules."""
+    """The expressions that are always searched for, whatever the rules."""
     thorough: tuple[Form, ...]
-    """Added by `--decode thorough`: dear, but they miss no span that is long enough."""
+    """The expressions that `--decode thorough` adds. They are slow, but miss no span that is long enough."""
     joins: bool
-    """Hits that touch mean the same as one over all of them: what is decoded is their neighbourhood, not a run."""
+    """Whether adjacent hits can be merged into one, because the area around them is decoded rather than a run."""
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterable[Decoded]:
-        """What stands around the hits, each span once. Never raises; what is no such encoding gives nothing."""
+        """Decode the spans around the hits, each once. Never raises: text in another encoding yields nothing."""
 
 
 def whole(start: int, end: int) -> Origin:
-    """The origin of bytes that cannot be told apart: all of the span."""
+    """Return an origin that maps every decoded span to the whole span [start, end)."""
     return lambda _start, _end: (start, end)
 
 
 def run_start(data: bytes, start: int, alphabet: bytes, limit: int) -> int:
-    """The first offset of the run of `alphabet` that reaches up to `start`, at most `limit` bytes before it."""
+    """Return the start of the run of `alphabet` bytes that ends at `start`, looking back at most `limit` bytes."""
     step = 256
     floor = max(0, start - limit)
     low = start

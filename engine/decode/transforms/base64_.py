@@ -15,19 +15,19 @@ _ALPHABET = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_
 _RUN = re.compile(rb"[A-Za-z0-9+/_-]*")
 _STANDARD = bytes.maketrans(b"-_", b"+/")
 _LINE_MIN = 16
-"""A line shorter than this is not taken for a part of a broken one (encoders break at 57 and more)."""
+"""The shortest line that is treated as part of a wrapped block. Encoders wrap at 57 characters or more."""
 _BREAK = re.compile(rb"\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"']")
 _BREAK_BEFORE = re.compile(rb"(?:\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"'])\Z")
 _BREAK_ENDS = b"\n \t\"'n"
-"""The last byte of each."""
+"""The bytes with which a match of `_BREAK` can end."""
 _BREAK_BYTES_MAX = 64
 _DASHES = b"--"
-"""So begin the lines after a block: of a mail's boundary, of a key's end. They are in the alphabet for URLs."""
+"""The start of a line that ends a block (a MIME boundary, a PEM footer). Dashes are also URL-safe base64."""
 
 
 class Base64:
-    """The transform. A hit's phase says which of four characters of a group it begins with, so that a run that is cut,
-    or glued to something else, is still read right.
+    """The base64 transform. A hit's phase is its position in a group of four characters, so that a run that is
+    truncated or joined to other text is still decoded with the right alignment.
     """
 
     forms: tuple[Form, ...] = (
@@ -45,7 +45,7 @@ class Base64:
     joins = False
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
-        """One for each run and phase that was hit."""
+        """Yield one result for each run and phase that was hit."""
         seen: set[tuple[int, int]] = set()
         run: _Run | None = None
         for hit in sorted(hits):
@@ -61,7 +61,7 @@ class Base64:
 
 
 class _Run:
-    """The characters of one encoding around an offset, over line breaks, at most DECODE_REACH_BYTES to each side."""
+    """The run of base64 characters around an offset, across line breaks, at most DECODE_REACH_BYTES to each side."""
 
     def __init__(self, data: bytes, at: int) -> None:
         self._data = data
@@ -78,7 +78,7 @@ class _Run:
         return self.start <= offset < self.end and offset < self._pieces[self._piece(offset)][1]
 
     def index(self, offset: int) -> int:
-        """Which character of the run stands at an offset; of one between two pieces, the first after it."""
+        """Return the index in the run of the character at `offset` or, between two pieces, of the next character."""
         piece = self._piece(offset)
         start, end = self._pieces[piece]
         return self._sizes[piece] + min(offset, end) - start
@@ -87,7 +87,7 @@ class _Run:
         return max(0, bisect_right(self._starts, offset) - 1)
 
     def decode(self, skip: int) -> Decoded | None:
-        """The bytes of the characters past the first `skip`."""
+        """Decode the run without its first `skip` characters. Returns None if it is too short."""
         text = b"".join([self._data[start:end] for start, end in self._pieces])[skip:]
         if len(text) < ENCODED_MIN_CHARS:
             return None
@@ -116,7 +116,7 @@ class _Run:
 
 
 def _before(data: bytes, at: int) -> list[tuple[int, int]]:
-    """The pieces that end at `at`, the last of them open to the right."""
+    """Return the spans of the run's lines up to `at`. The caller extends the last one to the right."""
     floor = max(0, at - DECODE_REACH_BYTES)
     start = run_start(data, at, _ALPHABET, at - floor)
     pieces = [(start, at)]

@@ -10,9 +10,9 @@ _WINDOW_AUTO = 32 + zlib.MAX_WBITS
 
 
 def inflate(data: bytes, limit: int) -> tuple[str, bytes, bool] | None:
-    """(name, bytes, whether `limit` cut it) of a compressed buffer; None for what is none.
+    """Decompress gzip or zlib data. Returns (format name, output, whether `limit` cut it), or None for other data.
 
-    A stream that is cut or damaged gives what came before the damage.
+    A truncated or damaged stream returns the output before the damage.
     """
     if data.startswith(_GZIP):
         name = "gzip"

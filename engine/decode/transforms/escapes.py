@@ -1,7 +1,7 @@
-"""Escapes: text in which some bytes, or all, are written otherwise. Everything between them stands for itself.
+"""Escape encodings, in which some or all bytes are written as escape sequences and the rest stand for themselves.
 
-What is decoded is the neighbourhood of the escapes, not a run: a token of which one byte is escaped is found whole,
-and text without an escape is never copied.
+The area around the escapes is decoded, rather than a run of them. So a token with a single escaped byte is found whole,
+and text without escapes is never copied.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAP
 _SIMPLE = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b'"': b'"', b"'": b"'", b"\\": b"\\", b"/": b"/"}
 _QP_BYTE = re.compile(rb"=[0-9A-F]{2}")
 _QP_BREAK = re.compile(rb"=(?<=[^\r\n]{60}=)(?<![^A-Za-z0-9+/][A-Za-z0-9+/]{43}=)\r?\n")
-"""A soft break of a long line. After 43 digits of base64, `=` ends a hash: lock files are full of these."""
+"""A soft break in a long line. An `=` after exactly 43 base64 digits is excluded: it ends a hash in a lock file."""
 _ESCAPES_KNOWN_MAX = 4096
 _NAMED = {name.encode(): chr(code).encode() for name, code in name2codepoint.items()} | {b"apos": b"'"}
 
 
 class _Escape:
-    """Decodes the neighbourhood of hits by one regular expression.
+    """Base class: decodes the area around hits with one regular expression.
 
-    What is a hit: a few escapes of printable ASCII in a row, or one inside a word. One beside a space or a quote, such
-    as a format's `%20s`, changes no token.
+    A hit is a few consecutive escapes of printable ASCII, or one escape inside a word. An escape beside a space or a
+    quote, such as `%20s` in a format string, cannot be part of a token.
     """
 
     name: str
@@ -38,11 +38,11 @@ class _Escape:
     value: Callable[[re.Match[bytes]], bytes | None]
 
     def __init__(self) -> None:
-        # Texts have many escapes, and few different ones.
+        # Texts have many escapes but few distinct ones, so cache their values.
         self._undone = lru_cache(_ESCAPES_KNOWN_MAX)(self._undo)
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
-        """One for each group of hits that lie close together."""
+        """Yield one result for each cluster of nearby hits."""
         for low, high in _clusters(hits, len(data)):
             decoded = self._decode(data, low, high)
             if decoded is not None:
@@ -72,7 +72,7 @@ class _Escape:
         return Decoded(self.name, decoded, self._origin(stored, low), low, high, escaped=True)
 
     def _origin(self, stored: bytes, low: int) -> Origin:
-        """Where decoded bytes came from. Few windows hold a secret, so the marks are made when first asked for."""
+        """Return the origin of a decoded window. Few windows hold a secret, so its offsets are computed lazily."""
         marked: list[Origin] = []
 
         def origin(start: int, end: int) -> tuple[int, int]:
@@ -83,7 +83,7 @@ class _Escape:
         return origin
 
     def _marks(self, stored: bytes, low: int) -> tuple[list[int], list[int]]:
-        """Offsets of the beginning and the end of every escape, decoded and as they are stored, after that of both."""
+        """Return the decoded and the stored offsets of the window's start and of every escape's start and end."""
         here, there = [0], [low]
         size = position = 0
         for match in self._pattern.finditer(stored):
@@ -111,13 +111,13 @@ def _clusters(hits: Sequence[Hit], size: int) -> list[tuple[int, int]]:
 
 
 def _moved(here: list[int], there: list[int], last: int) -> Origin:
-    """Positions between two marks move along with the mark before them, but never past the mark after them."""
+    """Return an origin from decoded offsets (`here`) and the corresponding stored ones (`there`), interpolated."""
 
     def outer(position: int, *, end: bool) -> int:
         mark = bisect_right(here, position - 1 if end else position) - 1
         moved = there[mark] + position - here[mark]
         ceiling = there[mark + 1] if mark + 1 < len(there) else last
-        # Inside an escape, whose mark is followed by the mark of its end: its first byte, or the end of it all.
+        # An odd mark starts an escape. A position inside one maps to its start or, for a span's end, to its end.
         if mark % 2 == 1:
             return ceiling if end else there[mark]
         return min(moved, ceiling)
@@ -126,7 +126,7 @@ def _moved(here: list[int], there: list[int], last: int) -> Origin:
 
 
 def _char(code: int) -> bytes | None:
-    """A code point as UTF-8; None for what is none, or a surrogate."""
+    """Return a code point as UTF-8, or None if it is out of range or a surrogate."""
     if code > 0x10FFFF or 0xD800 <= code <= 0xDFFF:
         return None
     return chr(code).encode()
@@ -144,7 +144,7 @@ class Percent(_Escape):
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes:
-        """What one escape stands for; None: itself."""
+        """Return the byte that one escape stands for."""
         return bytes((int(match[1], 16),))
 
 
@@ -167,7 +167,7 @@ class BackslashEscape(_Escape):
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes | None:
-        """What one escape stands for; None: itself."""
+        """Return the bytes that one escape stands for, or None to leave it unchanged."""
         kind = match.lastindex or 0
         text = match[kind]
         if kind == 7:
@@ -186,7 +186,7 @@ class HtmlEntity(_Escape):
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes | None:
-        """What one escape stands for; None: itself."""
+        """Return the bytes that one escape stands for, or None to leave it unchanged."""
         if match[3] is not None:
             return _NAMED.get(match[3])
         return _char(int(match[1], 16) if match[1] is not None else int(match[2]))
@@ -198,22 +198,22 @@ class QuotedPrintable(_Escape):
     name = "quoted-printable"
     forms: tuple[Form, ...] = (
         Form(rb"=3D", 3),
-        # No line of a mail is longer than 76 bytes; those of lists of hashes that end with `=` too nearly all are.
+        # Mail lines are at most 76 bytes long. Lines in lists of hashes also end with `=`, but are nearly all longer.
         Form(rb"(?:\A|\n)[^\r\n]{0,74}[^\s=]=\r?\n[^\s=]", 80, breaks=2),
         Form(rb"(?:=[2-7][0-9A-F]){3}", 9),
     )
     _pattern = re.compile(rb"=(?:([0-9A-F]{2})|[ \t]{0,8}\r?\n)")
 
     def plausible(self, data: bytes, low: int, high: int) -> bool:
-        """Configuration has lines that end with `=` too; mail breaks no short line, or encodes something else."""
+        """Require an encoded byte or a soft break in a long line: lines of configuration can end with `=` too."""
         return bool(_QP_BYTE.search(data, low, high) or _QP_BREAK.search(data, low + 60, high))
 
     def replaced(self, stored: bytes) -> bytes:
-        """Where there are only soft line breaks, none has to be looked at: lists of hashes are full of `=` at ends."""
+        """Undo the escapes. Soft breaks alone are removed in one call, as lists of hashes end many lines with `=`."""
         return super().replaced(stored) if _QP_BYTE.search(stored) else self._pattern.sub(b"", stored)
 
     def _marks(self, stored: bytes, low: int) -> tuple[list[int], list[int]]:
-        """The same, for such a list, without a look at any of them."""
+        """Return the offsets of the escapes, with a fast path for text that has only soft line breaks."""
         if _QP_BYTE.search(stored):
             return super()._marks(stored, low)
         here, there = [0], [low]
@@ -226,5 +226,5 @@ class QuotedPrintable(_Escape):
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes:
-        """What one escape stands for; None: itself."""
+        """Return the byte that one escape stands for, or no bytes for a soft line break."""
         return b"" if match[1] is None else bytes((int(match[1], 16),))

@@ -13,7 +13,7 @@ _RUN = re.compile(rb"[0-9a-fA-F]*")
 
 
 class Hex:
-    """The transform. A hit begins at a byte's first digit, which tells the two ways to read a run apart."""
+    """The hex transform. A hit starts at a byte's first digit, which selects one of the two alignments of a run."""
 
     forms: tuple[Form, ...] = ()
     thorough: tuple[Form, ...] = (
@@ -24,7 +24,7 @@ class Hex:
     joins = False
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
-        """One for each run and parity that was hit."""
+        """Yield one result for each run and alignment that was hit."""
         before: list[tuple[int, int]] = []
         for hit in sorted(hits):
             at = hit.end - hit.width
@@ -37,7 +37,7 @@ class Hex:
             end -= (end - start) % 2
             if end - start >= ENCODED_MIN_CHARS:
                 text = data[start:end]
-                # The two ways to read the last run.
+                # Keep two spans, for the two alignments of the last run.
                 before = [*before[-1:], (start, end)]
                 yield Decoded("hex", bytes.fromhex(text.decode("ascii")), _origin(start), start, end)
 

@@ -1,4 +1,4 @@
-"""UTF-16 and UTF-32: told from the bytes, with or without a byte order mark."""
+"""Detection and conversion of UTF-16 and UTF-32, with or without a byte order mark."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 
 _SAMPLE_BYTES = 1024
 _HELD_BYTES_MAX = 64 * 1024 * 1024
-"""Text held to count in; only what is not ASCII is."""
+"""Most bytes of converted text that are kept for mapping offsets. Only chunks that are not pure ASCII are kept."""
 _MARKS = (
     (codecs.BOM_UTF32_LE, "utf-32le"),  # before UTF-16, whose mark it begins with
     (codecs.BOM_UTF32_BE, "utf-32be"),
@@ -18,13 +18,13 @@ _MARKS = (
 )
 _CODECS = {"utf-16le": "utf-16-le", "utf-16be": "utf-16-be", "utf-32le": "utf-32-le", "utf-32be": "utf-32-be"}
 _NUL_SHARE = 0.6
-"""Text is mostly ASCII: so many of a code unit's high bytes are NUL, and hardly any of the low ones."""
+"""Text is mostly ASCII, so at least this share of high bytes is NUL, and at least this share of low bytes is not."""
 
 
 def utf_encoding(head: bytes) -> str | None:
-    """The encoding of content that begins with `head`; None for what is 8-bit text or binary.
+    """Return the UTF-16 or UTF-32 encoding of content that begins with `head`, or None for 8-bit text or binary.
 
-    Without a mark it is guessed from where the NUL bytes stand in the first KiB.
+    Without a byte order mark, the encoding is guessed from the positions of the NUL bytes in the first KiB.
     """
     for mark, name in _MARKS:
         if head.startswith(mark) and (len(mark) == 4 or b"\0" in head[:_SAMPLE_BYTES]):
@@ -32,7 +32,7 @@ def utf_encoding(head: bytes) -> str | None:
     sample = head[: min(_SAMPLE_BYTES, len(head) // 4 * 4)]
     if len(sample) < 8 or b"\0" not in sample:
         return None
-    shards = [sample[n::4].count(0) / (len(sample) // 4) for n in range(4)]
+    nul_shares = [sample[n::4].count(0) / (len(sample) // 4) for n in range(4)]
     patterns = {
         "utf-32le": (0, 1, 1, 1),
         "utf-32be": (1, 1, 1, 0),
@@ -41,14 +41,15 @@ def utf_encoding(head: bytes) -> str | None:
     }
     for name, wanted in patterns.items():
         if all(
-            share >= _NUL_SHARE if nul else share < 1 - _NUL_SHARE for share, nul in zip(shards, wanted, strict=True)
+            share >= _NUL_SHARE if nul else share < 1 - _NUL_SHARE
+            for share, nul in zip(nul_shares, wanted, strict=True)
         ):
             return name
     return None
 
 
 class WideText:
-    """UTF-16 or UTF-32 content as UTF-8, chunk by chunk, that can say where each byte came from."""
+    """Converts UTF-16 or UTF-32 to UTF-8 chunk by chunk, and maps offsets back to the stored bytes."""
 
     def __init__(self, encoding: str) -> None:
         self._codec = _CODECS[encoding]
@@ -60,7 +61,7 @@ class WideText:
         self._size = 0
 
     def chunks(self, stored: Iterable[bytes]) -> Iterator[bytes]:
-        """The text. What is malformed becomes U+FFFD, a byte order mark is dropped."""
+        """Yield the text as UTF-8. Malformed input becomes U+FFFD, and a byte order mark is dropped."""
         decoder = codecs.getincrementaldecoder(self._codec)("replace")
         here = there = 0
         for chunk in itertools.chain(stored, (b"",)):
@@ -78,7 +79,7 @@ class WideText:
                 yield data
 
     def _mark(self, here: int, there: int, data: bytes | None) -> None:
-        # Text of one byte a character needs no copy to count in; of the rest, what is past the limit is taken as such.
+        # Offsets in ASCII chunks are mapped without a copy. Past the memory limit, all chunks are treated as ASCII.
         if data is not None:
             self._held += len(data)
         self._here.append(here)
@@ -86,8 +87,8 @@ class WideText:
         self._texts.append(data if self._held <= _HELD_BYTES_MAX else None)
 
     def origin(self, start: int, end: int) -> tuple[int, int]:
-        """Half-open span of the text -> of the stored bytes."""
-        # What is malformed may be shorter than what stands for it.
+        """Map a half-open span of the text to the stored bytes."""
+        # Malformed input may be shorter than its replacement character, so clamp the offsets.
         return min(self._size, self._outer(start)), min(self._size, self._outer(end))
 
     def _outer(self, offset: int) -> int:
@@ -102,5 +103,5 @@ class WideText:
 
 
 def outer_length(text: bytes, codec: str) -> int:
-    """How many bytes UTF-8 `text` takes in another encoding."""
+    """Return the length of UTF-8 `text` when it is encoded with `codec`."""
     return len(text.decode("utf-8", "replace").encode(codec, "replace"))

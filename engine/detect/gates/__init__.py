@@ -1,1 +1,1 @@
-"""What may reject a match of a rule's pattern. `table.py` lists the gates in their order."""
+"""Gates: the checks that may reject a match of a rule's pattern. `table.py` lists them in order."""

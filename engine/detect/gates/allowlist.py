@@ -1,7 +1,7 @@
-"""Allowlists: regexes and stopwords decide at once; paths and commits may be known only later.
+"""Allowlists. Regexes and stopwords are tested at once, but paths and commits may be known only later.
 
-In Git history a blob is scanned before anybody knows at which paths and in which commits it lies. So the answer to an
-allowlist has three values, and what is undecided travels with the match as the allowlist's index.
+In Git history a blob is scanned before its paths and commits are known. So an allowlist's verdict has three values, and
+the indexes of undecided allowlists are stored with the match.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Verdict(Enum):
-    """What an allowlist says from content alone."""
+    """The result of an allowlist, judged from content alone."""
 
     ALLOWED = "allowed"
     NOT_ALLOWED = "not allowed"
@@ -28,17 +28,17 @@ class Verdict(Enum):
 
 
 class Parts(NamedTuple):
-    """What allowlist regexes can look at."""
+    """The parts of a match that an allowlist can test."""
 
     secret: bytes
     match: bytes
     line: bytes
     rule: str = ""
     offset: int = 0
-    """Of the match in its line."""
+    """The offset of the match in its line."""
 
     def scope(self) -> dict[str, bytes | int]:
-        """The same for a filter. What it may see around the match is the line, however long its fragment was."""
+        """Return the variables for a filter expression. Its fragment is always just the line of the match."""
         return {
             "secret": self.secret,
             "match": self.match,
@@ -53,7 +53,7 @@ class Parts(NamedTuple):
 
 
 class CompiledAllowlist:
-    """One allowlist, its patterns compiled when first asked."""
+    """One allowlist, whose patterns are compiled on first use."""
 
     def __init__(self, allowlist: Allowlist) -> None:
         self.allowlist = allowlist
@@ -65,7 +65,7 @@ class CompiledAllowlist:
         self._place: Test | None = None
 
     def content_verdict(self, parts: Parts) -> Verdict:
-        """The verdict as far as regexes and stopwords can tell."""
+        """Return the verdict that follows from the content filter, or from the regexes and stopwords."""
         if self.allowlist.content is not None:
             self._content = self._content or compiled(self.allowlist.content)
             if not self._content(parts.scope()):
@@ -89,7 +89,7 @@ class CompiledAllowlist:
         return Verdict.DEPENDS if self._located else Verdict.ALLOWED
 
     def allows_place(self, path: bytes, commit: str) -> bool:
-        """For a verdict of DEPENDS: whether this place makes it ALLOWED."""
+        """Whether this path and commit turn a verdict of DEPENDS into ALLOWED."""
         if self.allowlist.place is not None:
             self._place = self._place or compiled(self.allowlist.place)
             return bool(self._place({"path": path, "git.sha": commit.encode()}))
@@ -105,7 +105,7 @@ class CompiledAllowlist:
 
 
 class Allowlists:
-    """All allowlists of a rule set, numbered; each rule knows the numbers of its own and of the global ones."""
+    """All allowlists of a rule set, numbered, with the numbers (own and global) that apply to each rule."""
 
     def __init__(self, rule_set: RuleSet) -> None:
         self._all = [CompiledAllowlist(allowlist) for allowlist in rule_set.allowlists]
@@ -121,7 +121,7 @@ class Allowlists:
         return range(first, len(self._all))
 
     def judge(self, rule: int, parts: Parts) -> tuple[int, ...] | None:
-        """None if an allowlist suppresses the match, else the numbers of those that depend on its place."""
+        """Return None if an allowlist suppresses the match, else the numbers of those that depend on its location."""
         pending = []
         for number in self._of_rule[rule]:
             verdict = self._all[number].content_verdict(parts)

@@ -1,4 +1,4 @@
-"""What a gate is asked about, and what it may ask with."""
+"""The input of a gate: the candidate match, and the tools that the gates of a rule set share."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from gossip.schemas.finding import Validation
 
 
 class Instruments:
-    """What the gates of one rule set share. Scorer and validators are loaded when the first candidate needs them."""
+    """Tools shared by the gates of one rule set. The scorer and validators are loaded on first use."""
 
     def __init__(self, rule_set: RuleSet, objection: Callable[[bytes], str]) -> None:
         self.objection = objection
-        """What a rule that knows a secret by its form has against it; empty for nothing."""
+        """Returns the reason why a specific rule that matches a secret rejects it, or an empty string."""
         self.allowlists = Allowlists(rule_set)
         self.allow_comments = rule_set.allow_comments
         self.validator: Callable[[str], Validator] = cache(lambda spec: make_validator(json.loads(spec)))
@@ -35,26 +35,26 @@ class Instruments:
 
 @dataclass(slots=True)
 class Candidate:
-    """A match of a rule's pattern on its way through the gates, which fill in what they learn of it."""
+    """A match of a rule's pattern that is being judged. The gates fill in the fields with defaults."""
 
     number: int
     """Index of the rule in its set."""
     rule: Rule
     buffer: Buffer = field(repr=False)
     full: tuple[int, int]
-    """The whole match, in half-open bytes of the buffer."""
+    """The half-open span of the whole match in the buffer."""
     span: tuple[int, int]
-    """The secret, likewise."""
+    """The half-open span of the secret in the buffer."""
     instruments: Instruments
     entry: Entry | None = field(default=None, repr=False)
-    """Of a scored rule: name and value."""
+    """The name and value, for a scored rule."""
     pending: tuple[int, ...] = ()
-    """Allowlists that wait for the document's place."""
+    """The allowlists that cannot be decided until the document's path and commit are known."""
     confidence: int = 0
     validation: Validation = "none"
     facts: tuple[tuple[str, str], ...] = ()
     locked: bool = False
-    """The secret needs a passphrase that it does not hold."""
+    """Whether the secret is unusable without a separate passphrase."""
 
     @property
     def secret(self) -> bytes:

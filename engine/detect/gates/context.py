@@ -1,11 +1,4 @@
-"""What a rule asks of the line on which a secret stands. Where the line cannot be seen whole, the answer is yes.
-
-What the lines around a value say of it: a telling heading, a list of checksums, an account of the same name.
-
-Allow comments on the line of a match: our own, and those that other scanners taught people to write.
-
-A rule with keywords needs one of them near the match, whatever its case.
-"""
+"""Gates that read the text around a match: its line, headings above it, allow comments and nearby keywords."""
 
 from __future__ import annotations
 
@@ -28,7 +21,7 @@ _ASSIGNS = re.compile(rb"[=:]")
 
 
 def context_holds(data: bytes, start: int, end: int, context: LocalContext) -> bool:
-    """Whether quotes, assignment and key names stand around data[start:end] as the rule asks."""
+    """Whether data[start:end] has the quotes, assignment and key names that `context` requires. Cut lines pass."""
     if context.quoted and start and end < len(data):
         before, after = data[start - 1], data[end]
         if before not in _QUOTES or before != after:
@@ -50,13 +43,15 @@ _OF_KEYS = lazy.regex(rb"(?i)cache\W*\Z|cache@|cache/")
 _CHECKSUM = lazy.regex(rb"[0-9a-f]{40}|[0-9a-f]{64}")
 _LISTED = lazy.regex(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
 _OTHERS_MIN = 2
-"""Checksums around it under names that say nothing of secrets."""
+"""A list of checksums has at least this many nearby, under names that do not suggest a secret."""
 _WORD = lazy.regex(rb"[a-z]{3,16}")
 _ACCOUNT = lazy.regex(rb"""(?i)(?:user(?:name)?|database|db(?:_?name)?)["']? ?[:=] ?["']?([a-z]+)\b""")
 
 
 def listed_as_other(data: bytes, start: int, end: int, name: bytes) -> bool:
-    """Whether the value data[start:end] of this name is something else by where it stands."""
+    """Whether the surrounding lines show that the value data[start:end] of `name` is not a secret: it is under a
+    heading such as `checksums`, in a list of checksums, or equal to the name of a nearby account.
+    """
     meaning, heading = read_name(name), _heading(data[max(0, start - WINDOW_RADIUS_BYTES) : start])
     if _OF_ALL.search(heading) or (meaning.kind == "any key" and _OF_KEYS.search(heading)):
         return True
@@ -68,7 +63,7 @@ def listed_as_other(data: bytes, start: int, end: int, name: bytes) -> bool:
 
 
 def _heading(before: bytes) -> bytes:
-    """The nearest line that is indented less than the last one; empty if there is none."""
+    """Return the nearest line that is indented less than the last line of `before`, or no bytes."""
     *earlier, own = before.split(b"\n")
     indent = len(own) - len(own.lstrip())
     return next((line for line in reversed(earlier) if line[:indent].strip()), b"")
@@ -78,12 +73,12 @@ _ALLOW = Pattern(
     rb"(?i)gossip:allow|gitleaks:allow|betterleaks:allow|kingfisher:ignore|trufflehog:ignore"
     rb"|pragma: ?(?:allow|white)list[ -]secret|\bggignore\b"
 )
-"""Lines may be long: RE2 reads them five times as fast as Python's own expressions do without regard to case."""
+"""Our allow comment and other scanners'. Lines may be long, and RE2 ignores case five times as fast as `re`."""
 _ALLOW_NEXT_LINE = Pattern(rb"(?i)pragma: ?(?:allow|white)list[ -]nextline[ -]secret")
 
 
 def line_around(data: bytes, start: int, end: int) -> tuple[int, int]:
-    """The lines that hold data[start:end], without the last line break, at most LINE_CONTEXT_BYTES on each side."""
+    """Return the span of the lines of data[start:end], without the last break; at most LINE_CONTEXT_BYTES each side."""
     floor = max(0, start - LINE_CONTEXT_BYTES)
     first = data.rfind(b"\n", floor, start) + 1 or floor
     ceiling = min(len(data), end + LINE_CONTEXT_BYTES)
@@ -103,7 +98,7 @@ def allowed_inline(data: bytes, start: int, end: int) -> bool:
 
 
 def allowed_anywhere(buffer: Buffer, span: tuple[int, int]) -> bool:
-    """An allow comment counts in the decoded text and next to the encoded one."""
+    """Whether an allow comment applies to the span, in decoded text or beside any enclosing encoded text."""
     while not allowed_inline(buffer.data, *span):
         if buffer.parent is None or buffer.origin is None:
             return False
@@ -124,12 +119,12 @@ def keyword_near(
 
 
 def keyword_evidence(data: bytes, start: int, end: int, keywords: tuple[bytes, ...]) -> bool:
-    """Whether one stands so near that it speaks for the match."""
+    """Whether a keyword is near enough to count as evidence for the match's confidence."""
     return keyword_near(data, start, end, keywords, EVIDENCE_RADIUS_BYTES)
 
 
 def keyword_text(rule: Rule, data: bytes, full: tuple[int, int]) -> str:
-    """How far away the nearest keyword is."""
+    """Describe the nearest keyword and its distance, for `gossip explain`."""
     low = max(0, full[0] - KEYWORD_RADIUS_BYTES)
     near = data[low : full[1] + KEYWORD_RADIUS_BYTES].lower()
     best: tuple[int, str] | None = None

@@ -1,7 +1,7 @@
-"""What is never a secret, whatever the rule: things people write where a secret would go.
+"""The built-in safelist: placeholders and documented examples, which are never secrets under any rule.
 
-Tier one looks at the whole match, tier two at the secret alone and only as a whole, so that a real secret with a
-placeholder's word inside stays; tier three are UUIDs, which name things.
+Tier one searches the whole match. Tier two must match the entire secret, so that a real secret which contains a
+placeholder word is kept. Tier three is UUIDs, which are identifiers.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _MATCH = (
     r"(?i)x{10,}",
     r"\b(?:AKIA|ASIA|AROA|AIDA)[A-Z0-9]{0,12}EXAMPLE",
     r"wJalrXUtnFEMI|bPxRfiCYEXAMPLEKEY",
-    # Of RFC 6455, and of the emulators of Azure's storage: the same for everybody.
+    # Public constants: the WebSocket GUID of RFC 6455, and the key of Azure's storage emulators.
     r"258EAFA5-E914-47DA-95CA-C5AB0DC85B11|Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq",
     r"(?i)\b(?:ZXhhbXBsZ[QS]|cGxhY2Vob2xkZX[I])",
     r"(?i)\bredacted\b",
@@ -50,18 +50,18 @@ _SECRET = (
     r"(?i)utf-?(?:8|16|32)(?:-?[lb]e)?|(?:us-)?ascii|latin-?1|iso-8859-1|base64|hex|md5|sha-?(?:1|256|384|512)",
 )
 _ENCODED = (*_SECRET[:2], r"(?i)(?:example.?|password|secret|test|user:pass(?:word)?|aladdin:open ?sesame)")
-"""The same of what base64 says, with the examples that documents of HTTP have."""
+"""Placeholders after base64 decoding, including the example logins from HTTP documentation."""
 _BARE_NAME = lazy.regex(rb"\$([A-Za-z_][A-Za-z0-9_.: -]{15,})")
 _NAME_RATIO = 2.2
-"""Bytes a token: one of 271 names of variables has less; so has random text of 32 characters after a prefix, but for
-one in 500 (one in ten where it is hexadecimal).
+"""Bytes per token below which a name counts as random. One of 271 variable names is below it. So is random text of 32
+characters after a prefix, except for one in 500 (one in ten if it is hexadecimal).
 """
 _KEY_ID = lazy.regex(rb"A(?:KIA|SIA|BIA|CCA)[A-Z]{16}")
-"""Key ids of AWS without a digit: few are, and many a name begins with `ASIAPACIFIC`."""
+"""AWS key ids without a digit. Few real ids lack one, and many names begin like `ASIAPACIFIC`."""
 _KEY_CHARS_MIN = 6
-"""Different ones after the prefix: one random id in fifty million has fewer."""
+"""Distinct characters after the prefix. Only one random id in fifty million has fewer."""
 _DATA = lazy.regex(rb'\{\s*\\?"[^"\\]+\\?"\s*:|\[\s*[0-9]+\s*,')
-"""How keys begin that are written as a JSON object, or as a list of their bytes."""
+"""The start of a key that is written as a JSON object or as a list of its bytes."""
 _UUID = lazy.regex(rb"[0-9a-fA-F]{8}-(?:[0-9a-fA-F]{4}-){3}[0-9a-fA-F]{12}")
 
 
@@ -72,12 +72,12 @@ def _compiled(patterns: tuple[str, ...], *, whole: bool) -> Pattern:
 
 
 def documented(match: bytes) -> bool:
-    """Tier one: the match, with what it needs around the secret, is documentation or noise."""
+    """Tier one: whether the whole match, including the text around the secret, is documentation or noise."""
     return _compiled(_MATCH, whole=False).holds(match)
 
 
 def placeholder(secret: bytes) -> bool:
-    """Tier two: the secret as a whole is something typed in its place, as it stands or in base64."""
+    """Tier two: whether the entire secret is a placeholder, literally or in base64."""
     if _compiled(_SECRET, whole=True).holds(secret):
         return not (_random_name(secret) or _DATA.match(secret))
     if _KEY_ID.fullmatch(secret) and (len(set(secret[4:])) < _KEY_CHARS_MIN or token_ratio(secret[4:]) >= WORDS_RATIO):
@@ -87,11 +87,11 @@ def placeholder(secret: bytes) -> bool:
 
 
 def _random_name(secret: bytes) -> bool:
-    """Whether what looks like a variable is none: keys of some providers begin with a dollar, and names are words."""
+    """Whether an apparent `$variable` is random text rather than words. Some providers' keys begin with a dollar."""
     name = _BARE_NAME.fullmatch(secret)
     return name is not None and token_ratio(name[1]) < _NAME_RATIO
 
 
 def is_uuid(secret: bytes) -> bool:
-    """Tier three: 8-4-4-4-12 hex digits, of any version and case."""
+    """Tier three: whether the secret is 8-4-4-4-12 hex digits, of any version and case."""
     return _UUID.fullmatch(secret) is not None

@@ -1,8 +1,4 @@
-"""The gates, in their order. Scans judge by this table, `gossip explain` speaks from it, and the list in
-`docs/rules/reference.md` is written from it.
-
-The gate that asks a secret to be random enough.
-"""
+"""The ordered table of gates. Scans, `gossip explain` and the list in `docs/rules/reference.md` all use it."""
 
 from __future__ import annotations
 
@@ -37,7 +33,7 @@ _DIGIT_PENALTY = 1.2
 
 
 def entropy_verdict(secret: bytes, threshold: float | None, gate: EntropyGate) -> bool | None:
-    """True: measured and passed. False: too regular. None: not measured, for want of a threshold or of length."""
+    """Whether the secret is random enough. None if it is too short to measure or the rule has no threshold."""
     if (threshold is None and gate.min_entropy is None) or len(secret) < gate.min_length:
         return None
     judged = secret[: gate.max_length]
@@ -50,7 +46,7 @@ def entropy_verdict(secret: bytes, threshold: float | None, gate: EntropyGate) -
 
 
 def entropy_text(rule: Rule, secret: bytes) -> str:
-    """The entropy of a secret beside what its rule asks for."""
+    """Describe the entropy of a secret and the rule's thresholds."""
     gate = rule.entropy_gate
     if len(secret) < gate.min_length:
         return f"not measured: {len(secret)} bytes, of at least {gate.min_length}"
@@ -67,14 +63,14 @@ class Gate(NamedTuple):
     """One check that may reject a candidate."""
 
     name: str
-    """As the summary counts its rejections."""
+    """The name under which the summary counts its rejections."""
     rejects: str
-    """For the manual, in Markdown: "rejects a match if ..."."""
+    """Markdown for the manual, which completes "rejects a match if ..."."""
     passes: Callable[[Candidate], bool]
     measured: Callable[[Candidate], str]
-    """What `passes` measured and what is asked for. Never a byte of the secret."""
+    """Describes the measured and the required value. Never includes a byte of the secret."""
     applies: Callable[[Rule], object] = lambda _rule: True
-    """Asked once for each rule, so that a rule pays for its own gates only."""
+    """Whether the gate applies to a rule. Called once per rule, so that a rule pays only for its own gates."""
 
 
 def _scored(one: Candidate) -> bool:
@@ -150,7 +146,7 @@ def _confidence_text(one: Candidate) -> str:
 
 
 GATES = (
-    # First, because it drops nearly all, and remembers what it has seen.
+    # First, because it rejects nearly all candidates and caches its results.
     Gate(
         "scorer",
         "the [model](generic.md#the-scorer) takes the value for no secret",
@@ -272,5 +268,5 @@ GATES = (
 
 
 def gates_of(rule: Rule) -> tuple[Gate, ...]:
-    """The gates that a rule's candidates meet, in their order."""
+    """Return the gates that apply to a rule, in order."""
     return tuple(gate for gate in GATES if gate.applies(rule))

@@ -1,4 +1,4 @@
-"""Gates over the window of a match: cheap looks at the text around it."""
+"""Cheap tests on the window of a match, which is the text around it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _NOT_LOWER = bytes(set(range(256)) - set(b"abcdefghijklmnopqrstuvwxyz"))
 
 
 def window(data: bytes, start: int, end: int) -> bytes:
-    """A match and WINDOW_RADIUS_BYTES on each side."""
+    """Return a match with WINDOW_RADIUS_BYTES on each side."""
     return data[max(0, start - WINDOW_RADIUS_BYTES) : end + WINDOW_RADIUS_BYTES]
 
 
