@@ -19,15 +19,14 @@ from gossip.engine.decode.segment import Segment, Spot
 from gossip.engine.decode.transforms.utf import WideText, utf_encoding
 from gossip.engine.limits import BINARY_SNIFF_BYTES
 
+Span = tuple[int, int]
+_SEARCHED_BYTES_MAX = 1 << 20
+"""Most bytes of a part's stored span that are searched to locate one match."""
+
 
 def is_binary(data: bytes) -> bool:
     """Whether content that begins with `data` is binary: a NUL within the first 8 KiB, as Git decides it."""
     return data.find(b"\0", 0, BINARY_SNIFF_BYTES) >= 0
-
-
-Span = tuple[int, int]
-_SEARCHED_BYTES_MAX = 1 << 20
-"""Most bytes of a part's stored span that are searched to locate one match."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -35,6 +35,11 @@ Block = tuple[int, int, bool, set[int]]
 whole block has complete lines and does not reach the end of the document, so its matches depend only on its text.
 """
 
+_UNKNOWN, _NOT_QUIET = -1, -2
+
+Windows = dict[int, list[tuple[int, int]]]
+"""The windows of each rule, disjoint and ascending."""
+
 
 class Reach(NamedTuple):
     """The most line breaks that a match has before and after the end of a hit, and the most bytes on either side."""
@@ -111,12 +116,6 @@ def _blocks(data: bytes, hits: Sequence[int], reach: Reach) -> Iterator[Block]:
         yield low, high, whole, probes
 
 
-_UNKNOWN, _NOT_QUIET = -1, -2
-
-Windows = dict[int, list[tuple[int, int]]]
-"""The windows of each rule, disjoint and ascending."""
-
-
 class Confirmer:
     """Confirms one rule set's candidates. `suppressed` counts what gates reject."""
 
@@ -135,7 +134,7 @@ class Confirmer:
         lined, self._reach = reach_of(program.plans)
         self._lined = bytes(probe.rule in lined for probe in takewhile(lambda one: one.rule >= 0, program.probes))
         self._quiet: dict[bytes, int] = {}
-        """Maps a block's text to the number of candidates the scorer rejects in it, or to _NOT_QUIET if it is not quiet."""
+        """Maps a block's text to the number of candidates that the scorer rejects in it, or to _NOT_QUIET."""
 
     @property
     def everywhere(self) -> bool:

@@ -44,6 +44,8 @@ Scan = Callable[[bytes], "array[int] | None"]
 """Returns the sorted hits of one database in a text, or None if there are too many."""
 _KEY_BYTES = 48
 
+_NO_HITS = array("Q")
+
 
 class Bounds(NamedTuple):
     """The limits on hits that a search relies on."""
@@ -124,9 +126,6 @@ def _joined(copies: bytes, size: int, base_size: int) -> Iterator[Copy]:
             yield start, source, length
             start, source, length = at, origin, more
     yield start, source, length
-
-
-_NO_HITS = array("Q")
 
 
 class Prefilter:

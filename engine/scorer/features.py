@@ -111,7 +111,7 @@ def read_value(raw: bytes, lexicon: Lexicon) -> Value:
     lowered = text.lower()
     stock = "p" if _STOCK.search(lowered) else "l" if _STOCK.search(lowered.translate(_LEET)) else ""
     if make == "random" and length > _GRAMS_CHARS_MAX:
-        stock = ""  # by chance
+        stock = ""  # a long random value contains such words by chance
     wording = style = ""
     if make in {"words", "mixed"}:
         wording, style = f"{min(len(words), 5)}/{min(lexicon.unusual(words), 3)}", charset + _digits(text)

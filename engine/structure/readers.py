@@ -69,7 +69,7 @@ class Reader(NamedTuple):
 
 def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:
     if not reader.lined and b"\n" not in text:
-        text = text.replace(b"\r", b"\n")  # as old Macs and their spreadsheets end lines
+        text = text.replace(b"\r", b"\n")  # old Macs and their spreadsheets end lines with CR
     return [
         (entry._replace(value=entry.value[:JUDGED_BYTES_MAX]) if len(entry.value) > JUDGED_BYTES_MAX else entry, span)
         for entry, span in reader.read(text, full, group)

@@ -13,25 +13,7 @@ _DISCORD: Final = lazy.regex(rb"([A-Za-z0-9_-]{22,28})\.[A-Za-z0-9_-]{6}\.[A-Za-
 _SNOWFLAKE: Final = lazy.regex(rb"[1-9][0-9]{16,19}")
 _DISCORD_EPOCH_MS: Final = 1_420_070_400_000
 
-
-def telegram_bot(secret: bytes) -> Verdict:
-    """Report the bot's id as a fact. Nothing in a Telegram token can be checked."""
-    found = _TELEGRAM.fullmatch(secret)
-    return INDETERMINATE if found is None else Verdict("indeterminate", (("bot", found[1].decode()),))
-
-
-def discord_bot(secret: bytes) -> Verdict:
-    """Check that the first part is the base64 of a snowflake id, which also gives the bot's creation time."""
-    found = _DISCORD.fullmatch(secret)
-    if found is None:
-        return INDETERMINATE
-    number = base64(found[1], url=True) or b""
-    if _SNOWFLAKE.fullmatch(number) is None or int(number) >= 1 << 63:
-        return INDETERMINATE
-    created = utc(((int(number) >> 22) + _DISCORD_EPOCH_MS) // 1000)
-    return Verdict("valid", (("bot", number.decode()), *((("created", created),) if created else ())))
-
-
+# The parts of Slack tokens after their prefix.
 _ID: Final = rb"[0-9]{10,13}"
 _USER: Final = rb"(?:" + _ID + rb"-){3}[A-Za-z0-9-]{28,34}"
 
@@ -59,6 +41,24 @@ _SLACK_LENIENT: Final = (
     (b"xoxr-", "workspace-refresh", _WORKSPACE),
 )
 """Prefixes that have other forms besides these, so that a token which does not fit is indeterminate."""
+
+
+def telegram_bot(secret: bytes) -> Verdict:
+    """Report the bot's id as a fact. Nothing in a Telegram token can be checked."""
+    found = _TELEGRAM.fullmatch(secret)
+    return INDETERMINATE if found is None else Verdict("indeterminate", (("bot", found[1].decode()),))
+
+
+def discord_bot(secret: bytes) -> Verdict:
+    """Check that the first part is the base64 of a snowflake id, which also gives the bot's creation time."""
+    found = _DISCORD.fullmatch(secret)
+    if found is None:
+        return INDETERMINATE
+    number = base64(found[1], url=True) or b""
+    if _SNOWFLAKE.fullmatch(number) is None or int(number) >= 1 << 63:
+        return INDETERMINATE
+    created = utc(((int(number) >> 22) + _DISCORD_EPOCH_MS) // 1000)
+    return Verdict("valid", (("bot", number.decode()), *((("created", created),) if created else ())))
 
 
 def slack_token(secret: bytes) -> Verdict:

@@ -17,6 +17,9 @@ OUTPUT_BYTES = 256 * 1024
 FINE_OUTPUT_BYTES = 32 * 1024
 """Output per call for all decoders but Inflate. It is small because they lose the output of a call that fails."""
 
+_ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
+_ZSTD_SKIPPABLE = b"\x2a\x4d\x18"
+
 
 class Decoder(Protocol):
     """The interface of bz2.BZ2Decompressor and lzma.LZMADecompressor."""
@@ -154,10 +157,6 @@ def streams(
         source.unread(decoder.unused_data)
         if not follows(source):
             return
-
-
-_ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
-_ZSTD_SKIPPABLE = b"\x2a\x4d\x18"
 
 
 def unzstd(budget: Budget, source: Source) -> Iterator[bytes]:

@@ -12,6 +12,14 @@ from gossip.engine.decode.archives.source import Source
 _TYPE, _REGULAR = 0o170000, 0o100000
 _TRAILER = b"TRAILER!!!"
 
+_PAYLOADS = {
+    b"\x1f\x8b": compressed.read_gzip,
+    b"BZ": compressed.read_bzip2,
+    b"\xfd7": compressed.read_xz,
+    b"\x28\xb5": compressed.read_zstd,
+    b"]\0": compressed.read_lzma,
+}
+
 
 def read_cpio(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
     """Yield the regular files of concatenated cpio archives. Everything after damage is yielded as `<damaged>`."""
@@ -56,15 +64,6 @@ def _fields(source: Source, magic: bytes) -> tuple[int, int, int, int, int] | No
     except ValueError:
         source.unread(header)
         return None
-
-
-_PAYLOADS = {
-    b"\x1f\x8b": compressed.read_gzip,
-    b"BZ": compressed.read_bzip2,
-    b"\xfd7": compressed.read_xz,
-    b"\x28\xb5": compressed.read_zstd,
-    b"]\0": compressed.read_lzma,
-}
 
 
 def read_rpm(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:

@@ -11,6 +11,21 @@ from gossip.schemas.errors import MisuseError
 CHUNK_BYTES_MAX = 1024 * 1024
 """The largest chunk of a member."""
 
+_ENDINGS = {
+    ".tgz": ".tar",
+    ".tbz": ".tar",
+    ".tbz2": ".tar",
+    ".txz": ".tar",
+    ".tzst": ".tar",
+    ".taz": ".tar",
+    ".gz": "",
+    ".bz2": "",
+    ".xz": "",
+    ".lzma": "",
+    ".zst": "",
+    ".rpm": ".cpio",
+}
+
 
 @dataclass(frozen=True, slots=True)
 class Member:
@@ -97,22 +112,6 @@ class Trouble:
     """The affected entry, or None for the archive itself."""
     reason: str
     detail: str
-
-
-_ENDINGS = {
-    ".tgz": ".tar",
-    ".tbz": ".tar",
-    ".tbz2": ".tar",
-    ".txz": ".tar",
-    ".tzst": ".tar",
-    ".taz": ".tar",
-    ".gz": "",
-    ".bz2": "",
-    ".xz": "",
-    ".lzma": "",
-    ".zst": "",
-    ".rpm": ".cpio",
-}
 
 
 def display(name: bytes, bytes_max: int) -> str:

@@ -13,6 +13,9 @@ from gossip.engine.decode.documents.limits import (
     SWEEP_RUN_BYTES_MIN,
 )
 
+# ASCII alone: taking bytes from 0x80 as letters too would glue runs to the noise around them.
+_RUN = re.compile(rb"[\t\n\r\x20-\x7e]{%d,}+" % SWEEP_RUN_BYTES_MIN)
+
 
 @dataclass(frozen=True, slots=True)
 class Part:
@@ -103,10 +106,6 @@ def _printable(label: str) -> str:
 def assignment(key: str, value: str) -> str:
     """Return the line `key = "value"`, for rules that read names. Quotes are not escaped: that would alter secrets."""
     return f'{key} = "{value}"\n'
-
-
-# ASCII alone: taking bytes from 0x80 as letters too would glue runs to the noise around them.
-_RUN = re.compile(rb"[\t\n\r\x20-\x7e]{%d,}+" % SWEEP_RUN_BYTES_MIN)
 
 
 def printable_runs(data: bytes, start: int = 0, end: int | None = None) -> bytes:

@@ -125,7 +125,7 @@ class _Page(PageObject):
         """Return the text of a form XObject (a reusable drawing)."""
         content: Any = _Content(xform, self.pdf, self._budget)
         self._budget.spend(len(xform))
-        content.update(xform)  # its fonts and drawings
+        content.update(xform)  # its resources: fonts and nested forms
         _count_fonts(content, self._budget)
         return super().extract_xform_text(content, *args, **kwargs)
 

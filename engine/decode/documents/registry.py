@@ -37,47 +37,6 @@ assert list(EXTRACTORS) == sorted(EXTRACTORS)
 
 _loaded: dict[str, Extractor] = {}
 
-
-def extract(kind: str, name: str, data: bytes) -> Extracted:
-    """Extract the text of a document whose kind `extractor_for` returned. Never raises: errors go into `problem`.
-
-    The caps in `limits` bound time and memory for any input. The raw bytes of a text document must still be scanned: an
-    extractor reveals encoded text, but may drop text that is plain in the raw bytes.
-    """
-    out = Output(len(data))
-    try:
-        _run(kind, name, data, out)
-    except FullError:
-        pass
-    except RecursionError:
-        out.damaged("nested too deeply")
-    except MemoryError:
-        out.damaged("needs too much memory")
-    except Exception as err:
-        # Broad on purpose: libraries raise arbitrary errors on damaged input, and one document must not end a scan.
-        # Only the class is reported, because the message may quote the document.
-        out.damaged(f"damaged: reading stopped with {type(err).__name__}")
-    return out.extracted(kind)
-
-
-def _run(kind: str, name: str, data: bytes, out: Output) -> None:
-    if kind not in EXTRACTORS:
-        out.damaged(f"no extractor of this kind, there are {', '.join(EXTRACTORS)}")
-    elif len(data) > INPUT_BYTES_MAX:
-        out.cut()
-        out.damaged(f"document of {len(data)} bytes, at most {INPUT_BYTES_MAX} are opened")
-    elif data:
-        _extractor(kind)(data, out, name)
-
-
-def _extractor(kind: str) -> Extractor:
-    found = _loaded.get(kind)
-    if found is None:
-        module, _, function = EXTRACTORS[kind].partition(":")
-        found = _loaded[kind] = getattr(import_module(f"gossip.engine.decode.documents.{module}"), function)
-    return found
-
-
 _BY_NAME = {
     ".dockerconfigjson": "docker-config",
     ".dockercfg": "docker-config",
@@ -129,6 +88,46 @@ _OFFICE = lazy.regex(
     r")\.xml\Z"
 )
 _OPENDOCUMENT = lazy.regex(r"(?:^|[/\\!:])(?:content|styles)\.xml\Z")
+
+
+def extract(kind: str, name: str, data: bytes) -> Extracted:
+    """Extract the text of a document whose kind `extractor_for` returned. Never raises: errors go into `problem`.
+
+    The caps in `limits` bound time and memory for any input. The raw bytes of a text document must still be scanned: an
+    extractor reveals encoded text, but may drop text that is plain in the raw bytes.
+    """
+    out = Output(len(data))
+    try:
+        _run(kind, name, data, out)
+    except FullError:
+        pass
+    except RecursionError:
+        out.damaged("nested too deeply")
+    except MemoryError:
+        out.damaged("needs too much memory")
+    except Exception as err:
+        # Broad on purpose: libraries raise arbitrary errors on damaged input, and one document must not end a scan.
+        # Only the class is reported, because the message may quote the document.
+        out.damaged(f"damaged: reading stopped with {type(err).__name__}")
+    return out.extracted(kind)
+
+
+def _run(kind: str, name: str, data: bytes, out: Output) -> None:
+    if kind not in EXTRACTORS:
+        out.damaged(f"no extractor of this kind, there are {', '.join(EXTRACTORS)}")
+    elif len(data) > INPUT_BYTES_MAX:
+        out.cut()
+        out.damaged(f"document of {len(data)} bytes, at most {INPUT_BYTES_MAX} are opened")
+    elif data:
+        _extractor(kind)(data, out, name)
+
+
+def _extractor(kind: str) -> Extractor:
+    found = _loaded.get(kind)
+    if found is None:
+        module, _, function = EXTRACTORS[kind].partition(":")
+        found = _loaded[kind] = getattr(import_module(f"gossip.engine.decode.documents.{module}"), function)
+    return found
 
 
 def extractor_for(name: str, head: bytes) -> str | None:

@@ -28,6 +28,15 @@ _SQL_TOKEN = re.compile(
 )
 _CONSTRAINTS = frozenset({"CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN"})
 
+_GROUP_BYTES = 256 * 1024
+"""Bytes of row lines that are buffered before they become a part."""
+
+_TABLE_LEAF, _TABLE_INTERIOR, _INDEX_LEAF, _INDEX_INTERIOR = 13, 5, 10, 2
+_PAIR_FIELDS = frozenset({"content", "data", "secret", "val", "value"})
+_DELETED = "deleted"
+_COLUMNS_GUESSED = 32
+"""Columns that a deleted row of an unknown table may have."""
+
 
 class Table(NamedTuple):
     """The table and column names that label rows in the output."""
@@ -72,16 +81,6 @@ def columns(sql: str) -> tuple[str, ...]:
             if quoted is not None or word.upper() not in _CONSTRAINTS:
                 found.append(word[:NAME_CHARS_MAX])
     return tuple(found[:SQLITE_COLUMNS_MAX])
-
-
-_GROUP_BYTES = 256 * 1024
-"""Bytes of row lines that are buffered before they become a part."""
-
-_TABLE_LEAF, _TABLE_INTERIOR, _INDEX_LEAF, _INDEX_INTERIOR = 13, 5, 10, 2
-_PAIR_FIELDS = frozenset({"content", "data", "secret", "val", "value"})
-_DELETED = "deleted"
-_COLUMNS_GUESSED = 32
-"""Columns that a deleted row of an unknown table may have."""
 
 
 def extract_sqlite(data: bytes, out: Output, _name: str) -> None:

@@ -123,7 +123,7 @@ def _before(data: bytes, at: int) -> list[tuple[int, int]]:
     while start > floor:
         start = pieces[0][0]
         if data[start - 1 : start] == b"\\" and data[start : start + 1] in (b"n", b"r"):
-            start += 1  # the letter of a written-out line break is no character of the encoding
+            start += 1  # the letter of an escaped line break is not part of the base64
         if data[start - 1] not in _BREAK_ENDS:
             break
         gap = _BREAK_BEFORE.search(data, max(floor, start - _BREAK_BYTES_MAX), start)

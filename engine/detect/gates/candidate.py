@@ -9,7 +9,7 @@ from functools import cache, cached_property
 
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.gates.allowlist import Allowlists
-from gossip.engine.detect.gates.window import window
+from gossip.engine.detect.gates.context import window
 from gossip.engine.rules.model import Rule, RuleSet
 from gossip.engine.scorer.model import Scorer, load_scorer
 from gossip.engine.structure.entry import Entry

@@ -1,23 +1,57 @@
-"""Gates that read the text around a match: its line, headings above it, allow comments and nearby keywords."""
+"""Gates that read the text around a match: its window, its line, headings, allow comments and keywords."""
 
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING
 
 from gossip.engine.detect.buffer import Buffer
-from gossip.engine.detect.gates.window import window
 from gossip.engine.limits import EVIDENCE_RADIUS_BYTES, KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES, WINDOW_RADIUS_BYTES
-from gossip.engine.rules.model import Rule
+from gossip.engine.rules.model import CharClass, LocalContext, Rule
 from gossip.engine.rules.patterns import Pattern
 from gossip.engine.structure.names import read_name
 from gossip.schemas import lazy
 
-if TYPE_CHECKING:
-    from gossip.engine.rules.model import LocalContext
+_ASSIGNMENT = re.compile(rb"[=:>][\s=:>\"'`]*[A-Za-z0-9_.-]{10}")
+_NOT_LOWER = bytes(set(range(256)) - set(b"abcdefghijklmnopqrstuvwxyz"))
 
 _QUOTES = b"\"'`"
 _ASSIGNS = re.compile(rb"[=:]")
+
+_HEADING = lazy.regex(rb"(?i)(?:checksums|hashes|digests|encrypted_?data|dependencies|(?:key|secret|remote)ref)\W*\Z")
+_CACHE_HEADING = lazy.regex(rb"(?i)cache\W*\Z|cache@|cache/")
+_CHECKSUM = lazy.regex(rb"[0-9a-f]{40}|[0-9a-f]{64}")
+_LISTED = lazy.regex(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
+_OTHERS_MIN = 2
+"""A list of checksums has at least this many nearby, under names that do not suggest a secret."""
+_WORD = lazy.regex(rb"[a-z]{3,16}")
+_ACCOUNT = lazy.regex(rb"""(?i)(?:user(?:name)?|database|db(?:_?name)?)["']? ?[:=] ?["']?([a-z]+)\b""")
+
+_ALLOW = Pattern(
+    rb"(?i)gossip:allow|gitleaks:allow|betterleaks:allow|kingfisher:ignore|trufflehog:ignore"
+    rb"|pragma: ?(?:allow|white)list[ -]secret|\bggignore\b"
+)
+"""Our allow comment and other scanners'. Lines may be long, and RE2 ignores case five times as fast as `re`."""
+_ALLOW_NEXT_LINE = Pattern(rb"(?i)pragma: ?(?:allow|white)list[ -]nextline[ -]secret")
+
+
+def window(data: bytes, start: int, end: int) -> bytes:
+    """Return a match with WINDOW_RADIUS_BYTES on each side."""
+    return data[max(0, start - WINDOW_RADIUS_BYTES) : end + WINDOW_RADIUS_BYTES]
+
+
+def assignment_shape(text: bytes) -> bool:
+    """Whether something of at least ten word characters is assigned: after `=`, `:` or `>`, spaces and quotes."""
+    return _ASSIGNMENT.search(text) is not None
+
+
+def too_much_prose(text: bytes, gate: CharClass) -> bool:
+    """Whether lower-case letters make up more of a window than the rule allows."""
+    return len(text) >= gate.min_window and lower_percent(text) > gate.max_lower_pct
+
+
+def lower_percent(text: bytes) -> float:
+    """The share of lower-case letters in a text, 0 to 100."""
+    return len(text.translate(None, _NOT_LOWER)) * 100 / max(1, len(text))
 
 
 def context_holds(data: bytes, start: int, end: int, context: LocalContext) -> bool:
@@ -38,22 +72,12 @@ def context_holds(data: bytes, start: int, end: int, context: LocalContext) -> b
     return True
 
 
-_OF_ALL = lazy.regex(rb"(?i)(?:checksums|hashes|digests|encrypted_?data|dependencies|(?:key|secret|remote)ref)\W*\Z")
-_OF_KEYS = lazy.regex(rb"(?i)cache\W*\Z|cache@|cache/")
-_CHECKSUM = lazy.regex(rb"[0-9a-f]{40}|[0-9a-f]{64}")
-_LISTED = lazy.regex(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
-_OTHERS_MIN = 2
-"""A list of checksums has at least this many nearby, under names that do not suggest a secret."""
-_WORD = lazy.regex(rb"[a-z]{3,16}")
-_ACCOUNT = lazy.regex(rb"""(?i)(?:user(?:name)?|database|db(?:_?name)?)["']? ?[:=] ?["']?([a-z]+)\b""")
-
-
 def listed_as_other(data: bytes, start: int, end: int, name: bytes) -> bool:
     """Whether the surrounding lines show that the value data[start:end] of `name` is not a secret: it is under a
     heading such as `checksums`, in a list of checksums, or equal to the name of a nearby account.
     """
     meaning, heading = read_name(name), _heading(data[max(0, start - WINDOW_RADIUS_BYTES) : start])
-    if _OF_ALL.search(heading) or (meaning.kind == "any key" and _OF_KEYS.search(heading)):
+    if _HEADING.search(heading) or (meaning.kind == "any key" and _CACHE_HEADING.search(heading)):
         return True
     if _WORD.fullmatch(data, start, end):
         return data[start:end] in _ACCOUNT.findall(window(data, start, end))
@@ -67,14 +91,6 @@ def _heading(before: bytes) -> bytes:
     *earlier, own = before.split(b"\n")
     indent = len(own) - len(own.lstrip())
     return next((line for line in reversed(earlier) if line[:indent].strip()), b"")
-
-
-_ALLOW = Pattern(
-    rb"(?i)gossip:allow|gitleaks:allow|betterleaks:allow|kingfisher:ignore|trufflehog:ignore"
-    rb"|pragma: ?(?:allow|white)list[ -]secret|\bggignore\b"
-)
-"""Our allow comment and other scanners'. Lines may be long, and RE2 ignores case five times as fast as `re`."""
-_ALLOW_NEXT_LINE = Pattern(rb"(?i)pragma: ?(?:allow|white)list[ -]nextline[ -]secret")
 
 
 def line_around(data: bytes, start: int, end: int) -> tuple[int, int]:

@@ -5,29 +5,28 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from math import log2
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from gossip.engine.detect.confidence import Evidence, confidence, least_confidence
 from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.gates.candidate import Candidate
 from gossip.engine.detect.gates.context import (
     allowed_anywhere,
+    assignment_shape,
     context_holds,
     keyword_evidence,
     keyword_near,
     keyword_text,
     line_around,
     listed_as_other,
+    lower_percent,
+    too_much_prose,
 )
 from gossip.engine.detect.gates.safelist import documented, is_uuid, placeholder
-from gossip.engine.detect.gates.window import assignment_shape, lower_percent, too_much_prose
 from gossip.engine.entropy import min_entropy_bits, shannon_bits
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, WINDOW_RADIUS_BYTES
-from gossip.engine.rules.model import GENERIC_TAG, Rule
+from gossip.engine.rules.model import GENERIC_TAG, EntropyGate, Rule
 from gossip.engine.scorer.reasons import reasons
-
-if TYPE_CHECKING:
-    from gossip.engine.rules.model import EntropyGate
 
 _DIGIT_PENALTY = 1.2
 
