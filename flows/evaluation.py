@@ -15,7 +15,7 @@ from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gossip.engine.evaluation.model import Hit, Label, View
+    from gossip.engine.evaluation.matching import Hit, Label, View
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
@@ -162,7 +162,7 @@ class _Collector:
 
     def finding(self, finding: Finding) -> None:
         """Keep where it is."""
-        from gossip.engine.evaluation.model import Hit
+        from gossip.engine.evaluation.matching import Hit
 
         path = f"{self.folder}/{finding.path}"
         self.hits.append(Hit(path, finding.line, finding.end_line, finding.rule_id, float(finding.confidence)))

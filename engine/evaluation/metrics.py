@@ -6,7 +6,7 @@ from collections import Counter
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.engine.evaluation.model import repository_of
+from gossip.engine.evaluation.matching import repository_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

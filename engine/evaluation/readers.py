@@ -9,7 +9,7 @@ from io import StringIO
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 
-from gossip.engine.evaluation.model import LEVELS, Hit, Label, Truth
+from gossip.engine.evaluation.matching import LEVELS, Hit, Label, LabelKind
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -137,10 +137,22 @@ _OTHER_LINES = frozenset({"audit", "scan", "summary"})
 """Marks of JSON Lines records that are not findings: their `type`, or their only key."""
 
 
-_SHORT = {"path": "path", "first": "line_start", "last": "line_end", "truth": "ground_truth", "category": "category"}
-_META = {"path": "FilePath", "first": "LineStart", "last": "LineEnd", "truth": "GroundTruth", "category": "Category"}
-_TRUTHS: Mapping[str, Truth] = {"T": "T", "F": "F", "X": "X"}
-_MANIFEST: Mapping[str, Truth] = {"positive": "T", "negative": "F", "placeholder": "X"}
+_OWN_COLUMNS = {
+    "path": "path",
+    "first": "line_start",
+    "last": "line_end",
+    "truth": "ground_truth",
+    "category": "category",
+}
+_CREDDATA_COLUMNS = {
+    "path": "FilePath",
+    "first": "LineStart",
+    "last": "LineEnd",
+    "truth": "GroundTruth",
+    "category": "Category",
+}
+_TRUTHS: Mapping[str, LabelKind] = {"T": "T", "F": "F", "X": "X"}
+_MANIFEST: Mapping[str, LabelKind] = {"positive": "T", "negative": "F", "placeholder": "X"}
 
 
 def read_creddata(text: str, where: str) -> list[Label]:
@@ -150,9 +162,9 @@ def read_creddata(text: str, where: str) -> list[Label]:
     """
     rows = csv.DictReader(StringIO(text.removeprefix("\ufeff")))
     fields = rows.fieldnames or ()
-    names = next((form for form in (_SHORT, _META) if set(form.values()) <= set(fields)), None)
+    names = next((form for form in (_OWN_COLUMNS, _CREDDATA_COLUMNS) if set(form.values()) <= set(fields)), None)
     if names is None:
-        wanted = " or ".join(",".join(form.values()) for form in (_SHORT, _META))
+        wanted = " or ".join(",".join(form.values()) for form in (_OWN_COLUMNS, _CREDDATA_COLUMNS))
         raise MisuseError(f"{where}: no corpus of this kind; its first line must name the columns {wanted}")
     labels = []
     for row in rows:

@@ -20,6 +20,7 @@ _WARN_DROP, _BLOCK_DROP = 0.005, 0.02
 """The drops in average precision or precision at which a comparison warns and blocks."""
 _RECALLS = (0.80, 0.90, 0.95)
 _PRECISION = 0.95
+_WIDTH_MAX = 44
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,9 +182,6 @@ def decide(report: Mapping[str, Any], baseline: Mapping[str, Any], *, interval_w
     interval = report.get("average_precision_interval")
     waived = bool(interval_waives and interval and decision != "pass" and interval[0] <= before <= interval[1])
     return {"decision": "pass" if waived else decision, "drops": drops, "waived": waived, "differs": differs}
-
-
-_WIDTH_MAX = 44
 
 
 def render(report: dict[str, Any], rows_max: int = 30) -> str:

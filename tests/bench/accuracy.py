@@ -18,9 +18,8 @@ import time
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from gossip.engine.evaluation.matching import compare
+from gossip.engine.evaluation.matching import Hit, Label, compare
 from gossip.engine.evaluation.metrics import score
-from gossip.engine.evaluation.model import Hit, Label
 from gossip.engine.evaluation.readers import read_creddata, read_hits
 from tests.bench.scanners import SCANNERS
 

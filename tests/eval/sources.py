@@ -13,7 +13,7 @@ from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from gossip.engine.evaluation.model import SET_ASIDE, repository_of
+from gossip.engine.evaluation.matching import SET_ASIDE, repository_of
 from tests.eval import made
 
 

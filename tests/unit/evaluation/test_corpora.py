@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from gossip.engine.evaluation.model import Hit, Label
+from gossip.engine.evaluation.matching import Hit, Label
 from gossip.engine.evaluation.readers import read_counts, read_creddata, read_hits, read_manifest
 from gossip.schemas.errors import MisuseError
 

@@ -6,15 +6,13 @@ from typing import Any
 
 import pytest
 
-from gossip.engine.evaluation.matching import Comparison, Spot, Truth, compare
+from gossip.engine.evaluation.matching import Comparison, Hit, Label, LabelKind, Spot, Truth, compare
 from gossip.engine.evaluation.metrics import Interval, Score, average_precision, bootstrap, curve, score
-from gossip.engine.evaluation.model import Hit, Label
-from gossip.engine.evaluation.model import Truth as Verdict
 from gossip.engine.evaluation.report import ReportOptions, count_report, decide, make_report, render
 from gossip.schemas.errors import MisuseError
 
 
-def label(path: str, first: int, truth: Verdict, category: str = "Key", last: int = 0) -> Label:
+def label(path: str, first: int, truth: LabelKind, category: str = "Key", last: int = 0) -> Label:
     """A row; of one line, where no last one is given."""
     return Label(path, first, last or first, truth, category)
 

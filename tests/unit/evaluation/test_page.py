@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 
-from gossip.engine.evaluation.matching import compare
-from gossip.engine.evaluation.model import Hit, Label
+from gossip.engine.evaluation.matching import Hit, Label, compare
 from gossip.engine.evaluation.page import render_page
 from gossip.engine.evaluation.report import ReportOptions, decide, make_report
 
