@@ -39,7 +39,7 @@ PAYLOAD_BYTES_A_DOCUMENT_MAX = METADATA_BYTES_MAX
 CONNECTOR_BYTES_MAX = 8
 RESUMED_MAX = 5
 CANCELLED = 8
-_SETTLE_SECONDS = 5.0
+_CLEANUP_SECONDS = 5.0
 _ITEM = bytes(32)
 
 Outcome = tuple[bytes | None, str]
@@ -165,14 +165,14 @@ class SourceContract:
         """The version and place of a document are available after it was read, and are the same in every run."""
         runs: list[list[tuple[bytes, object]]] = []
         for _ in range(2):
-            source, told = world.source(), list[tuple[bytes, object]]()
+            source, seen = world.source(), list[tuple[bytes, object]]()
             for unit in planned(source)[0]:
                 for opened in source.open(unit):
                     if isinstance(opened, Document):
                         for _chunk in opened.chunks:
                             pass
-                        told.append((opened.version(), opened.place() if opened.place else None))
-            runs.append(told)
+                        seen.append((opened.version(), opened.place() if opened.place else None))
+            runs.append(seen)
         assert runs[0] == runs[1]
         assert len({version for version, _ in runs[0]}) == len(runs[0])
 
@@ -307,15 +307,15 @@ class SourceContract:
             next(opened, None)
             _close(opened)
         del opened, plan, source
-        deadline = time.monotonic() + _SETTLE_SECONDS
-        while not _settled(before) and time.monotonic() < deadline:
+        deadline = time.monotonic() + _CLEANUP_SECONDS
+        while not _no_leak(before) and time.monotonic() < deadline:
             gc.collect()
             time.sleep(0.05)
-        assert _settled(before), f"threads and handles: {before} before, {(threading.active_count(), _handles())} after"
+        assert _no_leak(before), f"threads and handles: {before} before, {(threading.active_count(), _handles())} after"
         assert contents(world.source(), units) == whole
 
 
-def _settled(before: tuple[int, int]) -> bool:
+def _no_leak(before: tuple[int, int]) -> bool:
     """Whether nothing leaked per attempt. A library may keep a thread and a connection of its own."""
     return threading.active_count() < before[0] + CANCELLED and _handles() < before[1] + CANCELLED
 

@@ -43,7 +43,7 @@ class FindingMaker:
         self._tenant = tenant_id(tenant.encode())
         self._key = TenantKey(tenant_key)
         # Versions of a file share most secrets, and all matches of a document share its version, hence the caches.
-        self._known = lru_cache(_SECRETS_KNOWN_MAX)(self._look_at)
+        self._known = lru_cache(_SECRETS_KNOWN_MAX)(self._summarise)
         self._version_id = lru_cache(1)(object_version_id)
         self._show_secrets = show_secrets
 
@@ -82,7 +82,7 @@ class FindingMaker:
             unix_hash=unix_hash,
         )
 
-    def _look_at(self, secret: bytes) -> tuple[bytes, bytes, str]:
+    def _summarise(self, secret: bytes) -> tuple[bytes, bytes, str]:
         """Hash, `Finding.unix_hash` and preview of a secret."""
         saved = as_saved(secret)
         return self._hash(secret), b"" if saved == secret else self._hash(saved), preview(secret)

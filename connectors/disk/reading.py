@@ -110,7 +110,9 @@ def document_of(handle: int, path: bytes, size: int | None = None) -> Document |
         lambda: path + b"\0" + content.digest(),
         lambda: Place(path),
         path,
-        seekable=None if size is None else lambda: cast("BinaryIO", io.BufferedReader(_Anew(handle), 1 << 16)),
+        seekable=None
+        if size is None
+        else lambda: cast("BinaryIO", io.BufferedReader(_PositionalReader(handle), 1 << 16)),
     )
 
 
@@ -172,7 +174,7 @@ class Content:
         return self._hash.digest()
 
 
-class _Anew(io.RawIOBase):
+class _PositionalReader(io.RawIOBase):
     """Random access to a regular file through `pread`, which leaves the handle's own position alone."""
 
     def __init__(self, handle: int) -> None:

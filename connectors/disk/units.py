@@ -18,28 +18,28 @@ UNIT_FILES_MEAN = 256
 """These three apply to incremental scans. Changing them changes the ids of units."""
 _FINER = 4
 """Units of other scans are smaller by this factor, so that no worker waits long for the last one."""
+FILES_PER_CHECK = 8
 
 
-def batched(files: Iterator[tuple[bytes, int]], *, remembered: bool = False) -> Iterator[tuple[tuple[bytes, ...], int]]:
+def batched(
+    files: Iterator[tuple[bytes, int]], *, incremental: bool = False
+) -> Iterator[tuple[tuple[bytes, ...], int]]:
     """Yield (paths, total bytes) for each unit of about UNIT_BYTES, or a fraction of that.
 
     If `incremental`, some file names always end a unit, so that a new file changes only the units near it.
     """
     batch: list[bytes] = []
     total = 0
-    bytes_max, files_max = (most if remembered else most // _FINER for most in (UNIT_BYTES, UNIT_FILES_MAX))
+    bytes_max, files_max = (most if incremental else most // _FINER for most in (UNIT_BYTES, UNIT_FILES_MAX))
     for path, size in files:
         batch.append(path)
         total += size
-        last = remembered and crc32(path) % UNIT_FILES_MEAN == 0
+        last = incremental and crc32(path) % UNIT_FILES_MEAN == 0
         if last or total >= bytes_max or len(batch) >= files_max:
             yield tuple(batch), total
             batch, total = [], 0
     if batch:
         yield tuple(batch), total
-
-
-FILES_PER_LOOK = 8
 
 
 def read_ahead(root: bytes, paths: Sequence[bytes]) -> Iterator[tuple[bytes, bytes]]:
@@ -48,12 +48,12 @@ def read_ahead(root: bytes, paths: Sequence[bytes]) -> Iterator[tuple[bytes, byt
     Prefetching does not start earlier because, for a cached file, it costs half as much as the read itself.
     """
     above = os.path.join(root, b"")
-    before, asked = _blocks_read(), False
+    before, prefetched = _blocks_read(), False
     for number, path in enumerate(paths):
-        if not asked and number % FILES_PER_LOOK == 1 and _blocks_read() != before:
-            asked = True
+        if not prefetched and number % FILES_PER_CHECK == 1 and _blocks_read() != before:
+            prefetched = True
             for later in paths[number:]:
-                _ask_for(above + later)
+                _prefetch(above + later)
         yield above + path, path
 
 
@@ -66,7 +66,7 @@ def _blocks_read() -> int:
     return resource.getrusage(resource.RUSAGE_SELF).ru_inblock
 
 
-def _ask_for(full: bytes) -> None:
+def _prefetch(full: bytes) -> None:
     with suppress(OSError):  # the read will report the error
         handle = os.open(full, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         try:

@@ -23,7 +23,7 @@ _BACKEND = "simple"
 """The other backends of pathspec reject names that are not UTF-8."""
 
 
-class _Linear:
+class _Re2Pattern:
     """An RE2 replacement for the `re` pattern that pathspec compiles."""
 
     def __init__(self, pattern: str) -> None:
@@ -79,7 +79,7 @@ def _patterns(line: str) -> list[GitIgnoreSpecPattern]:
             found = GitIgnoreSpecPattern(line)
             if found.regex is None:  # a comment, or blank
                 return []
-            found.regex = _Linear(found.regex.pattern)  # type: ignore[assignment]
+            found.regex = _Re2Pattern(found.regex.pattern)  # type: ignore[assignment]
         except (ValueError, re.error):
             return []
         return [found]
@@ -150,7 +150,7 @@ def worktree_rules(folder: bytes) -> Rules | None:
     top = os.fsencode(root)
     above = os.path.join(os.path.realpath(folder), b"")[len(os.path.join(top, b"")) :]
     rules = IgnoreRules()
-    for file in (_everywhere(repository.git.setting("core.excludesfile")), repository.common / "info" / "exclude"):
+    for file in (_global_excludes(repository.git.setting("core.excludesfile")), repository.common / "info" / "exclude"):
         rules = rules.beside(file, b"")
     prefix = b""
     for name in above.split(b"/")[:-1]:
@@ -162,7 +162,7 @@ def worktree_rules(folder: bytes) -> Rules | None:
     return _Untracked(rules.within(folder, above), above, frozenset(below | _folders_of(below)))
 
 
-def _everywhere(named: str | None) -> Path:
+def _global_excludes(named: str | None) -> Path:
     """The user's global ignore file: `named` (from `core.excludesFile`), else the default of git-config(1)."""
     base = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
     return Path(os.path.expanduser(named or os.path.join(base, "git", "ignore")))

@@ -62,13 +62,13 @@ class FileSource:
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Files in path order, batched."""
-        return self._plan(remembered=False)
+        return self._plan(incremental=False)
 
-    def _plan(self, *, remembered: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
+    def _plan(self, *, incremental: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         skipped: Counter[str] = Counter()
         losses: list[Loss] = []
         units = total = 0
-        for payload, size in batched(self._files(skipped, losses), remembered=remembered):
+        for payload, size in batched(self._files(skipped, losses), incremental=incremental):
             yield ScanUnit(self._index, "files", payload, size)
             units += 1
             total += size
@@ -136,7 +136,7 @@ class FileSource:
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Plan all files. The content key of each unit shows whether its files have changed."""
-        return self._plan(remembered=True)
+        return self._plan(incremental=True)
 
     def fresh(self) -> FileSource:
         """This same source, since it caches nothing between plans."""
@@ -149,7 +149,7 @@ class FileSource:
     def fingerprint(self) -> bytes:
         """A digest of the names, sizes and times of all files."""
         digest = blake3()
-        for item in self._plan(remembered=True):
+        for item in self._plan(incremental=True):
             if isinstance(item, ScanUnit):
                 digest.update(self.content_key(item))
             else:

@@ -78,10 +78,10 @@ class GitSource:
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Content, and the history that places it."""
-        return self._plan(frozenset(), remembered=False)
+        return self._plan(frozenset(), incremental=False)
 
-    def _plan(self, covered: frozenset[str], *, remembered: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        plan = Plan(self._target.index, self._store(), self._repository.workdir or b"", remembered=remembered)
+    def _plan(self, covered: frozenset[str], *, incremental: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
+        plan = Plan(self._target.index, self._store(), self._repository.workdir or b"", incremental=incremental)
         shallow = False
         if self._mode == "history":
             yield from self._history.units(plan, covered)
@@ -118,7 +118,7 @@ class GitSource:
 
         A shallow clone reports no tips as reached, because the missing parents may be fetched later.
         """
-        plan = self._plan(covered, remembered=True)
+        plan = self._plan(covered, incremental=True)
         if self._mode != "history":
             yield from plan
             return

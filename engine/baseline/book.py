@@ -112,7 +112,7 @@ def parse(text: str, where: str) -> Baseline:
     if not keys:
         raise MisuseError(f"{where}: is no baseline: its first line must be `# gossip baseline {VERSION} key ...`")
     if len(keys) > 1:
-        raise MisuseError(f"{where}: holds hashes of {len(keys)} tenant keys; make it anew with one of them")
+        raise MisuseError(f"{where}: holds hashes of {len(keys)} tenant keys; recreate it with one of them")
     baseline = Baseline(keys.pop())
     for one in entries:
         baseline.add(one)

@@ -37,18 +37,18 @@ class HeadVersion:
         """The version of a `head` mark."""
         commit = "unknown" if self._head is None else self._head.commit
         # Older marks lack this word, and may have counted an object as gone when its server did not answer.
-        asked = "asked" if _is_asked(self._head) else ""
+        asked = "asked" if _queries_server(self._head) else ""
         return " ".join(filter(None, (commit, asked, self._files.hexdigest() if self._any else ""))) or "empty"
 
 
-def _is_asked(head: Head | None) -> bool:
+def _queries_server(head: Head | None) -> bool:
     """Whether the head queries a server for single objects. The answers may differ from the server's listing."""
     return bool(getattr(head, "asked", False))
 
 
 def unanswered(head: Head) -> list[Loss]:
     """The losses for objects whose presence a server did not confirm or deny. They belong to no unit."""
-    losses: list[Loss] = getattr(head, "losses", []) if _is_asked(head) else []
+    losses: list[Loss] = getattr(head, "losses", []) if _queries_server(head) else []
     return [replace(loss, detail=f"not known whether its secrets are still there: {loss.detail}") for loss in losses]
 
 

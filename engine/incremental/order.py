@@ -54,7 +54,7 @@ class TargetProgress:
         while (due := next(filter(self.is_due, self._held), None)) is not None:
             self._held.remove(due)
             self._count(due)
-            if not isinstance(due, Mark) or self._holds(due):
+            if not isinstance(due, Mark) or self._should_write(due):
                 yield due
 
     def is_due(self, item: Result | Mark) -> bool:
@@ -74,6 +74,6 @@ class TargetProgress:
             self._unfinished |= item.record.outcome == "failed_retryable"
             self.lost |= self._unfinished
 
-    def _holds(self, mark: Mark) -> bool:
+    def _should_write(self, mark: Mark) -> bool:
         """Whether to write a mark. The final `head` mark is dropped if a unit must be retried, or nothing is new."""
         return mark.record.kind != KIND_HEAD or not (self._unfinished or (mark.if_found and not self.found))

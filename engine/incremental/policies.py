@@ -30,6 +30,7 @@ _SHORT = 32
 _SILENT, _PATH, _GENERIC, _WORDLESS, _PLAIN = "-", "p", "g", "w", "s"
 _MATCHING = frozenset((_GENERIC, _WORDLESS, _PLAIN))
 _AGAIN = "!"
+_NONE = "-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,9 +139,6 @@ def to_run_again(old: Sheet, new: Sheet, rule_set: RuleSet) -> frozenset[int] | 
 def names_of(rule_set: RuleSet, numbers: Iterable[int]) -> frozenset[str]:
     """The names that a sheet uses for the rules with these indexes."""
     return frozenset(_name(rule_set.rules[number]) for number in numbers)
-
-
-_NONE = "-"
 
 
 @dataclass(frozen=True, slots=True)

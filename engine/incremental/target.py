@@ -52,18 +52,18 @@ class TargetNews:
 
     def __init__(self, tenant: str, target_id: str) -> None:
         self._tenant, self._item = tenant_id(tenant.encode()), bytes.fromhex(target_id)
-        self._told: set[bytes] = set()
+        self._reported: set[bytes] = set()
         """Ids of occurrences already reported, under another policy or by an earlier attempt at a unit."""
         self._places: defaultdict[str, list[StoredPlace]] = defaultdict(list)
         """Stored places, by blob id or path."""
         self.decided: frozenset[str] = frozenset()
         """The hashes of secrets that have a triage decision."""
-        self._settled: set[str] = set()
+        self._counted: set[str] = set()
         """Those among them that this scan has counted."""
 
     def know(self, occurrence: bytes, place: StoredPlace | None) -> None:
         """Register a stored occurrence as known. `place` is needed only if rules rescan known content."""
-        self._told.add(occurrence)
+        self._reported.add(occurrence)
         if place is not None:
             self._places[place.object_id or place.path].append(place)
 
@@ -84,20 +84,20 @@ class TargetNews:
         fresh = []
         for finding in findings:
             occurrence = bytes.fromhex(finding.occurrence_id)
-            if occurrence not in self._told and self._before(finding) is None:
+            if occurrence not in self._reported and self._before(finding) is None:
                 fresh.append(finding)
-            self._told.add(occurrence)
-        told = [finding for finding in fresh if finding.secret_hash not in self.decided]
-        settled = {finding.secret_hash for finding in fresh} & self.decided - self._settled
-        self._settled |= settled
-        return News(told, len(settled))
+            self._reported.add(occurrence)
+        reported = [finding for finding in fresh if finding.secret_hash not in self.decided]
+        settled = {finding.secret_hash for finding in fresh} & self.decided - self._counted
+        self._counted |= settled
+        return News(reported, len(settled))
 
     def _before(self, finding: Finding) -> StoredPlace | None:
         """The place that another rule, or an earlier version of this one, found here. Prefers the same secret."""
         version = bytes.fromhex(finding.version_id)
         found = None
         for place in self._places.get(finding.object_id or finding.path, ()):
-            if place.holds(finding) and self._occurrence(place, version) in self._told:
+            if place.holds(finding) and self._occurrence(place, version) in self._reported:
                 if place.secret_hash == finding.secret_hash:
                     return place
                 found = found or place

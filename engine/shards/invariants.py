@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 def check_shard(shard: Shard) -> None:
     """Raise InvariantBrokenError unless the record is a valid shard."""
     key, ops = shard.cursor.key, shard.ops
-    _hold(
+    _require(
         shard.id,
         {
             "a park reason if and only if parked": (shard.park_reason is not None)
@@ -49,7 +49,7 @@ def check_change(old: Shard, new: Shard) -> None:
     before, after = old.cursor.key, new.cursor.key
     unparked = old.status is ShardStatus.PARKED and new.status is ShardStatus.ACTIVE and new.fence > old.fence
     same_holder = old.hold is not None and new.hold is not None and old.hold.owner == new.hold.owner
-    _hold(
+    _require(
         new.id,
         {
             "the same shard": (old.tenant, old.run, old.id, old.parent, old.semantics)
@@ -77,7 +77,7 @@ def check_split(old: Shard, new: Shard, children: Sequence[Shard]) -> None:
     If nothing was spawned, the range must be unchanged.
     """
     kept = [] if new.status is ShardStatus.SPLIT else [new.spec.range]
-    _hold(
+    _require(
         new.id,
         {
             "the records of all spawned shards": new.spawned[len(old.spawned) :] == tuple(c.id for c in children),
@@ -93,7 +93,7 @@ def check_split(old: Shard, new: Shard, children: Sequence[Shard]) -> None:
 def check_run(run: Run, shards: Mapping[int, Shard]) -> None:
     """Raise InvariantBrokenError unless a run and all its shards fit together."""
     leaves = [shard for shard in shards.values() if shard.status is not ShardStatus.SPLIT]
-    _hold(
+    _require(
         run.id,
         {
             "a time of completion if and only if it has ended": (run.completed_at is not None) == run.terminal,
@@ -119,7 +119,7 @@ def check_run(run: Run, shards: Mapping[int, Shard]) -> None:
 
 def check_run_change(old: Run, new: Run) -> None:
     """Raise InvariantBrokenError unless a run's record may be replaced by another."""
-    _hold(
+    _require(
         new.id,
         {
             "the same run": (old.tenant, old.id, old.config, old.created_at)
@@ -131,7 +131,7 @@ def check_run_change(old: Run, new: Run) -> None:
     )
 
 
-def _hold(number: int, rules: Mapping[str, bool]) -> None:
+def _require(number: int, rules: Mapping[str, bool]) -> None:
     broken = [rule for rule, holds in rules.items() if not holds]
     if broken:
         raise InvariantBrokenError(f"{number} must have {'; '.join(broken)}. Nothing was stored: please report this")

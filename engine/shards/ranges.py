@@ -17,6 +17,8 @@ from gossip.engine.shards.errors import RangeInvalidError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
+MANIFEST_KEY_BYTES = 16
+U64_MAX = (1 << 64) - 1
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -82,10 +84,6 @@ def locate(ranges: Sequence[KeyRange], key: bytes) -> int | None:
     """Index of the range that holds a key, None if none does. The ranges are sorted and do not overlap."""
     index = bisect_right(ranges, key, key=lambda one: one.start) - 1
     return index if index >= 0 and key in ranges[index] else None
-
-
-MANIFEST_KEY_BYTES = 16
-U64_MAX = (1 << 64) - 1
 
 
 def check_key(key: bytes) -> bytes:

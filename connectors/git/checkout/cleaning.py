@@ -39,6 +39,16 @@ _ANYWHERE = rb"(?:.*/)?"
 
 Value = bytes | bool | None
 """The value of an attribute: False for `-name`, and None (unspecified) for `!name`."""
+FILTER, _ENCODING, _IDENT = b"filter", b"working-tree-encoding", b"ident"
+
+_CONVERTED_BYTES_MAX = 64 << 20
+"""Larger files are unlikely to be text, and are compared without conversion."""
+_CRYPT_HEAD_BYTES, _NONCE = 22, slice(10, 22)
+_CRYPT_KEY = re.compile(rb"(?s)\0\0\0\x05\0\0\0\x40(.{64})")
+"""The HMAC key field of a git-crypt key file (see its key.cpp, and `clean` in commands.cpp)."""
+_EXPANDED = re.compile(rb"\$Id:[^$\n]*\$")
+
+_File = BufferedReader | BytesIO
 
 
 class _Pattern(Protocol):
@@ -71,16 +81,16 @@ class Attributes:
         found: dict[bytes, Value] = {}
         for rule in reversed([*self._general, *self._above(path), *self._special]):
             if rule.pattern.fullmatch(path):
-                self._say(rule.words, found)
+                self._apply(rule.words, found)
         return found
 
-    def _say(self, words: _Words, found: dict[bytes, Value]) -> None:
+    def _apply(self, words: _Words, found: dict[bytes, Value]) -> None:
         """Add the attributes that are not yet set, expanding macros (fill_one in Git's attr.c)."""
         for name, value in words:
             if name not in found:
                 found[name] = value
                 if value is True:
-                    self._say(self._macros.get(name, ()), found)
+                    self._apply(self._macros.get(name, ()), found)
 
     def _above(self, path: bytes) -> Iterator[_Rule]:
         """The rules of each folder on the way to a path."""
@@ -126,18 +136,6 @@ def _read(text: bytes) -> _Words:
     return tuple(found)
 
 
-FILTER, _ENCODING, _IDENT = b"filter", b"working-tree-encoding", b"ident"
-
-_CONVERTED_BYTES_MAX = 64 << 20
-"""Larger files are unlikely to be text, and are compared without conversion."""
-_CRYPT_HEAD_BYTES, _NONCE = 22, slice(10, 22)
-_CRYPT_KEY = re.compile(rb"(?s)\0\0\0\x05\0\0\0\x40(.{64})")
-"""The HMAC key field of a git-crypt key file (see its key.cpp, and `clean` in commands.cpp)."""
-_EXPANDED = re.compile(rb"\$Id:[^$\n]*\$")
-
-_File = BufferedReader | BytesIO
-
-
 class Cleaning:
     """Decides whether a file would give the blob of its index entry if Git added it."""
 
@@ -181,13 +179,13 @@ class Cleaning:
         """Whether an open file has the content of its entry. Raises OSError, PermanentError."""
         if self._id_of(file, size) == entry.blob:
             return True
-        said = self._attributes.of(entry.path)
+        attributes = self._attributes.of(entry.path)
         if size <= _CONVERTED_BYTES_MAX:
             file.seek(0)
-            for data in _converted(file.read(), said):
+            for data in _converted(file.read(), attributes):
                 if self._id_of(BytesIO(data), len(data)) == entry.blob:
                     return True
-        name = said.get(FILTER)
+        name = attributes.get(FILTER)
         return isinstance(name, bytes) and self._same_filtered(file, entry, size, os.fsdecode(name))
 
     def _id_of(self, file: _File, size: int) -> bytes:
@@ -219,17 +217,17 @@ def _hashed(file: _File, start: Callable[[], Any]) -> bytes:
     return bytes(file_digest(file, start).digest())
 
 
-def _converted(data: bytes, said: dict[bytes, bytes | bool | None]) -> Iterator[bytes]:
+def _converted(data: bytes, attributes: dict[bytes, bytes | bool | None]) -> Iterator[bytes]:
     """Yield the forms in which Git may store an unfiltered file: as UTF-8, with LF endings, with `$Id$` collapsed.
 
     The line-ending settings are not consulted, since secrets do not depend on line endings.
     """
-    encoding = said.get(_ENCODING)
+    encoding = attributes.get(_ENCODING)
     if isinstance(encoding, bytes):
         with suppress(LookupError, ValueError):  # Git would refuse to add it
             data = data.decode(encoding.decode("ascii").upper().removesuffix("LE-BOM")).encode()
             yield data
     data = data.replace(b"\r\n", b"\n")
     yield data
-    if said.get(_IDENT):
+    if attributes.get(_IDENT):
         yield _EXPANDED.sub(b"$Id$", data)

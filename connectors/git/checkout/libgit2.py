@@ -123,7 +123,7 @@ class LibGit2:
         flags |= DiffOption.IGNORE_SUBMODULES
         if ignored:
             flags |= DiffOption.INCLUDE_IGNORED | DiffOption.RECURSE_IGNORED_DIRS
-        with _asked():
+        with _index_errors():
             deltas = self._git.index.diff_to_workdir(flags).deltas
             # A path that ends in a slash is a submodule or a nested repository.
             return [
@@ -172,7 +172,7 @@ class _Objects(pygit2.OdbBackend):
 
 
 @contextmanager
-def _asked() -> Iterator[None]:
+def _index_errors() -> Iterator[None]:
     """Turn libgit2's errors into PermanentError."""
     try:
         yield

@@ -32,6 +32,11 @@ _STEP = re.compile(r"(~|\^)(\{\w*\}|[0-9]*)")
 _SHORT = re.compile(r"(?:.*-g)?([0-9a-f]{4,63})")
 """An abbreviated id, alone or in the output of `git describe`."""
 _PLACES = ("{}", "refs/{}", "refs/tags/{}", "refs/heads/{}", "refs/remotes/{}", "refs/remotes/{}/HEAD")
+_VERSION_MAX = 1
+"""The highest known `core.repositoryformatversion`. Extensions apply from version 1 on."""
+
+# Otherwise Dulwich logs what it cannot parse to standard error.
+logging.getLogger("dulwich").addHandler(logging.NullHandler())
 
 
 def commit_of(revision: str, store: ObjectStore, refs: Refs, worktree: bytes) -> bytes | None:
@@ -69,13 +74,6 @@ def _start(name: str, store: ObjectStore, refs: Refs, worktree: bytes) -> bytes 
     if len(ids) != 1:
         raise PermanentError(f"{len(ids) or 'no'} objects have an id that begins so")
     return ids[0]
-
-
-_VERSION_MAX = 1
-"""The highest known `core.repositoryformatversion`. Extensions apply from version 1 on."""
-
-# Otherwise Dulwich logs what it cannot parse to standard error.
-logging.getLogger("dulwich").addHandler(logging.NullHandler())
 
 
 class Unassisted:

@@ -46,7 +46,7 @@ class Worktree:
         self._opened = store
         self._folder = Path(git.path)
         self._index_file = Path(index_file) if index_file else self._folder / "index"
-        self._apart = bool(index_file)
+        self._other_index = bool(index_file)
 
     @cached_property
     def _store(self) -> ObjectStore:
@@ -74,7 +74,7 @@ class Worktree:
 
     def _fast(self, *, ignored: bool) -> list[Changed] | None:
         """The changed files according to libgit2, or None if it fails or would miss files."""
-        if hasattr(self._git, "changed") and self.index.plain and not (self._apart or self._sparse):
+        if hasattr(self._git, "changed") and self.index.plain and not (self._other_index or self._sparse):
             with suppress(PermanentError):
                 return self._git.changed(ignored=ignored)
         return None
@@ -102,12 +102,12 @@ class Worktree:
 
     @cached_property
     def _cleaning(self) -> Cleaning:
-        general = map(os.fsencode, (_SYSTEM_ATTRIBUTES, self._users_own("core.attributesfile", "attributes")))
+        general = map(os.fsencode, (_SYSTEM_ATTRIBUTES, self._user_file("core.attributesfile", "attributes")))
         attributes = Attributes(self._root, general, os.fsencode(self._common / "info" / "attributes"))
         folders = (self._folder / "git-crypt" / "keys", self._common / "git-crypt" / "keys")
-        return Cleaning(self._root, self._git.form, attributes, self._blob, folders, self._runs)
+        return Cleaning(self._root, self._git.form, attributes, self._blob, folders, self._has_program)
 
-    def _users_own(self, setting: str, name: str) -> str:
+    def _user_file(self, setting: str, name: str) -> str:
         """The path of a per-user Git file: the value of `setting`, else Git's default location."""
         folder = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
         return os.path.expanduser(self._git.setting(setting) or os.path.join(folder, "git", name))
@@ -119,7 +119,7 @@ class Worktree:
         except MissingObjectError:
             return b""
 
-    def _runs(self, name: str) -> bool:
+    def _has_program(self, name: str) -> bool:
         """Whether a filter of this name has a program."""
         return any(self._git.setting(f"filter.{name}.{how}") for how in ("clean", "process"))
 
@@ -172,9 +172,9 @@ class Worktree:
 
     def _ignored(self, path: bytes) -> bool:
         """Whether a file or a whole folder is ignored. False if the patterns cannot be read."""
-        asked = self._patterns.may_prune_directory if path.endswith(b"/") else self._patterns.is_ignored
+        test = self._patterns.may_prune_directory if path.endswith(b"/") else self._patterns.is_ignored
         try:
-            return bool(asked(os.fsdecode(path)))
+            return bool(test(os.fsdecode(path)))
         except OSError:
             return False
 
@@ -187,12 +187,12 @@ class Worktree:
         # Otherwise Dulwich logs malformed patterns to standard error.
         if not (logger := logging.getLogger("dulwich")).handlers:
             logger.addHandler(logging.NullHandler())
-        apart = self._git.flag("core.ignorecase")
+        ignore_case = self._git.flag("core.ignorecase")
         filters = []
-        for path in (self._common / "info" / "exclude", self._users_own("core.excludesfile", "ignore")):
+        for path in (self._common / "info" / "exclude", self._user_file("core.excludesfile", "ignore")):
             with suppress(OSError):
-                filters.append(IgnoreFilter.from_path(path, apart))
-        return IgnoreFilterManager(os.fsdecode(self._root), filters, apart)
+                filters.append(IgnoreFilter.from_path(path, ignore_case))
+        return IgnoreFilterManager(os.fsdecode(self._root), filters, ignore_case)
 
 
 def _listed(root: bytes, folder: bytes) -> Iterator[tuple[bytes, os.stat_result]]:

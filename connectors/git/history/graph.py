@@ -34,7 +34,7 @@ _NO_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "undefined", "unicode-
 """Python codecs that are not character sets. Some are extremely slow, and some produce invalid text."""
 _DATE = re.compile(rb" (-?\d{1,18})(?: ([+-])(\d\d)(\d\d))?")
 _TAG_DEPTH_MAX = 10
-COMMITS_PER_STOP = 1024
+COMMITS_PER_YIELD = 1024
 WALK_ON_MAX = 64
 """Commits that the walk visits beyond the last one that seems new, to allow for clock skew."""
 
@@ -114,16 +114,16 @@ def reading(
     graph: Graph,
 ) -> Iterator[None]:
     """Fill `graph` as `read_graph` does, yielding regularly so that the caller can do other work in between."""
-    written = _Written(store)
+    cached = _GraphFiles(store)
     stack: list[tuple[bytes, str]] = []
     for name, where in tips:
-        stack.extend([(name, where)] if written.get(name) else _peeled(store, name, where, graph))
-    excluded = _ancestors(store, hidden, shallow, written)
+        stack.extend([(name, where)] if cached.get(name) else _peeled(store, name, where, graph))
+    excluded = _ancestors(store, hidden, shallow, cached)
     while stack:
         name, where = stack.pop()
         if name in graph.commits or name in excluded:
             continue
-        commit = written.get(name) or _read_commit(store, name, where, graph)
+        commit = cached.get(name) or _read_commit(store, name, where, graph)
         if commit is None:
             continue
         if name in shallow:
@@ -132,11 +132,11 @@ def reading(
         for parent in commit.parents:
             if parent not in graph.commits:
                 stack.append((parent, f"parent of commit {name.hex()}"))  # noqa: PERF401 - a generator is slower
-        if len(graph.commits) % COMMITS_PER_STOP == 0:
+        if len(graph.commits) % COMMITS_PER_YIELD == 0:
             yield
 
 
-class _Written:
+class _GraphFiles:
     """The commit-graph files, trusted only for commits that still exist: the files may list pruned ones."""
 
     def __init__(self, store: ObjectStore) -> None:
@@ -151,7 +151,7 @@ class _Written:
         return Commit(known.tree, known.parents, known.time)
 
 
-def _ancestors(store: ObjectStore, tips: Iterable[bytes], shallow: frozenset[bytes], written: _Written) -> set[bytes]:
+def _ancestors(store: ObjectStore, tips: Iterable[bytes], shallow: frozenset[bytes], cached: _GraphFiles) -> set[bytes]:
     scratch = Graph()
     seen: set[bytes] = set()
     stack = list(tips)
@@ -160,7 +160,7 @@ def _ancestors(store: ObjectStore, tips: Iterable[bytes], shallow: frozenset[byt
         if name in seen:
             continue
         seen.add(name)
-        commit = written.get(name) or _read_commit(store, name, "", scratch)
+        commit = cached.get(name) or _read_commit(store, name, "", scratch)
         if commit is not None and name not in shallow:
             stack.extend(commit.parents)
     return seen
@@ -220,7 +220,7 @@ def _read_commit(store: ObjectStore, name: bytes, where: str, graph: Graph) -> C
     return None
 
 
-class _Paint:
+class _FrontierWalk:
     """A walk, newest commit first, that finds the commits reachable from the tips but not from hidden commits.
 
     It stops soon after the last wanted commit, so its cost depends only on what is new. A misdated hidden commit may be
@@ -229,7 +229,7 @@ class _Paint:
 
     def __init__(self, store: ObjectStore, shallow: frozenset[bytes], graph: Graph) -> None:
         self._store, self._shallow, self._graph = store, shallow, graph
-        self._written = _Written(store)
+        self._cached = _GraphFiles(store)
         self._known: dict[bytes, Commit | None] = {}
         self._queue: list[tuple[int, bytes]] = []
         self._wanted: set[bytes] = set()
@@ -245,7 +245,7 @@ class _Paint:
         if name in self._known:
             return
         scratch = Graph()
-        commit = self._written.get(name) or _read_commit(self._store, name, where, scratch)
+        commit = self._cached.get(name) or _read_commit(self._store, name, where, scratch)
         self._known[name] = commit
         if not hidden:
             self._lost[name] = scratch.losses
@@ -298,13 +298,13 @@ def read_frontier(
     If commits are dated before their parents, the result may include hidden commits. It never lacks a new one.
     """
     graph = Graph()
-    paint = _Paint(store, shallow, graph)
+    walk = _FrontierWalk(store, shallow, graph)
     for commit in commits_at(store, hidden):
-        paint.add(commit, "", hidden=True)
+        walk.add(commit, "", hidden=True)
     for name, where in tips:
         for commit, what in _peeled(store, name, where, graph):
-            paint.add(commit, what, hidden=False)
-    paint.run()
+            walk.add(commit, what, hidden=False)
+    walk.run()
     return graph
 
 

@@ -33,8 +33,16 @@ if TYPE_CHECKING:
 
 PAIRS_MAX = 1024
 """Most (start, end) pairs of trees that are compared. Beyond that, a secret moved between files may count as new."""
-REFS_ASKED_MAX = 1024
+LOOKUP_TREES_MAX = 1024
 """Most trees in which the paths of a change are looked up: its base trees first, then those of other refs."""
+INDEX = ".git/index"
+"""The location reported for a loss of the index, wherever the worktree really keeps it."""
+
+_MERGED = ("MERGE_HEAD", "CHERRY_PICK_HEAD", "REBASE_HEAD")
+"""Files that name the commits of an unfinished merge, cherry-pick or rebase (gitrevisions(7))."""
+
+BlobAt = tuple[bytes, bytes, bytes]
+"""Blob id, path, commit id (empty: none)."""
 
 
 def change_of_trees(
@@ -68,11 +76,11 @@ def trees_of(store: ObjectStore, commits: Iterable[bytes]) -> list[bytes]:
 
 
 def _before(trees: TreeReader, known: Iterable[bytes], gone: Iterable[File], came: Iterable[frozenset[File]]) -> Before:
-    asked = tuple(known)[:REFS_ASKED_MAX]
+    searched = tuple(known)[:LOOKUP_TREES_MAX]
 
     def at(path: str) -> Iterator[File]:
         for raw in raw_paths(path):
-            for blob in dict.fromkeys(blob_at(trees, tree, raw) for tree in asked):
+            for blob in dict.fromkeys(blob_at(trees, tree, raw) for tree in searched):
                 if blob is not None:
                     yield raw, blob
 
@@ -94,16 +102,6 @@ def blob_at(trees: TreeReader, tree: bytes, path: bytes) -> bytes | None:
             return None
         tree, where = found.id, where + part + b"/"
     return tree
-
-
-INDEX = ".git/index"
-"""The location reported for a loss of the index, wherever the worktree really keeps it."""
-
-_MERGED = ("MERGE_HEAD", "CHERRY_PICK_HEAD", "REBASE_HEAD")
-"""Files that name the commits of an unfinished merge, cherry-pick or rebase (gitrevisions(7))."""
-
-BlobAt = tuple[bytes, bytes, bytes]
-"""Blob id, path, commit id (empty: none)."""
 
 
 class StagedChange:

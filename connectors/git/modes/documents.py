@@ -30,7 +30,7 @@ def open_pack(store: ObjectStore, unit: PackUnit, observer: Observer) -> Iterato
     """The wanted blobs of a unit of a pack."""
     file = store.packs.at(Path(unit.pack))
     if file is None:
-        yield Loss("vanished", unit.pack, "the repository was packed anew during the scan; scan again")
+        yield Loss("vanished", unit.pack, "the repository was repacked during the scan; scan again")
         return
     for rebuilt in UnitReader(file.pack, unit, file.index, file.checks, observer).objects():
         name = file.index.name(unit.entries[rebuilt.node])
@@ -66,7 +66,7 @@ def open_object(store: ObjectStore, name: bytes, path: bytes | None, commit: byt
     except MissingObjectError:
         if path is None and not store.has(name):
             # It existed when the unit was planned. If it is reachable, the walk reports it as missing too.
-            yield Loss("vanished", name.hex(), "the repository was packed anew during the scan; scan again")
+            yield Loss("vanished", name.hex(), "the repository was repacked during the scan; scan again")
         else:
             yield Loss("missing-object", name.hex(), "" if path is None else display_path(path))
     except PermanentError as err:

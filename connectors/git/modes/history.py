@@ -33,18 +33,19 @@ if TYPE_CHECKING:
 OBJECTS_PER_UNIT = 256
 OBJECT_BYTES_GUESS = 16 * 1024
 """The assumed size of an object whose size is not known in advance. Used only for progress."""
+UNITS_BEFORE_HISTORY, UNITS_BETWEEN = 16, 2
 
 
 class Plan:
     """Builds and counts the units of one pass over a target, and collects its losses for the report."""
 
-    def __init__(self, target: int, store: ObjectStore, workdir: bytes, *, remembered: bool) -> None:
+    def __init__(self, target: int, store: ObjectStore, workdir: bytes, *, incremental: bool) -> None:
         """If `incremental`, files are batched into units that stay the same from run to run."""
         self.losses: list[Loss] = []
         self._target = target
         self._store = store
         self._workdir = workdir
-        self._incremental = remembered
+        self._incremental = incremental
         self._units = self._histories = self._bytes = 0
 
     def pack(self, number: int) -> Iterator[ScanUnit]:
@@ -77,7 +78,7 @@ class Plan:
 
     def files(self, paths: Iterable[bytes]) -> Iterator[ScanUnit]:
         """Units of files of the checkout."""
-        for payload, size in batched(self._sized(paths), remembered=self._incremental):
+        for payload, size in batched(self._sized(paths), incremental=self._incremental):
             yield self._unit("files", payload, size)
 
     def history(self, graph: Graph, files: tuple[tuple[bytes, bytes], ...]) -> Iterator[HistoryUnit]:
@@ -104,9 +105,6 @@ class Plan:
         self._units += 1
         self._bytes += size
         return ScanUnit(self._target, kind, payload, size)
-
-
-UNITS_BEFORE_HISTORY, UNITS_BETWEEN = 16, 2
 
 
 class WholeHistory:
@@ -177,7 +175,7 @@ class WholeHistory:
         yield from chain.from_iterable(map(plan.pack, range(planned)))
         yield from plan.objects(name for name in store.loose() if store.packs.find(name) is None)
         # Loose objects may have been packed since the packs were listed.
-        while store.packs.look_again():
+        while store.packs.refresh():
             first, planned = planned, len(store.packs.files)
             yield from chain.from_iterable(map(plan.pack, range(first, planned)))
         yield from plan.files(self.checkout.paths)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import planned_commits, tree_of
-from gossip.connectors.git.modes.changes import change_of_trees, trees_of
+from gossip.connectors.git.modes.changes import BlobAt, change_of_trees, trees_of
 from gossip.connectors.git.modes.documents import open_object
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.repository import Repository, Surroundings
@@ -37,9 +37,6 @@ OVER_LIMIT = "push-limit"
 _OBJECTS_PER_UNIT = 256
 _BYTES_GUESS = 16 * 1024
 
-BlobAt = tuple[bytes, bytes, bytes]
-"""Blob id, path, commit id."""
-
 
 class PushedSource:
     """The new blobs of a push. Findings have the ids that a scan of the whole repository gives them.
@@ -53,7 +50,7 @@ class PushedSource:
         """Raises MisuseError if there is no repository, or an option is malformed."""
         self._target = target
         around = Surroundings.of(target)
-        self._apart = bool(around.objects)
+        self._quarantined = bool(around.objects)
         self._repository = Repository(target.location, target.name, around=around)
         self._tips = [self._tip(word) for word in target.option(TIPS).split()]
         self._known = target.option(HIDDEN).split()
@@ -144,7 +141,7 @@ class PushedSource:
                 if blob in seen:
                     continue
                 seen.add(blob)
-                if not (self._apart and self._store.new(blob)):
+                if not (self._quarantined and self._store.new(blob)):
                     # The blob was moved or copied, or is from a deleted branch. Only the base trees can tell which.
                     old = self._below(graph) if old is None else old
                     if blob in old:

@@ -30,6 +30,14 @@ if TYPE_CHECKING:
 
 HELD_BYTES_MAX = 16 * 1024 * 1024
 """Size of the shortcut's cache of delta bases and recently read trees."""
+_FINAL = ("pack-", "loose-")
+"""Name prefixes of finished packs (`loose-` is from `git maintenance`). These are tried even without an index file."""
+_MOVE_SECONDS, _MOVE_POLLS = 0.2, 10
+CACHE_BYTES_MAX = 24 * 1024 * 1024
+READS_PER_RELEASE = 4096
+"""Object reads between two releases of mapped pack pages. Each read may page in 64 KiB."""
+RETRIES_MAX = 64
+"""Most alternative copies of damaged objects, bases included, that are tried to read one object."""
 
 
 class Shortcut(Protocol):
@@ -68,11 +76,6 @@ def shortcut_to(files: Iterable[PackFile], name_bytes: int) -> Shortcut | None:
     return made
 
 
-_FINAL = ("pack-", "loose-")
-"""Name prefixes of finished packs (`loose-` is from `git maintenance`). These are tried even without an index file."""
-_MOVE_SECONDS, _MOVE_LOOKS = 0.2, 10
-
-
 class Packs:
     """The packs of some object folders, by number. Numbers are stable: packs that appear later are appended."""
 
@@ -105,9 +108,9 @@ class Packs:
     def at(self, path: Path) -> PackFile | None:
         """The pack of a path; None if it was removed before the packs were listed."""
         found = next((file for file in self.files if file.path == path), None)
-        return self.at(path) if found is None and self.look_again() else found
+        return self.at(path) if found is None and self.refresh() else found
 
-    def look_again(self) -> bool:
+    def refresh(self) -> bool:
         """Add any new packs, and return whether there were some. Deleted packs stay, since they are still mapped."""
         stamps = self._pack_stamps()
         if stamps == self._stamps:
@@ -183,18 +186,11 @@ def _multi_of(folder: Path, form: ObjectFormat) -> MultiPackIndex | None:
 
 def _is_moving(pack: Path) -> bool:
     """Whether a pack without an index soon vanishes or gets one: Git removes the index first and writes it last."""
-    for _ in range(_MOVE_LOOKS):
+    for _ in range(_MOVE_POLLS):
         if pack.with_suffix(".idx").exists() or not pack.exists():
             return True
-        time.sleep(_MOVE_SECONDS / _MOVE_LOOKS)
+        time.sleep(_MOVE_SECONDS / _MOVE_POLLS)
     return False
-
-
-CACHE_BYTES_MAX = 24 * 1024 * 1024
-READS_PER_RELEASE = 4096
-"""Object reads between two releases of mapped pack pages. Each read may page in 64 KiB."""
-RETRIES_MAX = 64
-"""Most alternative copies of damaged objects, bases included, that are tried to read one object."""
 
 
 class ObjectStore:
@@ -220,7 +216,7 @@ class ObjectStore:
     def has(self, name: bytes) -> bool:
         """Whether the object is there, packed or loose."""
         there = self.packs.find(name) is not None or loose_path(self.folders, name) is not None
-        return there or (self.packs.look_again() and self.packs.find(name) is not None) or name == self.form.empty_tree
+        return there or (self.packs.refresh() and self.packs.find(name) is not None) or name == self.form.empty_tree
 
     def own(self, name: bytes) -> bool:
         """Whether the object is there and not only borrowed from an alternate object folder."""
@@ -267,7 +263,7 @@ class ObjectStore:
         if path is not None:
             with suppress(MissingObjectError):  # it was packed just now
                 return read_loose(path)
-        if self.packs.look_again():
+        if self.packs.refresh():
             return self.read(name)
         if name == self.form.empty_tree:
             return TREE, b""

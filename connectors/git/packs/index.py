@@ -29,6 +29,12 @@ NOWHERE = (1 << 63) - 1
 """The offset for an invalid index into that table. It lies past every pack, so only that one object is lost."""
 _NEAR = 24
 """Entries searched on each side of a name's estimated position: about the deviation in a bucket of a few thousand."""
+_MIDX_HEADER = struct.Struct(">4sBBBBI")
+_CHUNK = struct.Struct(">4sQ")
+_MIDX_MAGIC, _MIDX_VERSIONS = b"MIDX", (1, 2)
+"""Pack names are sorted in version 1, and in any order in version 2."""
+_FANOUT_BYTES = 1024
+_PLACE_BYTES = 8
 
 
 class Index(Protocol):
@@ -194,14 +200,6 @@ def big_endian(code: str, raw: bytes | bytearray) -> array[int]:
     return values
 
 
-_HEADER = struct.Struct(">4sBBBBI")
-_CHUNK = struct.Struct(">4sQ")
-_SIGNATURE, _VERSIONS = b"MIDX", (1, 2)
-"""Pack names are sorted in version 1, and in any order in version 2."""
-_FANOUT_BYTES = 1024
-_PLACE_BYTES = 8
-
-
 class MultiPackIndex:
     """Objects of many packs, in name order."""
 
@@ -210,12 +208,12 @@ class MultiPackIndex:
         self.path = path
         self._name_bytes = name_bytes = form.size
         with path.open("rb") as file:
-            if path.stat().st_size < _HEADER.size + _CHUNK.size + name_bytes:
+            if path.stat().st_size < _MIDX_HEADER.size + _CHUNK.size + name_bytes:
                 raise self._error("cut short")
             self._map = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
         data = self._map
-        signature, version, kind, chunks, bases, packs = _HEADER.unpack_from(data)
-        if (signature, kind, bases) != (_SIGNATURE, form.number, 0) or version not in _VERSIONS:
+        signature, version, kind, chunks, bases, packs = _MIDX_HEADER.unpack_from(data)
+        if (signature, kind, bases) != (_MIDX_MAGIC, form.number, 0) or version not in _MIDX_VERSIONS:
             raise self._error(f"not one of version 1 or 2 with {form.name}")
         with memoryview(data) as view, view[:-name_bytes] as body:
             if form.digest(body) != data[-name_bytes:]:
@@ -245,9 +243,9 @@ class MultiPackIndex:
         return PermanentError(f"multi-pack index {self.path}: {why}")
 
     def _chunks(self, count: int) -> dict[bytes, tuple[int, int]]:
-        if len(self._map) < _HEADER.size + (count + 1) * _CHUNK.size + self._name_bytes:
+        if len(self._map) < _MIDX_HEADER.size + (count + 1) * _CHUNK.size + self._name_bytes:
             raise self._error("cut short")
-        marks = [_CHUNK.unpack_from(self._map, _HEADER.size + number * _CHUNK.size) for number in range(count + 1)]
+        marks = [_CHUNK.unpack_from(self._map, _MIDX_HEADER.size + number * _CHUNK.size) for number in range(count + 1)]
         if any(not 0 < start <= end <= len(self._map) - self._name_bytes for (_, start), (_, end) in pairwise(marks)):
             raise self._error("its tables lie outside")
         return {name: (start, end) for (name, start), (_, end) in pairwise(marks)}

@@ -15,6 +15,14 @@ if TYPE_CHECKING:
 
     from gossip.connectors.git.packs.index import Index
     from gossip.connectors.git.packs.pack import Pack
+NONE, FOREIGN = -1, -2
+"""Special values for a base: the object is stored whole, or its base is not in this pack."""
+UNKNOWN = 0
+"""The kind of an entry that is damaged, or whose base comes later or lies elsewhere."""
+SIZE_MAX = 0xFFFF_FFFF
+
+Columns = tuple[bytearray, bytearray, "array[int]", "array[int]"]
+"""Kinds, skips, sizes and bases, as `Headers` has them."""
 
 
 @in_c
@@ -48,16 +56,6 @@ class Layout:
     def end_of(self, offset: int) -> int:
         """The offset at which the entry at `offset` ends. `offset` must lie before the end of the pack."""
         return self.at[bisect_right(self.at, offset, 0, len(self.at) - 1)]
-
-
-NONE, FOREIGN = -1, -2
-"""Special values for a base: the object is stored whole, or its base is not in this pack."""
-UNKNOWN = 0
-"""The kind of an entry that is damaged, or whose base comes later or lies elsewhere."""
-SIZE_MAX = 0xFFFF_FFFF
-
-Columns = tuple[bytearray, bytearray, "array[int]", "array[int]"]
-"""Kinds, skips, sizes and bases, as `Headers` has them."""
 
 
 @in_c

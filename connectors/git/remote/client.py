@@ -41,6 +41,30 @@ _HELPER_BYTES_MAX = 1 << 16
 _LOOPBACK = frozenset({"localhost", "127.0.0.1", "[::1]"})
 _ANY_USER = "x-access-token"
 """GitHub and Gitea accept any user name with a token."""
+REASON_CHARS_MAX = 300
+_PERMANENT = re.compile(
+    r"status code: (40[0-9]|41[0-9])|authentication|certificate|host ?key|not found|does not exist|not exported|denied"
+    r"|not permitted|failed to resolve path|could not find repository|unsupported|object format"
+    r"|invalid (url|content|pkt)|content[ -]type|unexpected content|too many redirects|cannot redirect|no such file"
+)
+_USUAL = ("refs/heads/main", "refs/heads/master")
+_TRANSIENT = re.compile(r"status code: (408|425|429|5\d\d)")
+_HOST_KEY = "the server's key is not in ~/.ssh/known_hosts, or is another one; connect once with ssh to check it"
+_CLONE = "clone it with Git, and scan the clone"
+_HINTS = (
+    ("status code: 404", "check the URL; a private repository may need a login"),
+    ("status code: 40", "the server refuses this"),
+    ("status code: 429", "the server asks for fewer requests; try again later"),
+    ("resolve address", "check the name of the host, and the network"),
+    ("cannot redirect", "name that URL if you trust it"),
+    ("certificate", "the server's certificate is not trusted; name your CA in SSL_CERT_FILE"),
+    ("host key", _HOST_KEY),
+    ("hostkey", _HOST_KEY),
+    ("failed to resolve path", "no repository is there"),
+    ("could not find repository", "no repository is there"),
+    ("object format", _CLONE),
+    ("extensions.refstorage", _CLONE),
+)
 
 
 def http_logins(remote: Remote, environ: Mapping[str, str]) -> Iterator[tuple[str, Login]]:
@@ -80,15 +104,15 @@ def _from_helpers(remote: Remote, environ: Mapping[str, str]) -> Login | None:
     git = shutil.which("git", path=environ.get("PATH"))
     if git is None:
         return None
-    asked = {"protocol": remote.scheme, "host": remote.host, "path": remote.path.strip("/")}
+    fields = {"protocol": remote.scheme, "host": remote.host, "path": remote.path.strip("/")}
     if remote.login is not None and remote.login.user:
-        asked["username"] = remote.login.user
-    question = "".join(f"{key}={value}\n" for key, value in asked.items()) + "\n"
+        fields["username"] = remote.login.user
+    request = "".join(f"{key}={value}\n" for key, value in fields.items()) + "\n"
     silent = {"GIT_TERMINAL_PROMPT": "0", "GIT_ASKPASS": "", "SSH_ASKPASS": "", "GCM_INTERACTIVE": "never"}
     try:
         done = subprocess.run(
             [git, "-c", "core.askPass=", "credential", "fill"],
-            input=question.encode(),
+            input=request.encode(),
             capture_output=True,
             timeout=HELPER_SECONDS,
             check=False,
@@ -116,32 +140,6 @@ def key_files(environ: Mapping[str, str]) -> list[tuple[Path, Path | None]]:
             public = path.with_name(path.name + ".pub")
             found.append((path, public if public.is_file() else None))
     return found
-
-
-REASON_CHARS_MAX = 300
-_PERMANENT = re.compile(
-    r"status code: (40[0-9]|41[0-9])|authentication|certificate|host ?key|not found|does not exist|not exported|denied"
-    r"|not permitted|failed to resolve path|could not find repository|unsupported|object format"
-    r"|invalid (url|content|pkt)|content[ -]type|unexpected content|too many redirects|cannot redirect|no such file"
-)
-_USUAL = ("refs/heads/main", "refs/heads/master")
-_TRANSIENT = re.compile(r"status code: (408|425|429|5\d\d)")
-_HOST_KEY = "the server's key is not in ~/.ssh/known_hosts, or is another one; connect once with ssh to check it"
-_CLONE = "clone it with Git, and scan the clone"
-_HINTS = (
-    ("status code: 404", "check the URL; a private repository may need a login"),
-    ("status code: 40", "the server refuses this"),
-    ("status code: 429", "the server asks for fewer requests; try again later"),
-    ("resolve address", "check the name of the host, and the network"),
-    ("cannot redirect", "name that URL if you trust it"),
-    ("certificate", "the server's certificate is not trusted; name your CA in SSL_CERT_FILE"),
-    ("host key", _HOST_KEY),
-    ("hostkey", _HOST_KEY),
-    ("failed to resolve path", "no repository is there"),
-    ("could not find repository", "no repository is there"),
-    ("object format", _CLONE),
-    ("extensions.refstorage", _CLONE),
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,8 +192,8 @@ class Callbacks(pygit2.RemoteCallbacks):
 
     def credentials(self, url: str, username_from_url: str | None, allowed_types: CredentialType) -> Any:
         """The next login that was not tried. Raises Refused."""
-        asks = _parsed(url)
-        if asks is None or (asks.scheme, asks.host) != (self.at.scheme, self.at.host):
+        server = _parsed(url)
+        if server is None or (server.scheme, server.host) != (self.at.scheme, self.at.host):
             raise Refused(f"{self._remote.name}: leads to another host, which asks for a login; name that URL instead")
         user = username_from_url or self._remote.user or "git"
         if allowed_types & CredentialType.USERPASS_PLAINTEXT and self.at.scheme != "ssh":
@@ -319,16 +317,3 @@ def heads(git: Any) -> tuple[dict[str, str], str]:
         same = sorted(name for name, oid in found.items() if name.startswith("refs/heads/") and oid == found["HEAD"])
         head = next((name for name in (*_USUAL, *same) if name in same), "")
     return found, head
-
-
-def remote_tips(remote: Remote, limits: FetchLimits | None = None) -> dict[str, str]:
-    """Object id in hex by name of every ref of a remote repository, HEAD included. Nothing is fetched or kept.
-
-    Raises RetryableError (network, 5xx, time-outs) and PermanentError (no such repository, login refused).
-    """
-    limits = limits or FetchLimits()
-    callbacks = Callbacks(remote, limits)
-    with talking(remote, limits, callbacks):
-        git = pygit2.Repository().remotes.create_anonymous(remote.url)
-        connect(remote, git, callbacks)
-        return heads(git)[0]

@@ -41,12 +41,14 @@ def match_claims(
     met = [known.meant(replace(claim, path=claim.path.removeprefix(root))) for claim in wanted]
     taken = {id(finding) for one in met for finding in one.findings}
     return [
-        Met(claim, *_settled(known.at(one.claim), taken)) if one.problem == _NOTHING else replace(one, claim=claim)
+        Met(claim, *_match_by_place(known.at(one.claim), taken))
+        if one.problem == _NOTHING
+        else replace(one, claim=claim)
         for claim, one in zip(wanted, met, strict=True)
     ]
 
 
-def _settled(at: Sequence[Finding], taken: set[int]) -> tuple[tuple[Finding, ...], str]:
+def _match_by_place(at: Sequence[Finding], taken: set[int]) -> tuple[tuple[Finding, ...], str]:
     """Match an unmatched claim by place if other claims matched all findings there: plugins may report one secret."""
     return (tuple(at), "") if at and all(id(finding) in taken for finding in at) else ((), _NOTHING)
 

@@ -35,10 +35,10 @@ def test_chunks_and_version_are_those_of_what_is_read(tmp_path: Path, size: int,
 
 
 @pytest.mark.parametrize(("remembered", "lengths"), [(True, [4, 1]), (False, [1] * 5)])
-def test_remembered_units_keep_their_size(remembered: bool, lengths: list[int]) -> None:
+def test_remembered_units_keep_their_size(incremental: bool, lengths: list[int]) -> None:
     """Else a state would know none of them any more."""
     files = ((b"%d" % number, 1 << 20) for number in range(5))
-    assert [len(paths) for paths, _ in batched(files, remembered=remembered)] == lengths
+    assert [len(paths) for paths, _ in batched(files, incremental=incremental)] == lengths
 
 
 @pytest.mark.skipif(not hasattr(os, "posix_fadvise"), reason="this system takes no advice")

@@ -15,7 +15,7 @@ from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote import mirror as mirror_module
 from gossip.connectors.git.remote import mirror as module
-from gossip.connectors.git.remote.client import FetchLimits, remote_tips
+from gossip.connectors.git.remote.client import FetchLimits
 from gossip.connectors.git.remote.mirror import DETACHED, Mirror, mirror_name
 from gossip.connectors.git.remote.urls import parse_remote
 from gossip.engine.retry import Backoff
@@ -71,8 +71,7 @@ def test_only_what_changed_is_fetched(server: GitServer, origin: RepoWriter, tmp
     server.requests.clear()
     assert not mirror.refresh()
     assert server.requests == ["GET /app/info/refs"]
-    tip = origin.commit({b"a.txt": b"two"}, (ids(origin.git_dir)[MAIN],), ref=MAIN)
-    assert remote_tips(mirror.remote) == {"HEAD": tip, MAIN: tip}
+    origin.commit({b"a.txt": b"two"}, (ids(origin.git_dir)[MAIN],), ref=MAIN)
     assert mirror.refresh()
     assert (ids(mirror.path), server.packs) == (ids(origin.git_dir), 1)
     assert pygit2.Repository(mirror.path).config["remote.origin.url"] == server.url("app")
@@ -285,7 +284,6 @@ def test_an_empty_repository(server: GitServer, tmp_path: Path) -> None:
     """Nothing to fetch, no error; nor with a selection."""
     RepoWriter.create(tmp_path / "served" / "empty", bare=True)
     remote = parse_remote(server.url("empty"))
-    assert remote_tips(remote) == {}
     assert not Mirror(remote, str(tmp_path / "mirrors"), RefSelection(("main",))).refresh()
 
 
