@@ -37,11 +37,6 @@ class Anchors:
     literals: tuple[bytes, ...]
     caseless: bool
 
-    def found_in(self, text: bytes) -> bool:
-        """Whether the text holds one of the literals."""
-        held = text.lower() if self.caseless else text
-        return any(literal in held for literal in self.literals)
-
 
 def derive(node: Node, *, least: int = LITERAL_BYTES_MIN) -> Anchors | None:
     """The best anchors of a pattern, each of at least `least` bytes; None where it has no such set.

@@ -30,10 +30,16 @@ def read(pattern: str) -> tuple[Node, Any]:
         raise
 
 
+def found_in(anchors: Anchors, text: bytes) -> bool:
+    """Whether the text holds one of the literals."""
+    held = text.lower() if anchors.caseless else text
+    return any(literal in held for literal in anchors.literals)
+
+
 def unheld(node: Node, matcher: Any, text: bytes, least: int = 1) -> list[Anchors]:
     """The sets of anchors of which a match in the text holds no member."""
     wanted = set(mandatory(node, least=least))
-    return [anchors for found in matcher.finditer(text) for anchors in wanted if not anchors.found_in(found[0])]
+    return [anchors for found in matcher.finditer(text) for anchors in wanted if not found_in(anchors, found[0])]
 
 
 @given(regexes.ascii_patterns(), regexes.ascii_text(), st.integers(1, 4))
@@ -94,7 +100,7 @@ def test_every_small_text(pattern: str) -> None:
     assert matched
     for least in (1, 2, 3):
         wanted = mandatory(node, least=least)
-        assert [word for word in matched if not all(anchors.found_in(word) for anchors in wanted)] == []
+        assert [word for word in matched if not all(found_in(anchors, word) for anchors in wanted)] == []
 
 
 @pytest.mark.parametrize("rule", BUILTIN, ids=lambda rule: rule.id)
@@ -106,4 +112,4 @@ def test_examples_of_a_built_in_rule(rule: Rule) -> None:
     texts += [sample(node, rng) for _ in range(5)]
     matches = {found[0] for text in texts for found in matcher.finditer(text)}
     wanted = {anchors for least in (3, 4, 5) for anchors in mandatory(node, least=least)}
-    assert [match for match in matches if not all(anchors.found_in(match) for anchors in wanted)] == []
+    assert [match for match in matches if not all(found_in(anchors, match) for anchors in wanted)] == []

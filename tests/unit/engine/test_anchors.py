@@ -88,14 +88,6 @@ def test_islands() -> None:
     assert mandatory(read_pattern("[a-z]").node) == ()
 
 
-def test_found_in() -> None:
-    """Case counts unless it is said not to."""
-    assert cased(b"abc").found_in(b"xabcx")
-    assert not cased(b"abc").found_in(b"ABC")
-    assert caseless(b"abc", b"d").found_in(b"xABcx")
-    assert not caseless(b"abc").found_in(b"")
-
-
 def test_how_many_built_in_rules_have_anchors() -> None:
     """A change here changes what can be found inside encoded text."""
     # Those of scored rules are not used.
