@@ -34,8 +34,8 @@ def test_chunks_and_version_are_those_of_what_is_read(tmp_path: Path, size: int,
         assert (document.lineage and document.lineage.data) == (data if size < WHOLE_BYTES_MAX else None)
 
 
-@pytest.mark.parametrize(("remembered", "lengths"), [(True, [4, 1]), (False, [1] * 5)])
-def test_remembered_units_keep_their_size(incremental: bool, lengths: list[int]) -> None:
+@pytest.mark.parametrize(("incremental", "lengths"), [(True, [4, 1]), (False, [1] * 5)])
+def test_incremental_units_keep_their_size(incremental: bool, lengths: list[int]) -> None:
     """Else a state would know none of them any more."""
     files = ((b"%d" % number, 1 << 20) for number in range(5))
     assert [len(paths) for paths, _ in batched(files, incremental=incremental)] == lengths
