@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from gossip.connectors.locks import locked
+from gossip.connectors.state.asked import held_asked
 
 
 @pytest.mark.parametrize("wait", [0, 0.05])
@@ -56,3 +57,12 @@ def test_a_system_without_locks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setitem(sys.modules, "fcntl", None)
     with pytest.raises(OSError, match="Linux and macOS"):
         locked(tmp_path / "lock")
+
+
+def test_a_second_verification_run_says_that_it_waits(tmp_path: Path) -> None:
+    """It gets the journal once the first run has released it."""
+    with held_asked(str(tmp_path), pytest.fail):
+        pass
+    first = locked(tmp_path / "asked.jsonl")
+    with held_asked(str(tmp_path), first.close):
+        assert first.closed
