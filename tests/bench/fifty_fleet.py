@@ -1,4 +1,4 @@
-"""For `fifty.py`: machines of a share, as `flows/share`, `operators/follow.py` and `operators/commit.py` run them.
+"""For `fifty.py`: machines of a share, as `flows/share`, `operators/planners.py` and `operators/commit.py` run them.
 
 Nothing fails here: no machine dies, and no Git server sets a limit.
 """

@@ -80,7 +80,7 @@ def never_refused(perform: Any, commits: Commits, lake: Lake, question: Question
 FAULTS = (
     (Fault("occurrences before the ledger", shard, "write", ledger_first), ONCE),
     (Fault("a commit promises its ledger rows", shard, "write", lambda write, *given, **_: write(*given)), ONCE),
-    (Fault("the next execution keeps the promise", FencedTables, "keep_promises", lambda *_: None), ONCE),
+    (Fault("the next execution keeps the promise", FencedTables, "recover", lambda *_: None), ONCE),
     (Fault("a place has one unit", TargetMemory, "claim", lambda _claim, _target, record: record.findings), ONCE),
     (Fault("the end waits for all units", TargetProgress, "is_due", lambda *_: True), ONCE),
     (Fault("an occurrence is written once", shard, "_new", lambda new, *given: new(*given) is not None), PARTLY),

@@ -56,11 +56,11 @@ class Observer:
         if table == LEDGER:
             if self.written_ahead.pop((shard, number), None) != commit.columns:
                 raise Violation(
-                    "promise", f"{shard}: commit {number} of the ledger is not what the occurrences promised"
+                    "write_ahead", f"{shard}: commit {number} of the ledger is not what the occurrences promised"
                 )
             return
         if commit.write_ahead is None:
-            raise Violation("promise", f"{shard}: commit {number} of the occurrences promises nothing")
+            raise Violation("write_ahead", f"{shard}: commit {number} of the occurrences promises nothing")
         self.written_ahead[shard, number] = commit.write_ahead
         self._followed(shard, commit.write_ahead["run_id"][0])
         self._occurrences(commit.columns)

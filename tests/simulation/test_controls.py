@@ -112,7 +112,7 @@ def again(patch: Patch) -> None:
 
 def orphan(patch: Patch) -> None:
     """Nobody ends a commit that was cut short, but whoever has something to add to its shard."""
-    patch.setattr(LakeMemory, "settle", lambda _self: None)
+    patch.setattr(LakeMemory, "recover", lambda _self: None)
 
 
 def error(patch: Patch) -> None:
