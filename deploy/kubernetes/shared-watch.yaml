@@ -30,7 +30,7 @@ metadata:
   labels: {app.kubernetes.io/name: gossip-shared-watch}
 spec:
   replicas: 3
-  # One pod at a time, and the new one first: whoever gets a shard fetches its repositories anew, and the default of 25%
+  # One pod at a time, and the new one first: whoever gets a shard fetches its repositories again, and the default of 25%
   # would have many do so at once. https://kubernetes.io/docs/concepts/workloads/controllers/deployment/
   strategy:
     type: RollingUpdate
