@@ -22,7 +22,7 @@ KEYWORD_RADIUS_BYTES = 256
 """A rule's keyword must stand within this distance of the match (spec: radius of 202 of 223 rules)."""
 
 LINE_CONTEXT_BYTES = 2048
-"""How much of a line is looked at on each side of a match: allow comments and allowlists with regexTarget `line`."""
+"""The part of a line on each side of a match that allow comments and allowlists with regexTarget `line` see."""
 
 SEGMENT_BYTES = 4 * 1024 * 1024
 """Content handed to one database scan. Larger documents are scanned segment by segment."""

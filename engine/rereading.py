@@ -152,7 +152,7 @@ class _Excerpts:
                 return
 
     def cut(self, start: int, end: int) -> bytes:
-        """As much of a span as is held."""
+        """The bytes of a span, as far as they were kept."""
         number = bisect_right(self._starts, start) - 1
         first = self._starts[number] if number >= 0 else None
         return b"" if first is None else bytes(self._held[number][start - first : end - first])

@@ -53,7 +53,7 @@ class Surroundings(NamedTuple):
 
 
 class Checkout(NamedTuple):
-    """How the files on disk differ from HEAD and the index."""
+    """The uncommitted content of a checkout and its index."""
 
     paths: list[bytes]
     """Files to read from disk, in path order."""

@@ -1,1 +1,1 @@
-"""How well findings agree with labels: matching, metrics, comparison with an earlier report. Pure, like the engine."""
+"""Measures how well findings agree with labels: matching, metrics, and comparison with an earlier report. No I/O."""

@@ -31,7 +31,7 @@ class Records(NamedTuple):
     name: str
     """The target's name, as the user gave it."""
     item: bytes
-    """Its item id."""
+    """The target's item id."""
 
     def unit(self, unit: ScanUnit, result: Result, started: datetime) -> UnitRecord:
         """The record of a scanned unit. It shares its findings with the result."""

@@ -59,7 +59,7 @@ class TargetNews:
         self.decided: frozenset[str] = frozenset()
         """The hashes of secrets that have a triage decision."""
         self._counted: set[str] = set()
-        """Those among them that this scan has counted."""
+        """The hashes of triaged secrets that this scan has already counted."""
 
     def know(self, occurrence: bytes, place: StoredPlace | None) -> None:
         """Register a stored occurrence as known. `place` is needed only if rules rescan known content."""

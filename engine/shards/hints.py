@@ -150,7 +150,7 @@ class ShardSpec:
         return var(self.range.start) + var(self.range.end) + var(self.metadata())
 
     def part(self, part: KeyRange) -> ShardSpec:
-        """The same work on a part of the range. HintInvalidError if the hint does not allow it."""
+        """The spec for a part of the range. Raises HintInvalidError if the hint does not allow it."""
         return ShardSpec(part, self.hint.narrow(part), self.extra)
 
 

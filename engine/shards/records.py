@@ -138,7 +138,7 @@ class Shard:
         return self.hold is not None and now < self.hold.deadline
 
     def available(self, now: int) -> bool:
-        """Whether it can be acquired by anybody."""
+        """Whether any worker can acquire the shard."""
         return not self.terminal and not self.leased(now)
 
 

@@ -57,7 +57,7 @@ class RunConfig:
     """A run's settings, the same for all its shards. RunConfigError for values that no run can have."""
 
     lease_time: int
-    """How long a lease lasts, in the units of the caller's clock."""
+    """The duration of a lease, in the units of the caller's clock."""
     semantics: CursorSemantics = CursorSemantics.COMPLETED
     failures_max: int = FAILURES_BEFORE_PARK
     """Failures in a row that park a shard."""
@@ -103,7 +103,7 @@ class Run:
 
     @property
     def terminal(self) -> bool:
-        """Whether it has ended."""
+        """Whether the run has ended."""
         return self.status in _TERMINAL
 
 

@@ -62,7 +62,7 @@ class Introduced(NamedTuple):
 
     first: int
     commits: tuple[bytes, ...]
-    """Their ids."""
+    """The ids of the commits."""
     added: tuple[bytes, ...]
     """For each commit, its files concatenated as blob id, path and NUL."""
     files: tuple[tuple[bytes, bytes], ...]

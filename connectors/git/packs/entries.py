@@ -17,7 +17,7 @@ _ENTRIES = {
     20: re.compile(rb"(?s)(?:[0-7]++ [^\0/]++\0.{20})*"),
     32: re.compile(rb"(?s)(?:[0-7]++ [^\0/]++\0.{32})*"),
 }
-"""By the size of an id."""
+"""Patterns for one entry and for a run of entries, by the size of an id."""
 
 TREE_HEAD, OLD_TREE_HEAD = b"40000 ", b"040000 "  # some tools write the second form
 

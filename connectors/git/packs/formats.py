@@ -39,7 +39,7 @@ class ObjectFormat(NamedTuple):
 SHA1 = ObjectFormat("sha1", 1, 20, sha1)
 SHA256 = ObjectFormat("sha256", 2, 32, sha256)
 FORMATS = {SHA1.size: SHA1, SHA256.size: SHA256}
-"""By the size of an id."""
+"""The formats, by the size of an id."""
 _DIGITS = {2 * size for size in FORMATS}
 
 

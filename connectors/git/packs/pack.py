@@ -60,7 +60,7 @@ class Entry(NamedTuple):
     size: int
     """Inflated bytes: the object's, or its delta's."""
     data: int
-    """Where the compressed data begins."""
+    """The offset of the compressed data."""
     base: int
     """OFS_DELTA: the base's offset; else 0. REF_DELTA: the base's id lies before `data`."""
 

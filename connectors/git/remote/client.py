@@ -35,7 +35,7 @@ TOKEN = "GOSSIP_GIT_TOKEN"  # noqa: S105 - the name of a variable, as the next o
 TOKEN_USER = "GOSSIP_GIT_USER"  # noqa: S105
 SSH_KEY = "GOSSIP_GIT_SSH_KEY"
 HELPER_SECONDS = 15.0
-"""How long a credential helper may take; it must not wait for a person."""
+"""The time limit for a credential helper, which must not wait for user input."""
 SSH_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
 _HELPER_BYTES_MAX = 1 << 16
 _LOOPBACK = frozenset({"localhost", "127.0.0.1", "[::1]"})

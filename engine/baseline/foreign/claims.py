@@ -39,7 +39,7 @@ class Claim:
     rule: str = ""
     """The other scanner's rule id."""
     problem: str = ""
-    """Why the claim cannot be understood; empty for one that can."""
+    """The reason why the claim is unusable; empty if it is usable."""
 
     @property
     def by_content(self) -> bool:
