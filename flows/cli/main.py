@@ -9,7 +9,6 @@ import signal
 import sys
 from contextlib import suppress
 from importlib import import_module
-from threading import Timer
 from types import MappingProxyType
 from typing import Any
 
@@ -17,6 +16,7 @@ import click
 
 import gossip
 from gossip.flows.cli.habits import translated
+from gossip.flows.process.errors import resend_after_return, signal_behind
 from gossip.flows.process.stdio import hold_streams, reader_may_leave, say, silence, tell
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
@@ -123,6 +123,8 @@ def main() -> None:
         where = f"{err.filename}: " if err.filename else ""
         fail(f"{where}{err.strerror or type(err).__name__}", EXIT_INTERNAL, debug=debug)
     except Exception as err:
+        if (received := signal_behind(err)) is not None:
+            sys.exit(128 + received)
         where = "" if debug else "; run again with --debug for where"
         fail(f"internal failure: {type(err).__name__}{where}", EXIT_INTERNAL, debug=debug)
     finally:
@@ -142,14 +144,13 @@ def end_by_signals() -> None:
 
     def end_later(lost: sys.UnraisableHookArgs) -> None:
         # Python discards exceptions raised in callbacks, such as those of imports, so send the signal again.
-        for number in numbers:
-            if isinstance(lost.exc_value, SystemExit) and lost.exc_value.code == 128 + number:
-                Timer(0.01, os.kill, (os.getpid(), number)).start()
-                return
-        sys.__unraisablehook__(lost)
+        # It must not arrive within this hook, whose exceptions are discarded too.
+        if (received := signal_behind(lost.exc_value)) is None:
+            sys.__unraisablehook__(lost)
+        else:
+            resend_after_return(received)
 
-    numbers = (signal.SIGINT, signal.SIGTERM)
-    for number in numbers:
+    for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, end)
     sys.unraisablehook = end_later
 

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import signal
+import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -54,6 +57,37 @@ def root_cause(err: BaseException) -> BaseException:
     return err
 
 
+def signal_behind(err: BaseException | None) -> int | None:
+    """Return the number of the signal whose handler raised an exception, or None if it has another origin.
+
+    A handler runs anywhere, also during an import. Python 3.11 wraps what is raised while a class is defined in a
+    RuntimeError, and extension modules wrap what is raised while they load in an ImportError.
+    """
+    while isinstance(err, RuntimeError | ImportError):
+        err = err.__cause__
+    if isinstance(err, SystemExit) and err.code in {128 + signal.SIGINT, 128 + signal.SIGTERM}:
+        return int(err.code) - 128
+    return err.number if isinstance(err, Interrupted) else None
+
+
+def resend_after_return(number: int) -> None:
+    """Send a signal to this process as soon as the calling function has returned, however long that takes."""
+    caller, thread = sys._getframe(1), threading.get_ident()  # noqa: SLF001
+
+    def is_running() -> bool:
+        frame = sys._current_frames().get(thread)  # noqa: SLF001
+        while frame is not None and frame is not caller:
+            frame = frame.f_back
+        return frame is caller
+
+    def send() -> None:
+        while is_running():
+            time.sleep(0.001)
+        os.kill(os.getpid(), number)
+
+    threading.Thread(target=send).start()
+
+
 @contextmanager
 def interruptible() -> Iterator[None]:
     """Make SIGINT and SIGTERM raise Interrupted within the block. Does nothing outside the main thread."""
@@ -67,6 +101,10 @@ def interruptible() -> Iterator[None]:
     before = {number: signal.signal(number, stop) for number in (signal.SIGINT, signal.SIGTERM)}
     try:
         yield
+    except (RuntimeError, ImportError) as err:
+        if (received := signal_behind(err)) is None:
+            raise
+        raise Interrupted(received) from None
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
