@@ -1,1 +1,1 @@
-"""One scan or watch over several machines, which share a list of targets and a lake, and take its shards by lease."""
+"""Shared scans and watches: several machines use one list of targets and one lake, and lease the lake's shards."""

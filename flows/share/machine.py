@@ -1,9 +1,7 @@
-"""This machine as a member of a share: it joins before each cluster, and has a lease manager beside it.
+"""This machine's membership of a share: it joins before each cluster, and runs a lease manager beside the cluster.
 
-This process forks, so it never asks the store itself.
-
-The process of a lease manager: it steps the lease manager, gives signs of life, and outlasts a store that is away
-for a while.
+The lease manager has its own process, which lives as long as one cluster, so slow output cannot delay a renewal. The
+supervising process forks, so it must not use the store's libraries: all its requests are made in children.
 """
 
 from __future__ import annotations
@@ -31,9 +29,9 @@ from gossip.flows.process.child import end_child, run_in_child, start_child
 from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.run.keys import open_tenant_key
 from gossip.flows.service.log import log
-from gossip.flows.share.lease_manager import RENEWALS, LeaseManager, Work
+from gossip.flows.share.lease_manager import RENEWALS, LeaseManager, Workload
 from gossip.flows.share.session import SCAN, SharedSession
-from gossip.flows.share.settings import OPEN_KEY, ShareSettings, by_shard
+from gossip.flows.share.settings import DEFAULT_KEY_WARNING, ShareSettings, by_shard
 from gossip.operators.rounds import Assigned, Assignments
 from gossip.operators.shared import shared_counters
 from gossip.schemas.errors import FencedError, GossipError, MisuseError, RetryableError
@@ -48,151 +46,150 @@ if TYPE_CHECKING:
     from gossip.operators.spread import WorkQueue
     from gossip.schemas.results import Result
 
-_BUSY_SECONDS, _IDLE_SECONDS, _TROUBLE_SECONDS = 0.05, 0.2, 1.0
-"""Between two steps."""
+_BUSY_SECONDS, _IDLE_SECONDS, _RETRY_SECONDS = 0.05, 0.2, 1.0
+"""Pauses between two steps: while busy, while idle, and after a transient error of the store."""
+_SHUTDOWN_SECONDS = 5.0
+"""Time allowed for releasing the shards. Other machines take any that remain when their leases expire."""
+_UNITS_WAITING = 4
+"""Waiting units per process at which a machine stops claiming shards."""
+_TAKEOVER_ERRORS = (FencedError.__name__, LostShardError.__name__)
 
 
-class Standing(NamedTuple):
-    """What a lease manager tells its machine whenever it changes."""
+class LeaseStatus(NamedTuple):
+    """The state that the lease process sends to the supervisor whenever it changes."""
 
-    first: bool = False
-    """Of the living machines this is the first: it looks after the lake."""
+    leader: bool = False
+    """Whether this is the first of the live machines, which maintains the lake."""
     completed: int = 0
     unparked: bool = False
-    """Somebody has forgiven units their attempts since the cluster began."""
+    """Whether a user has unparked units since the cluster began."""
     parked: tuple[str, ...] | None = None
-    """Once all shards of a scan have ended: the targets that were left out, by whatever machine."""
+    """The targets that any machine has parked; None until all shards of a scan have ended."""
 
 
-class Closing(NamedTuple):
-    """What a machine tells its lease manager when the cluster has ended."""
+class Shutdown(NamedTuple):
+    """The supervisor's message to the lease process when the cluster has ended. `final` means that no other follows."""
 
     crashed: bool
-    for_good: bool
+    final: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Member:
-    """A machine, as its lease manager knows it."""
+class MachineInfo:
+    """The share's store, and the facts about this machine that the lease process needs."""
 
     store: Store
     id: int
     record: Callable[[], MachineRecord]
     unparked: str | None
-    """Tag of the forgiven attempts that the cluster goes by."""
+    """The tag that the record of unparked units had when the cluster began."""
 
 
 class LeaseProcess:
-    """Runs until the machine says `Closing`. Raises what ends the cluster: a lost shard, a store that stays away."""
+    """The main loop of the lease process: steps the lease manager, sends heartbeats, and rides out store outages."""
 
-    def __init__(self, member: Member, work: Work, pipe: Connection) -> None:
-        self._member, self._work, self._pipe = member, work, pipe
-        self._presence = Presence(member.store, member.id)
-        self._leases = Leases(member.store, member.id, work.lease, self._presence.now)
+    def __init__(self, machine: MachineInfo, work: Workload, pipe: Connection) -> None:
+        self._machine, self._work, self._pipe = machine, work, pipe
+        self._presence = Presence(machine.store, machine.id)
+        self._leases = Leases(machine.store, machine.id, work.lease, self._presence.now)
         self._manager = LeaseManager(self._presence.id, self._leases, work)
-        self._standing = Standing()
-        self._beat_due = 0.0
-        self._away: float | None = None
-        """Since when the store does not answer."""
-        self._said = (0, 0)
+        self._status = LeaseStatus()
+        self._heartbeat_due = 0.0
+        self._outage_began: float | None = None
+        """The time at which the store stopped answering; None while it answers."""
+        self._logged_quota = (0, 0)
 
     def run(self, failed: Callable[[BaseException], None]) -> None:
-        """`failed` is told what ends the cluster; the shards are given back all the same, once it has ended."""
+        """Run until `Shutdown`, then release the shards. A lost shard or a long outage is reported to `failed`."""
         try:
             while not self._pipe.poll(self._pause()):
                 self._try_step()
         except GossipError as err:
             failed(err)
-        closing: Closing = self._pipe.recv()
-        self._manager.close(crashed=closing.crashed)
+        shutdown: Shutdown = self._pipe.recv()
+        self._manager.close(crashed=shutdown.crashed)
         with suppress(GossipError):
-            if closing.for_good and self._work.assignments.once:
+            if shutdown.final and self._work.assignments.once:
                 self._presence.write(replace(self._record(), left=True))
-            elif closing.for_good:
+            elif shutdown.final:
                 self._presence.leave()
 
     def _pause(self) -> float:
-        if self._away is not None:
-            return _TROUBLE_SECONDS
+        if self._outage_began is not None:
+            return _RETRY_SECONDS
         return _BUSY_SECONDS if self._manager.busy else _IDLE_SECONDS
 
     def _try_step(self) -> None:
         now = time.monotonic()
         try:
-            if now >= self._beat_due or self._away is not None:
-                self._beat()
-                self._beat_due = now + self._work.lease / RENEWALS
+            if now >= self._heartbeat_due or self._outage_began is not None:
+                self._heartbeat()
+                self._heartbeat_due = now + self._work.lease / RENEWALS
             self._manager.step()
         except RetryableError as err:
-            if self._away is None:
-                self._away = now
+            if self._outage_began is None:
+                self._outage_began = now
                 log(str(err), "warning")
-            if time.monotonic() - self._away > self._work.lease:
+            if time.monotonic() - self._outage_began > self._work.lease:
                 raise
             return
-        self._away = None
-        self._tell(completed=self._manager.completed)
-        if self._manager.finished and self._standing.parked is None:
-            self._tell(parked=tuple(name for shard in self._work.shards for name in self._leases.parked(shard)))
+        self._outage_began = None
+        self._update_status(completed=self._manager.completed)
+        if self._manager.finished and self._status.parked is None:
+            parked = tuple(name for shard in self._work.shards for name in self._leases.parked(shard))
+            self._update_status(parked=parked)
             self._work.rounds.stop()
 
-    def _beat(self) -> None:
+    def _heartbeat(self) -> None:
         manager, work = self._manager, self._work
         manager.renew()
         self._presence.write(self._record())
         manager.living = self._presence.living(work.lease)
-        place, machines = manager.living.index(self._presence.id), len(manager.living)
-        self._tell(first=place == 0)
+        rank, machines = manager.living.index(self._presence.id), len(manager.living)
+        self._update_status(leader=rank == 0)
         if work.assignments.once:
             return
-        self._tell(unparked=read_unparked(self._member.store)[1] != self._member.unparked)
-        manager.quota = len(work.shards) // machines + (place < len(work.shards) % machines)
-        if place == 0:
+        self._update_status(unparked=read_unparked(self._machine.store)[1] != self._machine.unparked)
+        manager.quota = len(work.shards) // machines + (rank < len(work.shards) % machines)
+        if rank == 0:
             self._presence.forget_the_dead()
-        if (machines, manager.quota) != self._said:
-            self._said = machines, manager.quota
+        if (machines, manager.quota) != self._logged_quota:
+            self._logged_quota = machines, manager.quota
             work.say(f"{counted(machines, 'machine')}: this one takes {manager.quota} of {len(work.shards)} shards")
 
     def _record(self) -> MachineRecord:
-        return replace(self._member.record(), lanes=len(self._work.shards))
+        return replace(self._machine.record(), lanes=len(self._work.shards))
 
-    def _tell(self, **changed: object) -> None:
-        standing = self._standing._replace(**changed)  # type: ignore[arg-type]
-        if standing != self._standing:
-            self._standing = standing
-            self._pipe.send(standing)
-
-
-_CLOSING_SECONDS = 5.0
-"""For giving the shards back. What is not given back by then is taken when its lease has ended."""
-_UNITS_WAITING = 4
-"""For each process: with so many, a machine takes no other shard."""
-_OVERTAKEN = (FencedError.__name__, LostShardError.__name__)
+    def _update_status(self, **changed: object) -> None:
+        status = self._status._replace(**changed)  # type: ignore[arg-type]
+        if status != self._status:
+            self._status = status
+            self._pipe.send(status)
 
 
 class Machine:
-    """`say` logs a line that is no problem."""
+    """The supervisor's side of this machine's membership. `say` logs an informational line."""
 
     def __init__(self, settings: ShareSettings, state: State, say: Callable[[str], None]) -> None:
         self.settings = settings
-        self.standing = Standing()
-        """In the cluster that runs, or the last one."""
+        self.status = LeaseStatus()
+        """The latest status of the running cluster, or of the last one."""
         self._state = state
         self._say = say
         self._store = store_of(state.lake, folder_of(settings.name))
         self._id = secrets.randbits(64)
-        """Of this process alone: a state folder may have been copied with a machine's image."""
+        """Random for each process and never stored, because a state folder may be copied with a machine's image."""
         self._started = time.monotonic()
-        self._tally = shared_counters(3)
-        """Rounds, bytes and findings."""
+        self._totals = shared_counters(3)
+        """The rounds, bytes and findings of this machine."""
         self._unparked: str | None = None
         self._joined = False
         self._pipe: Connection | None = None
 
     def join(self, to: EventTopic | None, kind: str, policy: str = "", targets: str = "") -> SharedSession:
-        """A session under the share's terms: of a scan, its `policy` and the digest of its `targets` are among them.
+        """Join the share and return a session for it. A scan passes its `policy` and the digest of its `targets`.
 
-        Raises MisuseError where the share has others, and ClusterError.
+        Raises MisuseError if the share's manifest has other settings, and ClusterError.
         """
         state, store = self._state, self._store
         topic = to.topic.address.topic if to is not None and kind == SCAN else ""
@@ -201,12 +198,12 @@ class Machine:
             make_table(state.lake, OCCURRENCES, SHARDS)
             return state.lake.table(OCCURRENCES).shards or folder.SHARDS
 
-        def ask() -> tuple[Manifest, dict[str, int], str | None]:
+        def agree() -> tuple[Manifest, dict[str, int], str | None]:
             own = Manifest(kind, tenant_key_id(state.tenant_key).hex(), policy, targets, topic)
             return agreed(store, own, shards), *read_unparked(store)
 
         try:
-            manifest, unparked, self._unparked = run_in_child(ask, _load_libraries)
+            manifest, unparked, self._unparked = run_in_child(agree, _load_libraries)
         except ClusterError as err:
             raise MisuseError(str(err)) if err.permanent else err from None
         if not self._joined:
@@ -215,7 +212,7 @@ class Machine:
                 f"joined the share {self.settings.name} as {socket.gethostname()}; its lake has {manifest.lanes} shards"
             )
             if state.tenant_key == open_tenant_key():
-                self._say(OPEN_KEY)
+                self._say(DEFAULT_KEY_WARNING)
         return SharedSession(replace(state, shards=manifest.lanes, unparked=unparked), to, store, manifest)
 
     @contextmanager
@@ -231,58 +228,58 @@ class Machine:
         def failed(err: BaseException) -> None:
             theirs.send(error_of(err))
 
-        def keep() -> None:
+        def manage() -> None:
             ours.close()
-            member = Member(self._store, self._id, lambda: self._record(len(poller.config.targets)), self._unparked)
-            LeaseProcess(member, self._work(schedule, units, poller, session), theirs).run(failed)
+            info = MachineInfo(self._store, self._id, lambda: self._record(len(poller.config.targets)), self._unparked)
+            LeaseProcess(info, self._work(schedule, units, poller, session), theirs).run(failed)
 
-        self.standing, self._pipe, crashed = Standing(), ours, False
+        self.status, self._pipe, crashed = LeaseStatus(), ours, False
         with theirs:
-            manager = start_child("gossip-leases", keep, failed)
+            manager = start_child("gossip-leases", manage, failed)
         try:
             yield
             self.tick()
         except ClusterError as err:
             crashed = not err.kind
-            if err.kind in _OVERTAKEN:
+            if err.kind in _TAKEOVER_ERRORS:
                 raise ClusterError("another machine has taken over a shard of this one", kind=err.kind) from err
             raise
         finally:
             with ours, suppress(OSError):
-                ours.send(Closing(crashed, last()))
-                end_child(manager, _CLOSING_SECONDS)
+                ours.send(Shutdown(crashed, last()))
+                end_child(manager, _SHUTDOWN_SECONDS)
             end_child(manager)
 
     def tick(self) -> None:
-        """Hear the lease manager. Raises ClusterError where it has failed."""
+        """Receive the messages of the lease process. Raises ClusterError if it has failed."""
         assert self._pipe is not None, "a cluster runs"
         while self._pipe.poll():
             try:
-                said = self._pipe.recv()
+                message = self._pipe.recv()
             except (EOFError, OSError):
-                raise ClusterError("the process that keeps the leases has died") from None
-            if not isinstance(said, Standing):
-                raise said
-            self.standing = said
+                raise ClusterError("the process that manages the leases has died") from None
+            if not isinstance(message, LeaseStatus):
+                raise message
+            self.status = message
 
     def count(self, result: Result) -> None:
-        """Add a result to what the machine says of its work."""
+        """Add a result to the totals that this machine publishes in its record."""
         for at, more in enumerate((isinstance(result, TargetEnd), result.totals.bytes, len(result.findings))):
-            self._tally[at] += more
+            self._totals[at] += more
 
     def _record(self, targets: int) -> MachineRecord:
-        (rounds, size, findings), seconds = self._tally, time.monotonic() - self._started
+        (rounds, size, findings), seconds = self._totals, time.monotonic() - self._started
         return MachineRecord(socket.gethostname(), self.settings.lease, 0, targets, rounds, size, findings, seconds)
 
-    def _work(self, schedule: Assigned, units: WorkQueue, poller: Poller, session: SharedSession) -> Work:
-        return Work(
+    def _work(self, schedule: Assigned, units: WorkQueue, poller: Poller, session: SharedSession) -> Workload:
+        return Workload(
             by_shard(poller.named.targets, session.state.shards),
             schedule.rounds,
             schedule.assignments,
             window=2 * units.workers + 2,
             lease=self.settings.lease,
-            hungry=lambda: units.left < _UNITS_WAITING * units.workers,
-            near=poller.has_mirror,
+            has_capacity=lambda: units.left < _UNITS_WAITING * units.workers,
+            has_mirror=poller.has_mirror,
             recover=session.recover,
             scanned=poller.discard,
             say=self._say,
@@ -296,6 +293,6 @@ def assigned(poller: Poller, session: Session, *, once: bool) -> Assigned:
 
 
 def _load_libraries() -> None:
-    """What all children need; to load is not to use."""
+    """Import the libraries that all children need before forking; importing starts no threads."""
     import deltalake  # noqa: F401
     import pyarrow.dataset  # noqa: F401

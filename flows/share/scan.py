@@ -1,4 +1,4 @@
-"""`gossip scan --share`: one cluster after the other, until all shards have ended on whatever machine."""
+"""`gossip scan --share`: runs clusters, restarting after failures, until the machines have finished all shards."""
 
 from __future__ import annotations
 
@@ -50,8 +50,9 @@ PROGRESS_SECONDS = 30.0
 
 
 def run_shared_scan(options: ScanOptions) -> int:
-    """Do this machine's part, and return the exit code of that. Raises MisuseError before anything is scanned,
-    ClusterError once restarts do not help, and the errors of outputs.
+    """Scan this machine's part of the targets, and return the exit code for that part.
+
+    Raises MisuseError before anything is scanned, ClusterError if restarts fail, and the errors of outputs.
     """
     settings = _settings(options)
     with ExitStack() as held:
@@ -84,7 +85,7 @@ def _settings(options: ScanOptions) -> ShareSettings:
 
 
 class SharedScan(Service):
-    """One machine's part of a scan. Its report is of what it scanned itself; the lake has all."""
+    """One machine's part of a scan. Its report covers only what it scanned itself; the lake has all results."""
 
     _session: SharedSession
     _scan: Scan
@@ -102,12 +103,12 @@ class SharedScan(Service):
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
         self._ended: set[int] = set()
         self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
-        """By target: what its last round could not read. Another one may, here or elsewhere."""
+        """The transient losses of each target's last round. A retry, on any machine, may still read that content."""
 
     def run(self, known: KnownSecrets | None) -> int:
-        """Until all is done, or a signal."""
+        """Scan until all shards have ended or a signal arrives, and return the exit code."""
         config, options = self._poller.config, self._options
-        self._join()  # before an output is made: the share may refuse this machine
+        self._join()  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
         report = self._report = self._scan.report(outputs.reporters, known)
         self.take_signals()
@@ -115,7 +116,7 @@ class SharedScan(Service):
             self.loop()
             parked = self._end()
         except BrokenPipeError:
-            return EXIT_CLEAN  # the reader has seen enough
+            return EXIT_CLEAN  # the reader closed the only output, which is not an error
         finally:
             report.abort()
             self._upkeep.wait(0)
@@ -140,25 +141,25 @@ class SharedScan(Service):
             with machine.leasing(schedule, flows.units, self._poller, self._session, last=lambda: rounds.stopping):
                 self.supervise(processes, rounds, flows, self._write)
         finally:
-            if machine.standing.completed:
-                self.failures = 0  # they are not in a row
+            if machine.status.completed:
+                self.failures = 0  # this cluster made progress, so the failures are not consecutive
         return False
 
     def tick(self, now: float) -> None:
-        """Hear the lease manager; say how far this machine is, and tidy the lake, each when it is due."""
+        """Receive the lease status, and log progress and maintain the lake when these are due."""
         self._machine.tick()
         if now >= self._progress_due:
             self._progress_due, summary = now + PROGRESS_SECONDS, self._report.summary
             done = f"{counted(len(self._ended), 'target')}, {size_of(summary.bytes)}"
             self.say(f"this machine so far: {done}, {counted(summary.findings, 'finding')}")
-        if now >= self._upkeep_due and self._machine.standing.first:
+        if now >= self._upkeep_due and self._machine.status.leader:
             self._upkeep_due = now + UPKEEP_SECONDS
             self._upkeep.start("keep the lake tidy", lambda: tidy_lake(self._state, vacuum=False))
 
     def _write(self, result: Result) -> None:
         target = result.target
         self._machine.count(result)
-        if target in self._ended:  # it is tried again
+        if target in self._ended:  # the target is being retried
             self._ended.remove(target)
             self._transient.pop(target, None)
         if isinstance(result, TargetEnd):
@@ -170,8 +171,8 @@ class SharedScan(Service):
         self._report.write(result)
 
     def _end(self) -> tuple[str, ...] | None:
-        """End the report, and the run if all is done. Returns the share's parked targets then."""
-        report, parked = self._report, self._machine.standing.parked
+        """Close the report. If all shards have ended, also end the run and return the share's parked targets."""
+        report, parked = self._report, self._machine.status.parked
         left_out = frozenset(parked or ())
         for target, losses in self._transient.items():
             if parked is None or self._poller.config.targets[target].name in left_out:

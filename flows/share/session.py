@@ -1,4 +1,4 @@
-"""An incremental run on a machine of a share: its outbox lies there, and it recovers only its own shards."""
+"""The session of a machine in a share: its outbox is in the share's store, and it recovers only its own shards."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SCAN, WATCH = "scan", "watch"
 
 
 class SharedSession(Session):
-    """All machines of a scan are one run; each cluster of a watch is one of its own, as on a single machine."""
+    """A session in a share. All machines of a scan form one run; each cluster of a watch is its own run, as usual."""
 
     def __init__(self, state: State, to: EventTopic | None, store: Store, manifest: Manifest) -> None:
         super().__init__(state, to)
@@ -46,29 +46,29 @@ class SharedSession(Session):
         return partial(SharedOutbox, self._to, self._store, self._share)
 
     def send_rest(self) -> None:
-        """Nothing: that is done shard by shard, by `recover`."""
+        """Do nothing: `recover` sends the unsent events of each shard when it is claimed."""
 
     def recover(self, shard: int) -> None:
-        """End what earlier holders have left of a shard that is this machine's. Raises errors of ours."""
+        """Complete the commit and send the events that a held shard's earlier holders left. Raises GossipError."""
         self.memory.recover([shard])
         if (outbox := self._outbox()) is not None:
             outbox(shard, self.memory.written).send_rest()
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
-        """Write the row of a watch's cluster. Raises errors of the storage."""
+        """Write the run row of a watch's cluster. Raises storage errors."""
         self.write_run(summary)
 
     def end_scan(self, own: Summary, parked: int) -> None:
-        """All shards have ended: end the whole run, unless another machine has. Raises as `end` does."""
+        """Write the scan's run row after all shards have ended, unless another machine has. Raises storage errors."""
         self.pending.clear()
         if has_run(self.state.lake, self._run_id):
             return
         whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
-        with suppress(FencedError):  # another machine does the same
-            self.memory.recover()  # what runs before this share have left
+        with suppress(FencedError):  # another machine is recovering too
+            self.memory.recover()  # commits left unfinished by runs that preceded this share
         with suppress(LakeMissingError):
             add_ledger_totals(self.memory.tables, self._run_id, whole)
         self.write_run(replace(whole, losses=whole.losses + Counter({PARKED: parked})))
-        with suppress(GossipError):  # it only spares requests
+        with suppress(GossipError):  # checkpoints only save later requests
             for name in (OCCURRENCES, LEDGER):
                 self.memory.tables.table(name).checkpoint()

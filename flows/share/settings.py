@@ -1,4 +1,4 @@
-"""What a user says of a share, and what follows from it before the store is asked."""
+"""The user's settings for a share, and the values that are derived from them without contacting the store."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 LEASE_SECONDS, LEASE_SECONDS_MIN, LEASE_SECONDS_MAX = 60.0, 2.0, 86400.0
-OPEN_KEY = (
-    "no tenant key is given, so hashes in the lake have the open one, against which a short password can be guessed; "
-    "for a new lake, give all machines one (--tenant-key-file, GOSSIP_TENANT_KEY)"
+DEFAULT_KEY_WARNING = (
+    "no tenant key is given, so secrets are hashed with a public default key and a short password can be guessed from "
+    "the lake; for a new lake, give all machines one key (--tenant-key-file, GOSSIP_TENANT_KEY)"
 )
 
 
 @dataclass(frozen=True, slots=True)
 class ShareSettings:
-    """Raises MisuseError for a name or a lease that cannot be."""
+    """A share's name and options. Raises MisuseError for an invalid name or lease duration."""
 
     name: str
     lease: float = LEASE_SECONDS
@@ -44,7 +44,7 @@ class ShareSettings:
             raise MisuseError(f"lease of {self.lease:g} s: give {LEASE_SECONDS_MIN:g} s to a day")
 
     def check(self, targets: Iterable[Target], option: str) -> None:
-        """Raise MisuseError for a target that may be another thing on each machine. `option` says that it is not."""
+        """Raise MisuseError for a target that cannot be shared. `option` is the user's name for `same_paths`."""
         for target in targets:
             if target.kind == "stdin":
                 raise MisuseError("standard input cannot be shared between machines; name URLs")
@@ -57,18 +57,18 @@ class ShareSettings:
                 )
 
 
-def shared_key(of_file: bytes | None, state: str) -> bytes | None:
-    """The tenant key of a share's machine; None for the one in its state. Never a new one: others could not know it."""
-    return given_key(of_file) or (None if has_key(state) else open_tenant_key())
+def shared_key(file_key: bytes | None, state: str) -> bytes | None:
+    """The tenant key for a share, or None to use the state's. It is never generated: all machines need the same one."""
+    return given_key(file_key) or (None if has_key(state) else open_tenant_key())
 
 
 def digest_of(targets: Iterable[Target]) -> str:
-    """Differs between two lists of targets, unless only their order does."""
+    """A digest of the targets' names and options that does not depend on their order."""
     return scan_policy(bytes(32), ascii(sorted((target.name, target.options) for target in targets)).encode()).hex()
 
 
 def by_shard(targets: Iterable[Target], shards: int) -> dict[int, list[Target]]:
-    """The targets of each shard that has any. They are as they were named: remote ones are not fetched."""
+    """Group targets by shard, omitting empty shards. Pass them as the user named them; remote ones are not fetched."""
     found = defaultdict(list)
     for target in targets:
         found[shard_of(_item(target).hex(), shards)].append(target)
@@ -79,5 +79,5 @@ def _item(target: Target) -> bytes:
     try:
         source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
         return item_of(source.connector, source.instance)
-    except (GossipError, OSError):  # its round will say why, and any shard is good for that
+    except (GossipError, OSError):  # its round will report the error, which any shard can do
         return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))

@@ -30,18 +30,18 @@ _REQUESTS_AT_ONCE = 16
 
 
 def read_share(lake: Location, name: str) -> dict[str, Any]:
-    """The status of a share, as JSON can hold it. Raises MisuseError and the store's errors."""
+    """The status of a share as a JSON-compatible dict. Raises MisuseError and the store's errors."""
     store, manifest = _opened(lake, name)
     shards, listed = _shards(store), store.listed(machines.FOLDER)
     with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
-        said = dict(zip(listed, pool.map(partial(machines.read_machine, store), listed), strict=True))
+        found = dict(zip(listed, pool.map(partial(machines.read_machine, store), listed), strict=True))
     now = time.time()
     holders = Counter(
         records.machine_id(r.shard.hold.owner) for r in shards if r.shard.hold and r.shard.leased(int(now * 1000))
     )
-    rows = [_machine(key, record, holders[key], listed[key].modified, now) for key, record in said.items() if record]
-    newest = max((key for key, record in said.items() if record), key=lambda key: listed[key].modified, default=None)
-    whole: dict[str, Any] = asdict(said[newest]) if newest else {"lanes": len(shards), "targets": None}  # type: ignore[arg-type]
+    rows = [_machine(key, record, holders[key], listed[key].modified, now) for key, record in found.items() if record]
+    newest = max((key for key, record in found.items() if record), key=lambda key: listed[key].modified, default=None)
+    whole: dict[str, Any] = asdict(found[newest]) if newest else {"lanes": len(shards), "targets": None}  # type: ignore[arg-type]
     held, done = holders.total(), sum(record.shard.terminal for record in shards)
     return {
         "lake": lake.shown,
@@ -73,7 +73,7 @@ def _machine(key: str, record: machines.MachineRecord, shards: int, written: flo
 
 
 def share_lines(status: dict[str, Any]) -> Iterator[str]:
-    """A share's status as lines for people."""
+    """A share's status as human-readable lines."""
     shards, targets = status["lanes"], status["targets"]
     of = "" if targets is None else f" of {counted(targets, 'target')}"
     yield f"Share {status['share']}: a {status['kind']}{of}, begun {status['begun'][:19]}Z"
@@ -98,12 +98,12 @@ def share_lines(status: dict[str, Any]) -> Iterator[str]:
     yield "Parked:" if parked else "Parked: nothing"
     yield from (f"  {visible(line)}" for line in parked)
     if parked:
-        yield "Next: mend the cause, and let the machines try again:"
+        yield "Next: fix the cause, and let the machines try again:"
         yield f"  {command('unpark', '--lake', status['lake'], '--share', status['share'])}"
 
 
 def unpark_share(lake: Location, name: str, chosen: Iterable[str]) -> str:
-    """Unpark the targets and units that are named, or all; says what was done. Raises as `read_share` does."""
+    """Unpark the chosen targets and units, or all, and return a message for the user. Raises as `read_share` does."""
     store, manifest = _opened(lake, name)
     units = parked_units(lake, read_unparked(store)[0])
     shards = {target: record.shard.id for record in _shards(store) for target in record.parked}

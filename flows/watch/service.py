@@ -183,7 +183,7 @@ class Watch(Service):
         """Measure and tidy the lake, ask providers, and look at the settings, each when it is due."""
         if self._machine is not None:
             self._machine.tick()
-        keeps_lake = self._machine is None or self._machine.standing.first
+        keeps_lake = self._machine is None or self._machine.status.leader
         if self._verifier is not None and self._scanned is not None and not self.draining:
             found, to = self.metrics.findings.total(), partial(self._topic, self._settings)
             if self._verifier.tick(now, found, self._scanned, self._state, to):
@@ -209,7 +209,7 @@ class Watch(Service):
     def _unparked(self) -> bool:
         """Whether somebody has forgiven units their attempts since the cluster began."""
         if self._machine is not None:
-            return self._machine.standing.unparked
+            return self._machine.status.unparked
         before, self._state = self._state, replace(self._state, unparked=unparked_of(self._state.folder))
         return self._state.unparked != before.unparked
 

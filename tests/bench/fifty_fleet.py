@@ -14,7 +14,7 @@ from statistics import NormalDist
 from gossip.connectors.git.packs.plan import UNIT_BYTES
 from gossip.connectors.share.manifest import SHARDS
 from gossip.flows.service.background import UPKEEP_SECONDS
-from gossip.flows.share.lease_manager import ANNOUNCED_MAX, LOOK_SECONDS, RENEWALS
+from gossip.flows.share.lease_manager import ANNOUNCED_MAX, REFRESH_SECONDS, RENEWALS
 from gossip.flows.share.machine import _UNITS_WAITING
 from gossip.flows.share.settings import LEASE_SECONDS
 from gossip.operators.commit import COMMIT_INTERVAL, COMMIT_PAUSE_MAX, COMMIT_PAUSE_TIMES
@@ -272,7 +272,7 @@ class Keeper:
         self._read: dict[int, int] = {}
         """Both: tags by shard."""
         self._free: Iterator[int] = iter(())
-        self._look_due = self._alarm = 0.0
+        self._refresh_due = self._alarm = 0.0
 
     def run(self) -> Steps:
         """`Keeper.step`, whenever something has changed."""
@@ -289,7 +289,7 @@ class Keeper:
             if machine.load < fleet.terms.window and len(self._held) < quota:
                 if world.now >= machine.hungry_at and (yield from self._claim()):
                     continue
-                if (due := max(machine.hungry_at, self._look_due)) != self._alarm:
+                if (due := max(machine.hungry_at, self._refresh_due)) != self._alarm:
                     self._alarm = due
                     world.start(self._wake(), max(0.0, due - world.now) + 1e-6)
             yield machine.changed
@@ -331,8 +331,8 @@ class Keeper:
     def _claim(self) -> Generator[float | Signal, None, bool]:
         """Whether there was a shard to try."""
         fleet = self._fleet
-        if (shard := next(self._free, None)) is None and self._world.now >= self._look_due:
-            self._look_due = self._world.now + LOOK_SECONDS
+        if (shard := next(self._free, None)) is None and self._world.now >= self._refresh_due:
+            self._refresh_due = self._world.now + REFRESH_SECONDS
             yield from self._look()
             if (shard := next(self._free, None)) is None:  # it reads every record that has changed
                 changed = self._listed.items() - self._read.items()

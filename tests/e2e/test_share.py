@@ -269,7 +269,7 @@ def test_a_shard_that_comes_back(few: Fleet, tmp_path: Path) -> None:
         push(200)
         assert (first.end(signal.SIGTERM), len(found(lab.rows())), lab.violations()) == (0, 12, [])
         assert second.findings
-        assert "starting again" not in first.said or "fell silent" in lab.said()  # a machine under load may be late
+        assert "starting again" not in first.said or "lease expired" in lab.said()  # a loaded machine may be late
 
 
 def test_a_watch_parks_what_kills_it(few: Fleet, tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ import pytest
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases
 from gossip.connectors.share.records import ShardRecord, machine_id, read_shard, write_shard
-from gossip.flows.share.lease_manager import ANNOUNCED_MAX, LeaseManager, Work
+from gossip.flows.share.lease_manager import ANNOUNCED_MAX, LeaseManager, Workload
 from gossip.operators.rounds import Assignment, Assignments, Rounds
 from gossip.schemas.units import Target
 
@@ -30,7 +30,7 @@ class World:
         self.running: list[int] = []
         targets = [Target("git", "", f"r{index:02d}", index=index) for index in range(TARGETS)]
         leases = Leases(self.store, self.machines, LEASE, lambda: self.now)
-        work = Work({0: targets}, self.rounds, self.assignments, WINDOW, LEASE)
+        work = Workload({0: targets}, self.rounds, self.assignments, WINDOW, LEASE)
         self.manager = LeaseManager(machine_id(self.machines), leases, work, lambda: self.now)
         return self.manager
 
@@ -40,12 +40,12 @@ class World:
             self.rounds.end(index)
         self.now += 2
         self.manager.step()
-        for settling in self.manager._recovering.values():
-            settling.result()
+        for recovery in self.manager._recovering.values():
+            recovery.result()
         self.changes, given = self.assignments.since(self.changes)
         self.running = list(given)
         for index in self.running:
-            assert self.assignments.may_begin(index), "else the keeper would wait for ever"
+            assert self.assignments.may_begin(index), "else the lease manager would wait for ever"
             self.rounds.begin(index)
         return self.running
 
