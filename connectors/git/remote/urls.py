@@ -2,7 +2,7 @@
 
 >>> remote = parse_remote("https://bot:word@Example.org:443/team/app.git")
 >>> remote.url, remote.identity, remote.login
-('https://example.org/team/app.git', 'example.org/team/app', ('bot', 'word'))
+('https://example.org/team/app.git', 'example.org/team/app', Login(user='bot', password='word'))
 """
 
 from __future__ import annotations
