@@ -43,30 +43,30 @@ _READ_BYTES = 1 << 20
 
 @dataclass(frozen=True, slots=True)
 class Scanned:
-    """What one call found."""
+    """The result of one call of a `Scanner`."""
 
     findings: tuple[Finding, ...]
-    """By place."""
+    """The findings, ordered by location."""
     losses: tuple[Loss, ...]
-    """What was not scanned, though it should have been, and why. Never a byte of a document."""
+    """Content that should have been scanned but was not, with the reasons. A loss never quotes a document."""
     documents: int
     bytes: int
-    """Content that was read, before archives and encodings were opened."""
+    """The number of bytes read, before archives were unpacked and encodings decoded."""
     skipped: tuple[str, ...] = ()
-    """What was left out by choice: `binary` content, unless `scan_binary` is set."""
+    """The kinds of content that were skipped on purpose: `binary`, unless `scan_binary` is set."""
 
     @property
     def complete(self) -> bool:
-        """Whether everything was scanned but for what was `skipped`: only then no finding means that there is none."""
+        """Whether everything except `skipped` content was scanned. If not, secrets may have been missed."""
         return not self.losses
 
 
 class Scanner:
-    """Finds secrets in what a program has in memory or names. Safe to use from several threads at once.
+    """Finds secrets in bytes, text, streams, files, folders and repositories. It is thread-safe.
 
-    Building one takes about 50 ms if the compiled rules are cached, and seconds if they are not. The first call in
-    each further thread takes up to 50 ms more. Ids of findings are those of `gossip scan`
-    under the same tenant key; what is no folder or repository belongs to a target named `memory`.
+    Creating one takes about 50 ms if the compiled rules are cached, and seconds otherwise. The first call in each
+    additional thread takes up to 50 ms more. Finding ids equal those of `gossip scan` under the same tenant key.
+    Content other than a folder or a repository belongs to a target named `memory`.
     """
 
     @keywords(options_of(Detection, "library"))
@@ -80,11 +80,13 @@ class Scanner:
         baseline: str | os.PathLike[str] | None = None,
         **settings: Any,
     ) -> None:
-        """`rules`: a rule file instead of the built-in rules. `show_secrets` fills `Finding.secret`. `tenant_key`: 32
-        bytes that key the secret hashes. Everything else is as the option of `gossip scan`. Raises MisuseError.
+        """Compile the rules. Raises MisuseError.
+
+        `rules` is a rule file that replaces the built-in rules. `tenant_key` is the 32-byte key for hashing secrets.
+        `show_secrets` fills `Finding.secret`. The other arguments match the options of `gossip scan`.
         """
-        _check_kind(bytes | bytearray | memoryview | None, "32 bytes", tenant_key=tenant_key)
-        _check_kind(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
+        _check_type(bytes | bytearray | memoryview | None, "32 bytes", tenant_key=tenant_key)
+        _check_type(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
         for name, value in settings.items():
             _check_setting(name, value)
         path = None if rules is None else os.fspath(rules)
@@ -95,23 +97,24 @@ class Scanner:
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(self._config.tenant_key)
-        self._worker = Scan(self._config, sources=lambda _target: _Given()).worker
+        self._worker = Scan(self._config, sources=lambda _target: _PayloadSource()).worker
 
     def scan_bytes(self, data: bytes | bytearray | memoryview | mmap, name: str = "") -> Scanned:
-        """Scan bytes as the content of a document. Its name tells what kind it may be, and counts for path rules."""
+        """Scan bytes as one document. `name` hints at the document's type, and path rules are applied to it."""
         return self.scan_stream((data,), name)
 
     def scan_text(self, text: str, name: str = "") -> Scanned:
-        """Scan text; offsets are those of its UTF-8."""
+        """Scan text. Offsets refer to its UTF-8 encoding."""
         return self.scan_bytes(text.encode("utf-8", "surrogateescape"), name)
 
     def scan_stream(
         self, stream: BinaryIO | Iterable[bytes | bytearray | memoryview | mmap], name: str = ""
     ) -> Scanned:
-        """Scan what a binary stream, or chunks of any size, hold. Memory does not grow with it. What fails is a loss,
-        and what came before is scanned.
+        """Scan a binary stream, or an iterable of chunks of any size, in bounded memory.
+
+        An error of the stream is reported as a loss, and the content before it is still scanned.
         """
-        # `read` may lose what it has already when it fails; `read1` gives that first.
+        # When `read` fails, it may drop bytes that it has buffered; `read1` returns them first.
         read = getattr(stream, "read1", None) or getattr(stream, "read", None)
         chunks = iter(partial(read, _READ_BYTES), b"") if read else iter(cast("Iterable[bytes]", stream))
         path = os.fsencode(name)
@@ -121,29 +124,30 @@ class Scanner:
         def hashed() -> Iterator[bytes]:
             try:
                 for chunk in chunks:
-                    data = bytes(memoryview(chunk))  # no number, of which `bytes` would make zeros
+                    data = bytes(memoryview(chunk))  # rejects an int, which `bytes` would turn into zeros
                     digest.update(data)
                     yield data
-            except Exception as err:  # a stream is whatever a program has, and fails in its own ways
+            except Exception as err:  # the caller's stream may raise anything
                 failed.append(Loss("unreadable", name or "-", f"{type(err).__name__}: {err}".rstrip(": ")))
 
         document = Document(name or "-", hashed(), version=digest.digest, place=lambda: Place(path), path=path)
         return self._scanned(chain((document,), failed))
 
     def scan_file(self, path: str | os.PathLike[str]) -> Scanned:
-        """Scan one regular file, also by a link. Whatever else is there, or is not, is a loss."""
+        """Scan one regular file, following symbolic links. A missing file, or any other kind of file, is a loss."""
         raw = os.fsencode(path)
         opened = open_file(os.path.realpath(raw), raw)
         other = Loss("unreadable", display_path(raw), "not a regular file")
         return self._scanned(other if isinstance(each, Skip) else each for each in opened)
 
     def scan_folder(self, path: str | os.PathLike[str]) -> Scanned:
-        """Scan all files below a folder, as `gossip scan --no-git` does. Raises MisuseError for what is no folder."""
+        """Scan all files below a folder, as `gossip scan --no-git` does. Raises MisuseError if it is not a folder."""
         return self._scan_target(path, no_git=True)
 
     def scan_repository(self, path: str | os.PathLike[str], *, since: str | None = None) -> Scanned:
-        """Scan the history of a Git repository on this machine, and the files that no commit holds; with `since`, what
-        HEAD has and that revision has not. Raises MisuseError for what is no repository, or no revision.
+        """Scan a local Git repository's history and uncommitted files.
+
+        With `since`, scan only what HEAD adds to that revision. Raises MisuseError for a wrong path or revision.
         """
         if not is_repository(os.fspath(path)):
             raise MisuseError(f"{os.fspath(path)}: not the root of a Git repository; scan_folder reads plain files")
@@ -154,7 +158,7 @@ class Scanner:
         name = os.fspath(path)
         if not os.path.isdir(name):
             raise MisuseError(f"{name}: no such folder")
-        # By its absolute path, a folder is never taken for a URL, or for standard input.
+        # An absolute path is never mistaken for a URL or for standard input.
         (target,) = scan_config([os.path.abspath(name)], **choice).targets
         config = replace(self._config, targets=(replace(target, name=name),))
         scan = Scan(config, sources=OpenedSources(config.targets), detector=self._worker.tools.detector)
@@ -179,39 +183,39 @@ class Scanner:
 
 
 def _check_setting(name: str, value: Any) -> None:
-    """Raises MisuseError for a value that the option of this name does not take."""
+    """Raise MisuseError if the option of this name does not accept the value."""
     one = DETECTION_OPTIONS[name]
     low, high = one.bounds or (None, None)
     if isinstance(one.default, bool):
-        _check_kind(int | None, "True or False", **{name: value})
+        _check_type(int | None, "True or False", **{name: value})
     elif one.choices and value not in one.choices:
         raise MisuseError(f"{name}={value!r}: must be one of {', '.join(one.choices)}")
     elif low is not None and high is not None and value != one.default and value not in range(low, high + 1):
         raise MisuseError(f"{name}={value!r}: must be a number from {low} to {high}")
 
 
-def _check_kind(kind: UnionType | type, wanted: str, **settings: object) -> None:
-    """Raises MisuseError for a setting of another kind: the text "false" of a configuration file would mean true."""
+def _check_type(kind: UnionType | type, wanted: str, **settings: object) -> None:
+    """Raise MisuseError for a setting of the wrong type: the string "false" from a config file would count as true."""
     for name, value in settings.items():
         if not isinstance(value, kind):
             raise MisuseError(f"{name}: must be {wanted}, not a {type(value).__name__}")
 
 
 def _names(rules: Iterable[str]) -> tuple[str, ...]:
-    """Names of rules; a text by itself is one name, not its letters."""
+    """Rule names as a tuple. A single string is one name, not a sequence of letters."""
     return (rules,) if isinstance(rules, str) else tuple(rules)
 
 
-class _Given:
-    """The source of units whose payload is what is to be scanned."""
+class _PayloadSource:
+    """A source whose units carry the content to scan as their payload."""
 
     connector = "memory"
     instance = b""
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """Nothing: units come from calls."""
+        """An empty plan: the scanner's methods create the units."""
         yield PlanReport(0, 0, 0, 0)
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """What the call was given."""
+        """The documents in the unit's payload."""
         return cast("Iterator[Opened]", unit.payload)

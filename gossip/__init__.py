@@ -1,6 +1,6 @@
 """Gossip finds leaked secrets in things that keep changing.
 
-`Scanner` scans from a program; `Finding`, `Loss` and `Scanned` are what it gives back, GossipError what it raises.
+`Scanner` is the library's entry point. It returns `Scanned`, with each `Finding` and `Loss`, and raises `GossipError`.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 __version__ = "0.1.0"
 __all__ = ["Finding", "GossipError", "Loss", "Scanned", "Scanner", "__version__"]
 
-_PLACES = {
+_MODULES = {
     "Finding": "gossip.schemas.finding",
     "GossipError": "gossip.schemas.errors",
     "Loss": "gossip.schemas.summary",
@@ -24,9 +24,9 @@ _PLACES = {
 
 
 def __getattr__(name: str) -> Any:
-    """Import what is asked for, and no more: the command line starts faster than a scanner is built."""
-    if name not in _PLACES:
+    """Import a public name on first use, so that the command line does not wait for the library to load."""
+    if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from importlib import import_module
 
-    return getattr(import_module(_PLACES[name]), name)
+    return getattr(import_module(_MODULES[name]), name)

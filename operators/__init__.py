@@ -1,3 +1,1 @@
-"""Bytewax operators of the scan: shards that plan, units that are scanned, blobs that are placed, results that are
-written.
-"""
+"""The scan's Bytewax operators, which plan units, scan them, locate blobs in history, and commit and write results."""

@@ -1,4 +1,4 @@
-"""The end of the flow: results are written in the order in which they come."""
+"""The sinks of the scan's dataflow, which write results in the order in which they arrive."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gossip.schemas.results import Result
 
 PARTITION = "results"
 Results = Result | Iterator[Result]
-"""An iterator's are made as they are written; it does not leave its worker."""
+"""One result, or an iterator that produces results as they are written. An iterator never leaves its worker."""
 
 
 class ResultSink(FixedPartitionedSink[Results, None]):
@@ -28,7 +28,7 @@ class ResultSink(FixedPartitionedSink[Results, None]):
         return [PARTITION]
 
     def part_fn(self, item_key: str) -> int:
-        """Everything goes there."""
+        """The index of the only partition."""
         return 0
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> ResultPartition:
@@ -43,7 +43,7 @@ class LocalSink(DynamicSink[Results]):
         self._writer = writer
 
     def build(self, step_id: str, worker_index: int, worker_count: int) -> ResultPartition:
-        """This worker's writer."""
+        """The partition of one worker, with its own writer."""
         return ResultPartition(self._writer())
 
 
@@ -54,14 +54,14 @@ class ResultPartition(StatefulSinkPartition[Results, None], StatelessSinkPartiti
         self._writer = writer
 
     def write_batch(self, values: list[Results]) -> None:
-        """Write results now: a reader sees findings while the scan runs."""
+        """Write the results at once, so that a reader sees findings while the scan runs."""
         for value in values:
             for result in (value,) if isinstance(value, Result) else value:
                 self._writer.write(result)
 
     def snapshot(self) -> None:
-        """Nothing to resume from."""
+        """There is no state to resume from."""
 
     def close(self) -> None:
-        """The flow ended."""
+        """Close the writer when the flow ends."""
         self._writer.close()

@@ -1,4 +1,4 @@
-"""Errors inside a step, which the runtime would hide behind the panic of its own threads."""
+"""Reports exceptions inside a step, which Bytewax would hide behind the panic of its own threads."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 @contextmanager
 def reported(failed: Callable[[BaseException], None]) -> Iterator[None]:
-    """Show `failed` whatever is raised in the block, and let it go on."""
+    """Pass any exception from the block to `failed`, and then re-raise it."""
     try:
         yield
     except BaseException as err:

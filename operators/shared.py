@@ -1,4 +1,4 @@
-"""Memory that forked processes share. Make it before they are forked."""
+"""Memory that forked processes share. Allocate it before forking."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from struct import calcsize
 
 
 def shared_bytes(size: int) -> memoryview:
-    """So many bytes, all zero."""
+    """A shared buffer of `size` zero bytes."""
     return memoryview(mmap.mmap(-1, size))
 
 
 def shared_counters(count: int) -> memoryview:
-    """So many 64-bit counters, all zero. Each is read and written whole: with one writer it needs no lock."""
+    """An array of shared 64-bit counters, all zero. Reads and writes are atomic, so a single writer needs no lock."""
     return shared_bytes(calcsize("q") * max(count, 1)).cast("q")[:count]

@@ -1,10 +1,9 @@
-"""Spreading work over workers evenly.
+"""Spreads work evenly over the workers of one machine.
 
-What a unit costs is known only once it was scanned, so whoever deals units out deals them out unevenly, and in the end
-workers wait for one another. Where all workers are processes of one machine, each of them is sent every unit, and the
-first that is free takes it; how far they got is written in memory that they share. Bytewax has no operator for that,
-but it routes keyed items by a hash of their key that is the same in every process; so each worker has a key that leads
-to it. Should a later version route differently, work is spread less evenly, and nothing else.
+A unit's cost is known only after it was scanned, so dealing units out in advance leaves workers waiting for each other
+at the end. Instead, every worker is sent every unit and the first free one takes it; shared memory records which units
+are taken. Bytewax has no operator for this, but it routes keyed items by a hash that is the same in every process, so
+each worker has a key that reaches it. If a later version routes differently, the only effect is a less even spread.
 """
 
 from __future__ import annotations
@@ -27,10 +26,10 @@ Y = TypeVar("Y")
 
 _MASK = (1 << 64) - 1
 _TERMINATOR = b"\xff"
-"""What Rust's string hashing appends."""
-_ENOUGH = 32
-"""Items for each worker that have to wait before one that has more to offer takes some itself: of 30 units that follow
-each other, one may cost as much as all others.
+"""The byte that Rust appends to a string before hashing it."""
+_BACKLOG_ITEMS = 32
+"""A worker with more to offer takes items itself only once this many wait for each worker. The margin is large because
+one of 30 consecutive units may cost as much as all the others.
 """
 
 
@@ -79,9 +78,7 @@ def worker_keys(workers: int) -> tuple[str, ...]:
 
 
 class WorkQueue:
-    """How many items each worker offered, and how many of these were taken, in memory that forked processes share. Make
-    it before they are forked.
-    """
+    """Shared counters of each worker's offered items, and of those that were taken. Create it before forking."""
 
     def __init__(self, workers: int) -> None:
         self.workers = workers
@@ -89,13 +86,13 @@ class WorkQueue:
         self._lock = multiprocessing.get_context("fork").Lock()
 
     def offer(self, giver: int) -> int:
-        """The number of a worker's next item. Only that worker asks."""
+        """Count a new item of the worker `giver` and return its number. Only that worker may call this."""
         number = self._offered[giver]
         self._offered[giver] = number + 1
         return number
 
     def take(self, giver: int, number: int) -> bool:
-        """Whether an item is the caller's. Each worker asks for the items of a giver in their order."""
+        """Try to take an item, and return whether the caller got it. Each worker must try a giver's items in order."""
         if number < self._taken[giver]:
             return False
         with self._lock:
@@ -106,42 +103,42 @@ class WorkQueue:
 
     @property
     def left(self) -> int:
-        """Items that nobody has taken yet."""
+        """The number of items that no worker has taken yet."""
         return sum(self._offered) - sum(self._taken)
 
 
 class Offer(NamedTuple, Generic[X]):
-    """An item that all workers got."""
+    """An item that was sent to all workers, with the index of the worker that offered it."""
 
     giver: int
     number: int
-    """Of the giver's items, from 0."""
+    """The item's position among the giver's items, from 0."""
     item: X
 
 
 class Spread:
-    """A queue as one worker of the cluster sees it."""
+    """One worker's view of a `WorkQueue`."""
 
     def __init__(self, queue: WorkQueue, me: int) -> None:
         self.queue = queue
         self.me = me
         self.keys = worker_keys(queue.workers)
         self.givers = 0
-        """Of this worker: who has more to offer."""
+        """The number of producers on this worker that have more items to offer."""
 
     def offer(self, item: X) -> list[tuple[str, Offer[X]]]:
-        """An item for every worker, under its key."""
+        """Offer an item, and return one copy for each worker, under that worker's key."""
         offer = Offer(self.me, self.queue.offer(self.me), item)
         return [(key, offer) for key in self.keys]
 
     @property
     def gives(self) -> bool:
-        """Whether others need this worker to offer more before it takes anything."""
-        return self.givers > 0 and self.queue.left < _ENOUGH * self.queue.workers
+        """Whether this worker should offer more items before taking any, so that the others do not run out."""
+        return self.givers > 0 and self.queue.left < _BACKLOG_ITEMS * self.queue.workers
 
 
 class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
-    """Takes one item after the other, and lets the worker do something else in between: plan, and send results."""
+    """Takes one item at a time, so that the worker can plan and send results in between."""
 
     def __init__(self, work: Callable[[X], Y], spread: Spread) -> None:
         self._work = work
@@ -162,23 +159,23 @@ class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
         return (), StatefulBatchLogic.RETAIN
 
     def notify_at(self) -> datetime | None:
-        """At once, while there are offers."""
+        """An immediate wake-up while offers remain; otherwise None."""
         return AT_ONCE if self._offers else None
 
     def on_eof(self) -> tuple[Iterable[Y], bool]:
-        """The results of all that is left."""
+        """The results of all remaining items that this worker can take."""
         results: list[Y] = []
         while self._offers:
             results.extend(self.on_notify()[0])
         return results, StatefulBatchLogic.DISCARD
 
     def snapshot(self) -> None:
-        """Nothing to resume from."""
+        """There is no state to resume from."""
 
 
 @operator
 def spread_map(step_id: str, up: Stream[X], work: Callable[[X], Y], spread: Spread | None) -> Stream[Y]:
-    """`work` on every item, on whichever worker is free; without a spread, dealt out at random."""
+    """Map `work` over the items on whichever worker is free. Without a `spread`, items are dealt out at random."""
     if spread is None:
         dealt = op.redistribute("redistribute", up)
         return op.flat_map_batch("work", dealt, lambda items: [work(item) for item in items])

@@ -1,7 +1,6 @@
-"""What `gossip hook` does: a scan of what a commit or a push adds, and words for whoever made it.
+"""`gossip hook`: scans what a commit or a push adds, and reports the result to its author.
 
-No dataflow is built. A hook is waited for: what it scans is small, and one process has done it before a second one has
-started.
+No dataflow is built: the user is waiting, and one process finishes so small a scan before a second could start.
 """
 
 from __future__ import annotations
@@ -35,24 +34,24 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import KnownSecrets
 
-_DETECTING = ("baseline", "tenant_key_file", *options_of(Detection, "baseline"))
-"""Options of a hook that `gossip baseline` has too, and needs to find the same."""
+_BASELINE_OPTIONS = ("baseline", "tenant_key_file", *options_of(Detection, "baseline"))
+"""The options that a hook must pass on to `gossip baseline`, so that both find the same secrets."""
 
 
 def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, environment: Mapping[str, str]) -> int:
-    """Scan what a hook is about and return the exit code. Raises MisuseError and what a scan raises."""
+    """Run a hook's scan and return the exit code. Raises MisuseError and the errors of the scan."""
     scope = scope_of(kind, arguments, options, environment)
     if scope is None:
         return EXIT_CLEAN
     options = replace(
         options,
-        baseline=_found(options.baseline, scope.root),
-        rules=_needed(options.rules, scope.root),
-        tenant_key_file=_needed(options.tenant_key_file, scope.root),
+        baseline=_resolved(options.baseline, scope.root),
+        rules=_required(options.rules, scope.root),
+        tenant_key_file=_required(options.tenant_key_file, scope.root),
     )
-    reporter = HookReporter(scope.what, scope.stand, _or_else(options, scope))
+    reporter = HookReporter(scope.what, scope.stand, _baseline_advice(options, scope))
     config = _config(options, scope.target)
-    known = _Considered(_known_to(options, config.tenant_key), scope.named)
+    known = _Suppressed(_baseline_secrets(options, config.tenant_key), scope.named)
     source = open_source(scope.target)  # a wrong revision is misuse, not a loss that an option could accept
     summary = Scan(config, sources=lambda _target: source, compiling=say_compiling).run(reporter, known)
     tell(reporter.text(summary, options.report_only, accept_incomplete=options.accept_incomplete))
@@ -63,28 +62,28 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
     return summary.exit_code()
 
 
-def _or_else(options: HookOptions, scope: Scope) -> str:
-    """How a finding gets into the baseline, if there is one: of a commit in the making, by which command."""
+def _baseline_advice(options: HookOptions, scope: Scope) -> str:
+    """Advice on adding a finding to the baseline, if there is one. For a commit, it includes the command."""
     if not options.baseline:
         return ""
-    said = f", or add it to {visible(options.baseline)}"
+    advice = f", or add it to {visible(options.baseline)}"
     if scope.what != "commit":
-        return f"{said}."
+        return f"{advice}."
     verb = "update" if os.path.lexists(options.baseline) else "create"
-    stand = os.path.normpath(os.path.join(scope.root, scope.stand))
-    words = script_options({name: getattr(options, name) for name in _DETECTING}, stand)
-    return f"{said}:\n  {visible(shlex.join(['gossip', 'baseline', verb, *words]))}"
+    cwd = os.path.normpath(os.path.join(scope.root, scope.stand))
+    words = script_options({name: getattr(options, name) for name in _BASELINE_OPTIONS}, cwd)
+    return f"{advice}:\n  {visible(shlex.join(['gossip', 'baseline', verb, *words]))}"
 
 
-def _found(path: str | None, root: str) -> str | None:
-    """A file of the worktree, named from its root: a hook may have gone into a folder since it was started there."""
+def _resolved(path: str | None, root: str) -> str | None:
+    """The path, resolved against the worktree's root if it exists only there: the hook may have changed directory."""
     below = os.path.join(root, path or "")
     return os.path.relpath(below) if path and not os.path.lexists(path) and os.path.lexists(below) else path
 
 
-def _needed(path: str | None, root: str) -> str | None:
-    """The same of a file without which nothing is scanned. Raises MisuseError where the worktree has none."""
-    found = _found(path, root)
+def _required(path: str | None, root: str) -> str | None:
+    """The resolved path of a file that the scan requires. Raises MisuseError if the worktree does not have it."""
+    found = _resolved(path, root)
     if found is None or os.path.isabs(found) or os.path.lexists(found):
         return found
     shown = visible(shlex.quote(found))
@@ -93,8 +92,8 @@ def _needed(path: str | None, root: str) -> str | None:
     )
 
 
-def _known_to(options: HookOptions, tenant_key: bytes) -> KnownSecrets | None:
-    """The secrets of the baseline; none where this worktree, or this branch, has no such file. Raises MisuseError."""
+def _baseline_secrets(options: HookOptions, tenant_key: bytes) -> KnownSecrets | None:
+    """The baseline's secrets, or None if this worktree or branch has no baseline file. Raises MisuseError."""
     path = options.baseline
     if path is None or not (os.path.isabs(path) or os.path.lexists(path)):
         return None
@@ -106,25 +105,25 @@ def _known_to(options: HookOptions, tenant_key: bytes) -> KnownSecrets | None:
 
 
 def warm_up(options: HookOptions) -> None:
-    """Compile the rules now: the first commit does not wait for it. Raises MisuseError for rules that are wrong."""
+    """Compile the rules now, so that the first commit need not wait. Raises MisuseError for invalid rules."""
     Scan(_config(options, Target("files", ".", ".")), compiling=say_compiling)
 
 
 def _config(options: HookOptions, target: Target) -> ScanConfig:
-    made = scan_config([os.curdir], tenant_key=tenant_key_of(options.tenant_key_file), **options.detection())
-    return replace(made, targets=(target,))
+    config = scan_config([os.curdir], tenant_key=tenant_key_of(options.tenant_key_file), **options.detection())
+    return replace(config, targets=(target,))
 
 
-class _Considered:
-    """Secrets that a baseline knows, or that are in files nobody asked about. A `KnownSecrets`."""
+class _Suppressed:
+    """A `KnownSecrets` that suppresses findings that are in the baseline or outside the named files."""
 
     def __init__(self, known: KnownSecrets | None, named: frozenset[str]) -> None:
-        """`named`: paths of the files that count; all do if there are none."""
+        """`named` holds the paths of the files to report on; if it is empty, all files are included."""
         self._known = known
         self._named = {display_path(os.fsencode(path)) for path in named}
 
     def covers(self, finding: Finding) -> bool:
-        """Whether a finding does not count."""
+        """Whether the finding is suppressed."""
         if self._named and finding.path not in self._named:
             return True
         return self._known is not None and self._known.covers(finding)

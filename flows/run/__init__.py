@@ -1,4 +1,4 @@
-"""What every run is made of: settings, detector, state, baseline, report."""
+"""The parts that every run needs: configuration, detector, state, baseline and report."""
 
 from typing import TYPE_CHECKING, Any
 
@@ -9,7 +9,7 @@ __all__ = ["scan_config"]
 
 
 def __getattr__(name: str) -> Any:
-    """Import `scan_config`, which names the options of `flow`, only when it is asked for: `--help` needs none of it."""
+    """Import `scan_config`, which defines the options of `flow`, on first use, because `--help` does not need it."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from gossip.flows.run.config import scan_config

@@ -1,4 +1,4 @@
-"""The detector of a run. Without the dataflow, for whoever scans in its own process: hooks, programs, `explain`."""
+"""Builds a run's detector. Nothing here imports the dataflow, so hooks, the library and `explain` can use it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def load_rules(config: ScanConfig, *, checks: bool = False) -> RuleSet:
-    """The run's rules; with the `checks` of other tools, too. Raises MisuseError."""
+    """The run's rules. With `checks`, other tools' verification checks are translated too. Raises MisuseError."""
     builtin = partial(cached_builtin, _folder(config))
     if config.rules or config.enabled_rules or config.disabled_rules:
         from gossip.engine.rules.loader import load_selected
@@ -33,8 +33,9 @@ def load_rules(config: ScanConfig, *, checks: bool = False) -> RuleSet:
 
 
 def detector_maker(config: ScanConfig, compiling: Compiling = nullcontext) -> Callable[..., Detector]:
-    """Load and compile the run's rules. The result makes detectors, one a thread, given `observer` or `witness` or
-    nothing. Raises MisuseError.
+    """Compile the run's rules and return a factory of detectors, of which each thread needs one. Raises MisuseError.
+
+    The factory takes an optional `observer` or `witness`.
     """
     return _maker(config, load_rules(config), None, compiling)
 
@@ -45,7 +46,7 @@ def build_detector(config: ScanConfig, compiling: Compiling = nullcontext) -> De
 
 
 def build_precheck(config: ScanConfig, detector: Detector, again: frozenset[int]) -> Detector:
-    """The detector that tells whether some of the rules, by index, find anything. Raises MisuseError."""
+    """A detector that tests whether the rules with the indices `again` match at all. Raises MisuseError."""
     beside = detector.rule_set if again & detector.wordless else None
     return _maker(config, precheck(detector.rule_set, again), beside, nullcontext)()
 

@@ -26,17 +26,17 @@ if TYPE_CHECKING:
 
 
 class Watcher(Protocol):
-    """Sees the totals grow: a progress bar."""
+    """Receives the totals as they grow; a progress bar, for example."""
 
     def update(self, summary: Summary, planned_units: int) -> None:
         """Called after every result."""
 
 
 class RunReport:
-    """Adds up the results of a run and hands its findings to the outputs as they come.
+    """Adds up the results of a run, and passes its findings to the outputs as they arrive.
 
-    A writer of results (`write`, `close`). An output that fails costs the others nothing: the run goes on for them, and
-    ends early only when none is left; `write` raises then. `close` ends the run: totals are final, outputs are closed.
+    An output that fails is dropped and the run continues for the others. `write` raises only when none is left. `close`
+    ends the run: it finalises the totals and closes the outputs.
     """
 
     def __init__(
@@ -48,7 +48,7 @@ class RunReport:
         known: KnownSecrets | None = None,
         new: Callable[[int, list[Finding]], tuple[list[Finding], list[Loss]]] | None = None,
     ) -> None:
-        """`new` tells which findings of a change are new, by its target's index."""
+        """`new` takes a target's index and the findings of its change, and returns the new ones, with any losses."""
         self._held: list[Finding] | None = None
         """Findings that wait for `release`."""
         self.summary = Summary(
@@ -58,14 +58,14 @@ class RunReport:
             version=gossip.__version__,
         )
         self.levels: Counter[str] = Counter()
-        """Findings by level; `secrets` counts what is found in several places once."""
+        """Findings by level. `secrets` is the same, but counts a secret that occurs in several places once."""
         self.secrets: Counter[str] = Counter()
-        self._met: dict[int, int] = {}
-        """The highest confidence of each secret: that decides its level, as it does in the lake."""
+        self._confidences: dict[int, int] = {}
+        """The highest confidence of each secret, which decides its level, as it does in the lake."""
         self._seen: set[int] = set()
-        """Secrets, as `_met`; whichever rule found them."""
+        """The distinct secrets so far, whichever rule found them, as 8-byte hashes."""
         self._unplaced: set[str] = set()
-        """Hashes of secrets that wait for their place."""
+        """Hashes of the secrets whose locations are not resolved yet."""
         self._min_confidence = config.min_confidence
         self._reporters = list(reporters)
         self._watcher = watcher
@@ -74,13 +74,13 @@ class RunReport:
         self._changes: dict[int, list[Finding]] = {
             target.index: [] for target in config.targets if new is not None and is_change(target)
         }
-        """Findings that wait until all of their change was scanned."""
+        """Findings by target that wait until the target's whole change has been scanned."""
         self._planned_units = 0
         self._started = time.monotonic()
         self._closed = False
         self._failure: GossipError | None = None
         """The first error of an output."""
-        self._reader_left: BrokenPipeError | None = None
+        self._broken_pipe: BrokenPipeError | None = None
 
     def write(self, result: Result) -> None:
         """Add one result."""
@@ -88,7 +88,7 @@ class RunReport:
         if result.findings and result.target in self._changes:
             self._changes[result.target] += result.findings
         elif result.findings:
-            self._hand_out(result.findings)
+            self._report(result.findings)
         summary.add(result.totals)
         unplaced = result.secrets if isinstance(result, UnplacedResult) else frozenset()
         if result.findings or unplaced:
@@ -103,10 +103,10 @@ class RunReport:
         if self._watcher is not None:
             self._watcher.update(summary, self._planned_units)
 
-    def _hand_out(self, findings: list[Finding]) -> None:
-        kept = [finding for finding in findings if self._keeps(finding)]
+    def _report(self, findings: list[Finding]) -> None:
+        kept = [finding for finding in findings if self._count(finding)]
         if self._held is None:
-            self._give(kept)
+            self._write_out(kept)
         else:
             self._held += kept
 
@@ -115,11 +115,11 @@ class RunReport:
         self._held = []
 
     def release(self, change: Callable[[list[Finding]], list[Finding]]) -> None:
-        """The scan has ended: hand out what `change` makes of all its findings. Where that fails, `close` has them."""
-        self._judge_changes()
+        """After the scan, replace the held findings by `change(findings)`. `close` writes them, even if that fails."""
+        self._report_changes()
         self._held = change(self._held or [])
 
-    def _give(self, kept: list[Finding]) -> None:
+    def _write_out(self, kept: list[Finding]) -> None:
         for reporter in tuple(self._reporters):
             with self._output(reporter):
                 for finding in kept:
@@ -127,8 +127,8 @@ class RunReport:
         if kept and not self._reporters:
             self._raise()
 
-    def _judge_changes(self) -> None:
-        """Hand out what is new about each change."""
+    def _report_changes(self) -> None:
+        """Report the new findings of each change, and count the others."""
         changes, self._changes = self._changes, {}
         for target, found in changes.items():
             assert self._new is not None, "else there are no changes"
@@ -138,10 +138,10 @@ class RunReport:
             held = {finding.finding_id for finding in found} - ids
             if held:
                 self.summary.notes["held"] += len(held)
-            self._hand_out(new)
+            self._report(new)
 
-    def _keeps(self, finding: Finding) -> bool:
-        """Whether a finding is reported; it is counted either way."""
+    def _count(self, finding: Finding) -> bool:
+        """Count a finding, as reported or as suppressed, and return whether it is reported."""
         summary = self.summary
         if self._known is not None and self._known.covers(finding):
             summary.suppressed["baseline"] += 1
@@ -152,40 +152,39 @@ class RunReport:
         summary.findings += 1
         summary.unreachable += finding.unreachable
         self.levels[finding.level] += 1
-        # Of a secret, 8 bytes: were two of a million alike, which is one case in ten million, a count would be off.
+        # Only 8 bytes are kept per secret. A collision (one in ten million, with a million secrets) skews a count.
         secret = hash(finding.finding_id)
-        before = self._met.get(secret)
+        before = self._confidences.get(secret)
         if before is None or before < finding.confidence:
-            self._met[secret] = finding.confidence
+            self._confidences[secret] = finding.confidence
             self.secrets[finding.level] += 1
             if before is not None:
                 self.secrets[level_of(before)] -= 1
         return True
 
     def interrupted(self, why: str) -> None:
-        """The run ends before its time: what was found stays, and the summary says so."""
+        """Record in the summary that the run ended early. The findings so far are kept."""
         if self._unplaced:
             self.summary.notes["unplaced"] += len(self._unplaced)
         self.summary.add_losses([Loss("interrupted", "the run", why)])
 
     def abort(self) -> None:
-        """The run failed: give up the outputs that are still open. Never raises."""
+        """Abort the outputs that are still open, after the run has failed. Never raises."""
         self._closed = True
         for reporter in self._reporters:
             reporter.abort()
         self._reporters.clear()
 
     def close(self) -> None:
-        """End the run. Every output is closed even if another one failed; then the first error is raised.
+        """End the run. All outputs are closed even if one fails, and then the first error is raised.
 
-        BrokenPipeError is raised only where the readers of all outputs left: with another output the run has its
-        result.
+        BrokenPipeError is raised only if no output was completed; otherwise the run still has a result.
         """
         if self._closed:
             return
-        self._judge_changes()
+        self._report_changes()
         held, self._held = self._held, None
-        self._give(held or [])
+        self._write_out(held or [])
         self._closed = True
         self.summary.seconds = time.monotonic() - self._started
         for reporter in tuple(self._reporters):
@@ -198,30 +197,30 @@ class RunReport:
 
     @contextmanager
     def _output(self, reporter: Reporter) -> Iterator[None]:
-        """An output that fails, or whose reader left, is taken out of the run; the others go on."""
+        """Drop the output if the block fails or finds its pipe closed, and keep the error for later."""
         try:
             yield
         except GossipError as err:
             self._failure = self._failure or err
         except BrokenPipeError as err:
-            self._reader_left = self._reader_left or err
+            self._broken_pipe = self._broken_pipe or err
         else:
             return
         self._reporters.remove(reporter)
         reporter.abort()
 
     def _raise(self) -> None:
-        """What became of the outputs that are gone; nothing if there never was one."""
-        err = self._failure or self._reader_left
+        """Raise the first error of the outputs that were dropped, if there is one."""
+        err = self._failure or self._broken_pipe
         if err is not None:
             raise err
 
 
 class DirectWriter:
-    """Hands results to a report in this process. A `ResultWriter`.
+    """A `ResultWriter` that passes results to a report in this process. It closes the report only if it is its `owner`.
 
-    The runtime closes its writer while it unwinds from an exception, and aborts the process if that raises too: so what
-    failed once is left alone, and a report that belongs to somebody else is closed by them.
+    Bytewax closes its writer while unwinding from an exception, and aborts the process if that raises too. The report
+    is therefore not closed after a failure.
     """
 
     def __init__(self, report: RunReport, observer: Observer = UNOBSERVED, *, owner: bool) -> None:
@@ -230,7 +229,7 @@ class DirectWriter:
         self._close = owner
 
     def write(self, result: Result) -> None:
-        """Add one result. Raises what an output raises."""
+        """Add one result. Raises the errors of outputs."""
         try:
             self._write(result)
         except BaseException:
@@ -238,10 +237,10 @@ class DirectWriter:
             raise
 
     def failed(self, err: BaseException) -> None:
-        """The error passes through this process: whoever runs the flow gets it."""
+        """Note the failure. The error itself reaches the caller of the flow, which is in this process."""
         self._close = False
 
     def close(self) -> None:
-        """End the report, if it is ours and nothing failed."""
+        """Close the report, if this writer owns it and nothing has failed."""
         if self._close:
             self._report.close()

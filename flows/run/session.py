@@ -1,4 +1,4 @@
-"""An incremental run: its state folder, its policy, its memory in the lake, and its row there."""
+"""The session of an incremental run: its state folder, its policy, its access to the lake, and its run row there."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _NO_KEY = bytes(32)
 
 
 class Session:
-    """One run on a state. Nothing of the Delta library may be used in this process before the run has forked."""
+    """One run on a state. This process must not use the Delta library until the run has forked."""
 
     context: ShardContext
     memory: LakeMemory
@@ -48,7 +48,7 @@ class Session:
         self._started = datetime.now(UTC)
 
     def begin(self, config: ScanConfig, detector: Detector) -> None:
-        """Fix the policy of the run, and make its memory."""
+        """Determine the run's policy, and create `context`, `pending` and `memory` for it."""
         from gossip.connectors.lake.memory import LakeMemory
         from gossip.connectors.state.folder import note_folders
         from gossip.connectors.state.pending import Pending
@@ -63,7 +63,7 @@ class Session:
         running = Running(rules, sheet_of(rules, wordless), options)
         self.context = ShardContext(config.tenant, policy, rules.digest.hex(), self._run_id)
         state = self.state
-        note_folders(state.folder, _whole_paths(config.targets))
+        note_folders(state.folder, _absolute_paths(config.targets))
         self.pending = Pending(state.folder, policy)
         self.memory = LakeMemory(
             state.lake,
@@ -84,9 +84,9 @@ class Session:
         return lambda shard, written: Outbox(to, folder, shard, written)
 
     def send_rest(self) -> None:
-        """Send events that earlier runs had committed and not sent. Raises errors of ours.
+        """Send the events that earlier runs committed but did not send. Raises GossipError.
 
-        In a process of its own: neither client has been used in this one before it forks.
+        This runs in a child, because this process must use neither the Kafka nor the Delta client before it forks.
         """
         if self._to is None:
             return
@@ -102,14 +102,14 @@ class Session:
             run_in_child(send)
 
     def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
-        """Write the run's row; what is pending is over then, unless it is to be kept. Raises errors of the storage."""
+        """Write the run row. Clear pending matches, unless interrupted or `keep_pending`. Raises storage errors."""
         self.memory.recover()
         self.write_run(summary)
         if not keep_pending and "interrupted" not in summary.losses:
             self.pending.clear()
 
     def write_run(self, summary: Summary) -> None:
-        """Write the run's row, unless it is there. Raises errors of the storage."""
+        """Write the run row, unless it exists. Raises storage errors."""
         from gossip.connectors.lake.runs import write_run
 
         config = replace(self._config, tenant_key=_NO_KEY, cache_folder=None)
@@ -125,8 +125,8 @@ class Session:
         write_run(self.state.lake, run, summary)
 
 
-def _whole_paths(targets: Iterable[Target]) -> dict[str, str]:
-    """Of the folders and files among some targets, those whose name in the lake does not say where they are."""
+def _absolute_paths(targets: Iterable[Target]) -> dict[str, str]:
+    """The absolute paths of local targets, by their names in the lake, where that name is not the path itself."""
     local = (target for target in targets if target.kind in {"files", "git"} and os.path.lexists(target.name))
     stored = {encodable(target.name): target for target in local}
     return {
@@ -135,9 +135,9 @@ def _whole_paths(targets: Iterable[Target]) -> dict[str, str]:
 
 
 def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
-    """What decides whether an earlier scan of the same content still counts: 32 bytes.
+    """The 32-byte policy hash, which decides whether an earlier scan of the same content is still valid.
 
-    Not in it: what is planned (each unit says that itself), and what is shown.
+    It excludes the options that select content, which each unit records itself, and those that only affect output.
     """
     return scan_policy(rules.policy_hash, config.policy_text())
 
@@ -146,10 +146,10 @@ def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
 def held_state(
     folder: str, key: bytes | None, lake: str | None, storage: Iterable[str], shards: int | None = None
 ) -> Iterator[State]:
-    """Hold a state folder, made if it is not there, with its lake. Raises MisuseError.
+    """Lock a state folder, creating it if necessary, and yield it with its lake. Raises MisuseError.
 
-    `key`: of the file that the user named; `storage`: `--storage-option` as typed; `lanes`: of a new lake,
-    if it is for a share.
+    `key` is the content of the user's key file, and `storage` holds the `--storage-option` values as typed. `shards` is
+    the number of shards of a new lake, and is given only for a share.
     """
     from gossip.connectors.lake.location import location
     from gossip.connectors.state.folder import held, is_state, open_state
@@ -163,7 +163,7 @@ def held_state(
 
 
 def _refuse_unfit_store(lake: Location, shards: int | None) -> None:
-    """Begin a lake at a URI before a new state is bound to it. Raises MisuseError for a store that cannot hold one."""
+    """Create a remote lake before a new state is bound to it. Raises MisuseError if the store cannot hold a lake."""
     from gossip.connectors.lake.making import UnfitStoreError, make_table
     from gossip.flows.process.child import run_in_child
     from gossip.flows.process.errors import ClusterError
@@ -171,7 +171,7 @@ def _refuse_unfit_store(lake: Location, shards: int | None) -> None:
     def begin() -> None:
         try:
             make_table(lake, OCCURRENCES, shards)
-        except GossipError as err:  # the run meets any other again, and a service has retry deadline with it
+        except GossipError as err:  # the run will meet any other error again, and a service then retries
             if isinstance(err, UnfitStoreError):
                 raise
 

@@ -9,7 +9,7 @@ __all__ = ["flow"]
 
 
 def __getattr__(name: str) -> Any:
-    """Import the dataflow only when it is asked for: Bytewax takes longer to load than `gossip scan --help` to run."""
+    """Import the dataflow on first use: loading Bytewax takes longer than all of `gossip scan --help`."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from gossip.flows.scan.hosts import flow

@@ -1,4 +1,4 @@
-"""`gossip scan` from its options to its exit code."""
+"""The `gossip scan` command: checks the options, runs the scan, closes the outputs and returns the exit code."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def run_scan(options: ScanOptions) -> int:
         outputs = open_outputs(config, options, session, to)
         report = scan.report(outputs.reporters, known, outputs.bar)
         _say_repeated(config, options)
-        stopped = _run_to_the_end(scan, options, report, outputs.bar, profiles, verifying)
+        stopped = _run_and_close(scan, options, report, outputs.bar, profiles, verifying)
         if stopped != EXIT_CLEAN and not options.quiet:
             from gossip.flows.scan.summary import say_summary
 
@@ -106,7 +106,7 @@ def _say_repeated(config: ScanConfig, options: ScanOptions) -> None:
         say(f"gossip: {repeated} of {len(options.targets)} targets are named more than once; each is scanned once\n")
 
 
-def _run_to_the_end(
+def _run_and_close(
     scan: Scan,
     options: ScanOptions,
     report: RunReport,

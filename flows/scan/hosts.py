@@ -1,6 +1,6 @@
 """The scan as a flow for `python -m bytewax.run`: in one process, or as one cluster over several hosts.
 
-The processes that `python -m bytewax.run -a` joins: which of them this one is, and whether they do the same.
+Each process of such a cluster is started separately, so an incremental scan checks that all have the same settings.
 """
 
 from __future__ import annotations
@@ -40,35 +40,35 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import ResultWriter
 
 Settings = dict[str, object]
-"""What has to be the same in all processes, by the words that a message has for it."""
+"""The values that must be equal in all processes, keyed by their descriptions in the error message."""
 
 
 class Peers(NamedTuple):
-    """The processes of a cluster."""
+    """The number of processes in the cluster, and the index of this one."""
 
     processes: int = 1
     me: int = 0
 
 
 def peers() -> Peers:
-    """What `bytewax.run` was told, by options or variables; one process under any other program."""
+    """The cluster as `bytewax.run`'s options and variables describe it; a single process under any other program."""
     main = sys.modules["__main__"]
     if main.__spec__ is None or main.__spec__.name != "bytewax.run":
         return Peers()
-    # Bytewax tells a flow nothing of its cluster until it runs, and then only the number of workers.
-    told = main._parse_args()  # noqa: SLF001
-    return Peers(len(told.addresses.split(";")), told.process_id or 0) if told.addresses else Peers()
+    # Bytewax gives a flow no facts about its cluster until it runs, and then only the number of workers.
+    args = main._parse_args()  # noqa: SLF001
+    return Peers(len(args.addresses.split(";")), args.process_id or 0) if args.addresses else Peers()
 
 
 def say_failure(err: BaseException) -> None:
-    """Say why the cluster is about to end: Bytewax hides what a step raises behind the panic of its own threads."""
+    """Print the error that is about to end the cluster: Bytewax hides a step's exception behind its threads' panic."""
     say(f"gossip: {describe(err)}\n")
 
 
 def compare(flow: Dataflow, settings: Settings) -> None:
     """Add steps that end the cluster with a MisuseError, as soon as it runs, if its processes' settings differ."""
-    said = op.key_on("to_comparison", op.input("settings", flow, _Said(settings)), lambda _settings: "all")
-    op.reduce_final("compare", said, _same)
+    keyed = op.key_on("to_comparison", op.input("settings", flow, _SettingsSource(settings)), lambda _settings: "all")
+    op.reduce_final("compare", keyed, _same)
 
 
 def _same(ours: Settings, theirs: Settings) -> Settings:
@@ -79,25 +79,25 @@ def _same(ours: Settings, theirs: Settings) -> Settings:
     return ours
 
 
-class _Said(DynamicSource[Settings]):
-    """Each worker says its settings."""
+class _SettingsSource(DynamicSource[Settings]):
+    """A source that emits the process's settings once on each worker."""
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
 
-    def build(self, step_id: str, worker_index: int, worker_count: int) -> _Once:
-        """This worker's part."""
-        return _Once(self._settings)
+    def build(self, step_id: str, worker_index: int, worker_count: int) -> _SettingsPartition:
+        """The partition of one worker."""
+        return _SettingsPartition(self._settings)
 
 
-class _Once(StatelessSourcePartition[Settings]):
-    """One item, then the end."""
+class _SettingsPartition(StatelessSourcePartition[Settings]):
+    """A partition that emits one item and then ends."""
 
     def __init__(self, settings: Settings) -> None:
         self._batches = iter([[settings]])
 
     def next_batch(self) -> list[Settings]:
-        """The settings. Raises StopIteration from then on."""
+        """The settings on the first call; later calls raise StopIteration."""
         return next(self._batches)
 
 
@@ -111,10 +111,10 @@ def flow(
     tenant_key_file: str | None = None,
     **options: Any,
 ) -> Dataflow:
-    """The flow for `python -m bytewax.run`: targets as on the command line, findings to stdout or `output`.
+    """The flow for `python -m bytewax.run`. Targets are as on the command line; findings go to stdout or `output`.
 
-    The named keywords are the options of `gossip scan` of these names; `options` are those of
-    `gossip.flows.run.scan_config`. `state` is held until the process ends. Raises MisuseError.
+    The named keywords match the options of `gossip scan`; `options` are those of `gossip.flows.run.scan_config`. The
+    `state` folder stays locked until the process ends. Raises MisuseError.
     """
     if options.get("tenant_key") is None:
         options["tenant_key"] = tenant_key_of(tenant_key_file)
@@ -138,16 +138,16 @@ def flow(
     )
     use_stores(config, typed)
     if state is not None and peers().processes > 1:
-        _refuse_what_would_split(typed)
+        _check_cluster_options(typed)
     with ExitStack() as held:
         session = held.enter_context(open_session(typed, config))
-        made = _plain(config, typed) if session is None else _incremental(config, typed, session)
+        dataflow = _plain(config, typed) if session is None else _incremental(config, typed, session)
         atexit.register(held.pop_all().close)
-    return made
+    return dataflow
 
 
-def _refuse_what_would_split(typed: ScanOptions) -> None:
-    """Raises MisuseError where several processes could not come to one result."""
+def _check_cluster_options(typed: ScanOptions) -> None:
+    """Raise MisuseError unless the options give several processes one lake, one tenant key and an output file."""
     if typed.lake is None:
         raise MisuseError("several processes need lake=, the same for all: each state folder would have its own")
     if typed.tenant_key_file is None and given_key(None) is None:
@@ -183,15 +183,16 @@ def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dat
         session.pending.clear()
     # Bytewax gives the one partition of the results to its first worker.
     writer: ResultWriter = _RunWriter(_report(scan, typed), session) if cluster.me == 0 else _NoWriter()
-    made = scan.flow(lambda: writer)
-    compare(made, settings)
-    return made
+    dataflow = scan.flow(lambda: writer)
+    compare(dataflow, settings)
+    return dataflow
 
 
 def _run_id(session: Session, settings: Settings) -> str:
-    """An id that all processes come to by themselves: none can end the run, and add its row, before all have asked.
+    """A run id that every process derives by itself, from the settings and the version of the runs table.
 
-    A run that was killed has left no row, so the one that completes it has its id.
+    All get the same one, because no process can end the run and add its row before all have read that version. A killed
+    run leaves no row, so the run that completes it has the same id.
     """
     from gossip.connectors.lake.storage import LakeMissingError
 
@@ -205,7 +206,7 @@ def _run_id(session: Session, settings: Settings) -> str:
 class _RunWriter(DirectWriter):
     """Writes the report, and ends the run in the lake once every target has ended.
 
-    The runtime also closes its writer when it is interrupted or a step fails. Shards may be open elsewhere then.
+    Bytewax also closes its writer after an interrupt or a failed step, when other processes may still have open shards.
     """
 
     def __init__(self, report: RunReport, session: Session) -> None:
@@ -214,17 +215,17 @@ class _RunWriter(DirectWriter):
         self._unfinished = len(report.summary.targets)
 
     def write(self, result: Result) -> None:
-        """Add one result. Raises what the output raises."""
+        """Add one result. Raises the errors of the output."""
         with reported(say_failure):
             super().write(result)
         self._unfinished -= isinstance(result, TargetEnd)
 
     def failed(self, err: BaseException) -> None:
-        """A commit of this process failed."""
+        """Print the error of a failed commit in this process."""
         say_failure(err)
 
     def close(self) -> None:
-        """End report and run. Raises errors of output and storage, but not while the runtime unwinds."""
+        """Close the report and end the run. Raises output and storage errors, except while Bytewax is unwinding."""
         if self._unfinished:
             self._report.interrupted("the cluster ended before its work")
             with suppress(GossipError, OSError):
@@ -245,8 +246,8 @@ class _NoWriter:
         raise AssertionError("results go to the first process")
 
     def failed(self, err: BaseException) -> None:
-        """A commit of this process failed."""
+        """Print the error of a failed commit in this process."""
         say_failure(err)
 
     def close(self) -> None:
-        """Nothing is open."""
+        """Do nothing: no output is open."""

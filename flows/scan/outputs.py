@@ -1,4 +1,4 @@
-"""Where the findings of a scan go: files, a topic, standard output with its progress bar."""
+"""The outputs of a scan: files, a Kafka topic, and standard output with its progress bar."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ class Outputs(NamedTuple):
     reporters: list[Reporter]
     bar: ProgressBar | None
     listing: ListReporter | None
-    """The one of the reporters that lists secrets for people."""
+    """The reporter, also in `reporters`, that prints the human-readable list of secrets."""
 
 
 def open_outputs(config: ScanConfig, options: ScanOptions, session: Session | None, to: EventTopic | None) -> Outputs:
-    """Open all outputs; the scan leaves their files out. Raises errors of ours."""
+    """Open all outputs, and exclude their files from the scan. Raises GossipError."""
     bar, listing = _progress_bar(options), _listing(config, options, session)
     reporters = _reporters(options, bar, to, session, listing)
     leave_out_outputs()
@@ -42,7 +42,7 @@ def open_outputs(config: ScanConfig, options: ScanOptions, session: Session | No
 
 
 def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
-    """Refuse outputs that would overwrite each other, or what is to be read, before one of them is opened."""
+    """Raise MisuseError if an output would overwrite another output or an input. Call this before opening any."""
     from gossip.connectors.report import STDOUT, format_of
 
     targets = (t for t in config.targets if t.kind != "stdin" and not is_waiting(t) and not is_elsewhere(t))
@@ -64,7 +64,7 @@ def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
 
 
 def _listing(config: ScanConfig, options: ScanOptions, session: Session | None) -> ListReporter | None:
-    """The list of secrets, if standard output gets it: where no format is named, on a terminal or with `--all`."""
+    """The list of secrets for standard output: on a terminal or with `--all`, unless a format is given."""
     if options.fmt is not None or STDIN in options.outputs or not (options.everything or is_terminal(sys.stdout)):
         return None
     from gossip.flows.scan.listing import ListReporter
@@ -79,7 +79,7 @@ def _reporters(
     session: Session | None,
     listing: Reporter | None,
 ) -> list[Reporter]:
-    """The outputs; with a state, shards send events themselves."""
+    """Open the reporters. An incremental scan has none for the topic, because its shards send the events themselves."""
     from gossip.connectors.report import open_reporter
 
     changes = options.staged or options.since is not None or options.state is not None
@@ -89,7 +89,7 @@ def _reporters(
     if listing is not None:
         reporters.append(listing)
     elif options.fmt is not None or not elsewhere:
-        reporters.append(_beside(open_one(options.fmt, None, debug=options.debug), bar))
+        reporters.append(_interleaved(open_one(options.fmt, None, debug=options.debug), bar))
     if to is not None and session is None:
         from gossip.connectors.kafka.events import EventReporter
 
@@ -107,7 +107,7 @@ def _progress_bar(options: ScanOptions) -> ProgressBar | None:
     return ProgressBar(Console(stderr=True))
 
 
-def _beside(reporter: Reporter, bar: ProgressBar | None) -> Reporter:
+def _interleaved(reporter: Reporter, bar: ProgressBar | None) -> Reporter:
     if bar is None or not is_terminal(sys.stdout):
         return reporter
     from gossip.flows.scan.progress import Interleaved

@@ -1,4 +1,4 @@
-"""`gossip scan --profile`: what is measured where, and the table of it."""
+"""`gossip scan --profile`: collects the time that each process spent in each phase, and formats it as a table."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 RUNTIME = "runtime"
 TOTAL = "total"
 _STARTED_FIELD = 19
-"""Of /proc/PID/stat, after the name: when the process began, in ticks since the machine did."""
+"""The index, after the name, of the field of /proc/PID/stat that holds the process's start in ticks since boot."""
 
 
 def _seconds_since_start() -> float:
@@ -27,11 +27,11 @@ def _seconds_since_start() -> float:
         begun = int(fields[_STARTED_FIELD]) / os.sysconf("SC_CLK_TCK")
         return max(time.clock_gettime(time.CLOCK_BOOTTIME) - begun, 0.0)
     except (OSError, ValueError, IndexError, AttributeError):
-        return time.process_time()  # no such file on this system: the least that it can have been
+        return time.process_time()  # a lower bound, for systems without /proc
 
 
 class Profiles:
-    """The profiles of a run's processes, of which this one has the first."""
+    """The profiles of a run's processes: this process's own, and those that its children report."""
 
     def __init__(self) -> None:
         self.own = Profile()
@@ -43,21 +43,21 @@ class Profiles:
         self.own.add(START, time.process_time(), _seconds_since_start())
 
     def exit_report(self) -> ExitReport:
-        """How each child sends its profile to this process."""
+        """The exit report through which each child sends its profile to this process."""
         return ExitReport(lambda number: self.own.spent(f"process {number}"), self._children.append)
 
     def table(self) -> str:
-        """What all of them spent; and whether that could be less."""
+        """The table for all processes, with a note if the C extension was not used."""
         children = sorted(self._children, key=lambda spent: spent.process)
         slow = "" if extension(ENGINE) else "Nothing ran in C: it was not built, or GOSSIP_NATIVE is 0.\n"
         return table([*children, self.own.spent("parent" if children else "process")]) + slow
 
 
 def table(processes: Sequence[Spent]) -> str:
-    """CPU and wall seconds by phase, process by process and in all, and each phase's part of the CPU time.
+    """A table of CPU and wall seconds by phase, for each process and in total, with each phase's share of CPU time.
 
-    `runtime` is what no phase has: of the CPU time, the dataflow, pickling and supervision; of the wall time, waiting
-    as well.
+    The row `runtime` is the time outside all phases: the dataflow, pickling and supervision, and in wall time also
+    waiting.
     """
     heads = [spent.process for spent in processes]
     lines = [_line("", [f"{head:>15}" for head in (*heads, "all")]) + "  of CPU"]

@@ -1,4 +1,4 @@
-"""What the options of a scan name, checked before anything is scanned: targets, stores, baseline, topic, state."""
+"""Checks a scan's options before it starts, and resolves them to targets, stores, baseline, topic and state."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def config_of_scan(options: ScanOptions) -> ScanConfig:
-    """The targets of a scan, and how to detect. Raises MisuseError."""
+    """The scan's configuration: its targets and detection settings. Raises MisuseError."""
     chosen = [name for name, on in (("staged", options.staged), ("since", options.since is not None)) if on]
     if not options.history:
         chosen.append("checkout")
@@ -46,7 +46,7 @@ def config_of_scan(options: ScanOptions) -> ScanConfig:
 
 
 def use_stores(config: ScanConfig, options: ScanOptions) -> None:
-    """Give the options to what they are for. Raises MisuseError where that is nothing."""
+    """Apply the storage options to the targets in object stores. Raises MisuseError if nothing would use them."""
     from gossip.flows.run.lake_names import storage_options
 
     used = use_storage_options(config, storage_options(options.storage_options))
@@ -68,7 +68,7 @@ def baseline_of(options: ScanOptions) -> KnownSecrets | None:
 
 
 def topic_of(config: ScanConfig, options: ScanOptions, known: KnownSecrets | None) -> EventTopic | None:
-    """Where events go. Raises MisuseError, and errors of ours where the cluster does not answer."""
+    """The topic for events, if `--to` is given. Raises MisuseError, and GossipError if Kafka does not answer."""
     read = any(target.kind == "kafka" for target in config.targets)
     if options.to is None and not options.kafka_options and not read:
         return None
@@ -90,7 +90,7 @@ def topic_of(config: ScanConfig, options: ScanOptions, known: KnownSecrets | Non
 
 @contextmanager
 def open_session(options: ScanOptions, config: ScanConfig, to: EventTopic | None = None) -> Iterator[Session | None]:
-    """Hold the state that the options name; None where they name none. Raises MisuseError."""
+    """Lock the state folder and yield a session on it, or None without `--state`. Raises MisuseError."""
     if options.state is None:
         if options.lake is not None:
             raise MisuseError("--lake is for an incremental scan: give --state DIR too")
@@ -105,7 +105,7 @@ def open_session(options: ScanOptions, config: ScanConfig, to: EventTopic | None
 
 
 def check_incremental(options: ScanOptions, config: ScanConfig) -> None:
-    """Raise MisuseError for what a state cannot remember."""
+    """Raise MisuseError for options and targets that an incremental scan does not support."""
     assert options.state is not None
     flag = "--state" if options.share is None else "--share"
     for wrong, name in ((options.staged, "--staged"), (options.since is not None, "--since")):
@@ -123,6 +123,6 @@ def check_incremental(options: ScanOptions, config: ScanConfig) -> None:
 
 
 def _within(folder: str, target: str) -> bool:
-    """Whether a folder lies in a target, where every run would find it changed."""
+    """Whether a folder is inside a target, in which case every run would find the target changed."""
     inner, outer = os.path.realpath(folder), os.path.realpath(target)
     return inner == outer or inner.startswith(outer.rstrip(os.sep) + os.sep)

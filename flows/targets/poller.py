@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 
 class Poller:
-    """The local locations of the targets of a watch or a shared scan, and the way to poll them.
+    """Polls the targets of a watch or a shared scan, and knows where each is on this machine.
 
-    `remotes` holds the remote targets by index, with their logins. Their mirrors are in the folder `state`, which
-    later runs use too if `keep` is set.
+    `remotes` holds the remote targets by index, with their logins. Their mirrors are in the folder `state`, which later
+    runs use too if `keep` is set.
     """
 
     def __init__(self, config: ScanConfig, remotes: Mapping[int, Remote], state: str, *, keep: bool = True) -> None:
@@ -39,11 +39,11 @@ class Poller:
         self.remotes = dict(remotes)
         self._keep = keep
         self._folder = os.path.join(state, MIRRORS_FOLDER)
-        self.config = replace(config, targets=tuple(map(self._here, config.targets)))
+        self.config = replace(config, targets=tuple(map(self._localized, config.targets)))
         """The settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
 
     def __call__(self, target: Target) -> bytes:
-        """The target's fingerprint. Raises errors of ours, and of the system."""
+        """The target's fingerprint, after fetching it if it is remote. Raises GossipError and OSError."""
         if target.index in self.remotes:
             self._mirror(target).refresh()
         return cast("IncrementalSource", open_source(target)).fingerprint()
@@ -70,7 +70,7 @@ class Poller:
         if not self._keep and target.index in self.remotes:
             shutil.rmtree(self._mirror(target).path, ignore_errors=True)
 
-    def _here(self, target: Target) -> Target:
+    def _localized(self, target: Target) -> Target:
         if target.index not in self.remotes:
             return target
         options = tuple(pair for pair in target.options if pair[0] != REMOTE)

@@ -1,4 +1,4 @@
-"""`gossip watch` from its options to its exit code."""
+"""The `gossip watch` command: opens the state, the metrics page and the outputs, and runs the watch."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from gossip.schemas.summary import Summary
 
 
 def run_watch(options: WatchOptions) -> int:
-    """Run a watch until a signal ends it. Raises what `Watch.run` raises, and MisuseError before anything is made."""
+    """Run a watch until a signal. Raises MisuseError before anything is created, and the errors of `Watch.run`."""
     use_options(storage_options(options.storage_options))
     settings = load_settings(options.config)
     if not options.quiet:

@@ -1,7 +1,6 @@
-"""`gossip watch`: one cluster after the other on one state, each with the settings of its time.
+"""`gossip watch`: runs one cluster after another on one state, each with the settings that are current at its start.
 
-Settings that changed drain a cluster as a signal does, and the next one is forked with them. The ledger alone says what
-is done.
+A change of settings drains the cluster as a signal does. Only the ledger carries progress over to the next cluster.
 """
 
 from __future__ import annotations
@@ -47,12 +46,12 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.results import Result
 
-LOOK_SECONDS = 30.0
-"""Between two lookups of what the settings' globs name; changes of the settings' own files are seen within a second."""
+RELOAD_SECONDS = 30.0
+"""Time between two reloads of the settings, which expand globs again. Edited files are noticed within a second."""
 GAUGES_SECONDS = 60.0
-"""Between two looks at the lake for metrics; each takes a process and a query."""
+"""Time between two measurements of the lake for metrics; each costs a process and a query."""
 FIRST_GAUGES_SECONDS = 2.0
-"""The same while nothing was measured yet: a new lake is made by the first commit."""
+"""The same interval until the first measurement succeeds: a new lake exists only after its first commit."""
 VACUUM_SECONDS = 86400.0
 _END_SECONDS = 60.0
 
@@ -63,30 +62,30 @@ class Watch(Service):
     def __init__(
         self, options: WatchOptions, state: State, reporters: Sequence[Reporter], page: MetricsPage | None
     ) -> None:
-        """Raises MisuseError for settings that are wrong."""
+        """Load the settings. Raises MisuseError if they are invalid."""
         super().__init__(reporters, page, quiet=options.quiet)
         self._path = options.config
         self._state = state
         self._processes = options.jobs or usable_cpus()
         self._settings = load_settings(self._path, tenant_key=state.tenant_key)
-        """Of the cluster that runs; while it drains, of the next one."""
+        """The settings of the running cluster; while it drains, those of the next one."""
         share = self._settings.share
         self._machine = None if share is None else Machine(share, state, self.say)
         self._verifier = _verifier(options, self._settings)
         self._scanned: ScanConfig | None = None
-        """Of the cluster that runs, with mirrors in the place of remote targets."""
+        """The configuration of the running cluster, with remote targets replaced by their mirrors."""
         self._signature: tuple[object, ...] = ()
-        self._bad: object = None
-        """Signature of settings that could not be loaded, so that it is said once."""
+        self._rejected: object = None
+        """The signature of the last settings that failed to load, so that the warning is logged once."""
         self._gauges, self._upkeep = Background(), Background()
         now = time.monotonic()
-        self._gauges_due, self._look_due = now, now + LOOK_SECONDS
+        self._gauges_due, self._reload_due = now, now + RELOAD_SECONDS
         self._upkeep_due, self._vacuum_due = now + UPKEEP_SECONDS, now + VACUUM_SECONDS
 
     def run(self) -> None:
-        """Until a signal stops it. Raises ClusterError once restarts do not help, and what an output raises."""
+        """Run until a signal arrives. Raises ClusterError if restarts fail, and the errors of outputs."""
         self.take_signals()
-        signal.signal(signal.SIGHUP, self._look_soon)
+        signal.signal(signal.SIGHUP, self._reload_soon)
         try:
             self.loop()
         except ClusterError as err:
@@ -101,8 +100,8 @@ class Watch(Service):
         assert self.stopped is not None, "a watch has no last cluster"
         self.say(f"stopped by {self.stopped.name}; everything that was found is in the lake")
 
-    def _look_soon(self, _number: int, _frame: object) -> None:
-        self._look_due = 0.0
+    def _reload_soon(self, _number: int, _frame: object) -> None:
+        self._reload_due = 0.0
 
     def cluster(self) -> bool:
         """Run a cluster with the present settings; another one always follows."""
@@ -110,17 +109,15 @@ class Watch(Service):
         _use_kafka(settings)
         poller = Poller(settings.config, settings.remotes, self._state.folder)
         config = self._scanned = poller.config
-        detector = build_detector(config)  # wrong rules are refused before a share is joined
+        detector = build_detector(config)  # reject invalid rules before joining a share
         session = self._session(settings)
         scan = Scan(config, session, detector=detector)
         session.send_rest()
         session.pending.clear_others()
         schedule = poller.schedule() if self._machine is None else assigned(poller, session, once=False)
         rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
-        flows, report = (
-            scan.cluster(self._processes, schedule, commits.add),
-            scan.report(self.reporters, settings.known),
-        )
+        flows = scan.cluster(self._processes, schedule, commits.add)
+        report = scan.report(self.reporters, settings.known)
         names = tuple(target.name for target in config.targets)
         self.metrics.begin(names, rounds, commits, rules=rules, absent=len(settings.absent))
         self.show()
@@ -163,7 +160,7 @@ class Watch(Service):
         journal.write(result)
 
     def _topic(self, settings: WatchSettings) -> EventTopic | None:
-        """Where findings are sent to. Raises ClusterError: a cluster that does not answer now may do so later."""
+        """The topic for findings, if any. Raises ClusterError if Kafka does not answer, so that the watch retries."""
         if settings.to is None:
             return None
         from gossip.flows.run.topic import event_topic
@@ -177,18 +174,18 @@ class Watch(Service):
         targets = counted(len(settings.config.targets), "target")
         self.say(f"watching {targets} with {counted(rules, 'rule')}")
         for name in settings.absent:
-            log(f"{name}: not there; it is looked for again every {LOOK_SECONDS:.0f} s", "warning", target=name)
+            log(f"{name}: not there; it is looked for again every {RELOAD_SECONDS:.0f} s", "warning", target=name)
 
     def tick(self, now: float) -> None:
-        """Measure and tidy the lake, ask providers, and look at the settings, each when it is due."""
+        """Measure and maintain the lake, verify secrets, and reload the settings, each when it is due."""
         if self._machine is not None:
             self._machine.tick()
-        keeps_lake = self._machine is None or self._machine.status.leader
+        maintains_lake = self._machine is None or self._machine.status.leader
         if self._verifier is not None and self._scanned is not None and not self.draining:
             found, to = self.metrics.findings.total(), partial(self._topic, self._settings)
             if self._verifier.tick(now, found, self._scanned, self._state, to):
                 self._gauges_due = now
-        if keeps_lake and self.page is not None and now >= self._gauges_due:
+        if maintains_lake and self.page is not None and now >= self._gauges_due:
             measured = self.metrics.gauges.get()[0]
             self._gauges_due = now + (GAUGES_SECONDS if measured else FIRST_GAUGES_SECONDS)
             self._gauges.start("measure the lake", lambda: measure_lake(self._state, self.metrics.gauges))
@@ -197,53 +194,53 @@ class Watch(Service):
         if self._unparked():
             self.drain()
             return
-        if now >= self._look_due or self._settings.signature() != self._signature:
-            self._look_due = now + LOOK_SECONDS
-            self._look()
-        if keeps_lake and now >= self._upkeep_due:
+        if now >= self._reload_due or self._settings.signature() != self._signature:
+            self._reload_due = now + RELOAD_SECONDS
+            self._reload()
+        if maintains_lake and now >= self._upkeep_due:
             self._upkeep_due = now + UPKEEP_SECONDS
             vacuum = now >= self._vacuum_due
             if self._upkeep.start("keep the lake tidy", lambda: tidy_lake(self._state, vacuum=vacuum)) and vacuum:
                 self._vacuum_due = now + VACUUM_SECONDS
 
     def _unparked(self) -> bool:
-        """Whether somebody has forgiven units their attempts since the cluster began."""
+        """Whether a user has unparked units since the cluster began."""
         if self._machine is not None:
             return self._machine.status.unparked
         before, self._state = self._state, replace(self._state, unparked=unparked_of(self._state.folder))
         return self._state.unparked != before.unparked
 
-    def _look(self) -> None:
-        """Load the settings again; if they differ and can be used, let the cluster end for them."""
+    def _reload(self) -> None:
+        """Reload the settings. If they have changed and are valid, drain the cluster so that the next one uses them."""
         signature = self._settings.signature()
         try:
             found = load_settings(self._path, tenant_key=self._state.tenant_key)
             if (found.lake, found.share) != (self._settings.lake, self._settings.share):
-                raise MisuseError("lake, share, lease and same_paths change only when the watch is started anew")
+                raise MisuseError("lake, share, lease and same_paths change only when the watch is restarted")
             rules_changed = signature != self._signature and found.config.rules is not None
             same = found.plan() == self._settings.plan()
             if same and not rules_changed:
                 self._settings, self._signature = found, found.signature()
                 return
-            build_detector(found.config)  # says whether its rules are right
+            build_detector(found.config)  # raises if the new rules are invalid
         except (GossipError, OSError) as err:
-            if self._bad != signature:
-                self._bad = signature
+            if self._rejected != signature:
+                self._rejected = signature
                 self.metrics.rejected_settings += 1
                 log(f"settings are kept as they were: {err}", "warning")
             self._signature = signature
             return
-        self._bad = None
+        self._rejected = None
         self._settings = found
         self.say("settings have changed")
         self.drain()
 
 
 def _verifier(options: WatchOptions, settings: WatchSettings) -> BackgroundVerifier | None:
-    """Raises MisuseError."""
+    """The background verifier, if `--verify` is given. Raises MisuseError."""
     if not options.verify:
         if options.verify_every is not None:
-            raise MisuseError("--verify-every is for asking providers: give --verify too")
+            raise MisuseError("--verify-every is for verification: give --verify too")
         return None
     from gossip.flows.watch.verifying import BackgroundVerifier
 
@@ -251,7 +248,7 @@ def _verifier(options: WatchOptions, settings: WatchSettings) -> BackgroundVerif
 
 
 def _use_kafka(settings: WatchSettings) -> None:
-    """Let topics that are targets be reached as the file says."""
+    """Apply the settings' Kafka options to the topics that are scanned."""
     if any(target.kind == "kafka" for target in settings.config.targets):
         from gossip.connectors.kafka.security import use_options
 
