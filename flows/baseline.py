@@ -1,4 +1,4 @@
-"""What `gossip baseline` does once its options are read."""
+"""Implementation of `gossip baseline`."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ LOSSES_SHOWN = 10
 
 @dataclass(frozen=True)
 class BaselineOptions(Detection):
-    """One field an option; see `gossip baseline create --help`."""
+    """One field per option; see `gossip baseline create --help`."""
 
     targets: tuple[str, ...] = ()
     file: str = BASELINE_NAME
@@ -39,7 +39,7 @@ class BaselineOptions(Detection):
 
 
 def create(options: BaselineOptions) -> int:
-    """Write a new baseline. Raises MisuseError, also where there is one."""
+    """Write a new baseline. Raises MisuseError, also if the file exists."""
     from gossip.flows.run.baseline import entries_of, write_baseline
 
     if os.path.exists(options.file):
@@ -48,11 +48,11 @@ def create(options: BaselineOptions) -> int:
     findings, summary = _scanned(options)
     _add(baseline, entries_of(findings, options.reason))
     write_baseline(options.file, baseline)
-    return _ended(options, summary, f"known secrets: {len(baseline)}")
+    return _finish(options, summary, f"known secrets: {len(baseline)}")
 
 
 def update(options: BaselineOptions, *, prune: bool) -> int:
-    """Add to a baseline, and remove what matches nothing where that is asked for. Raises MisuseError."""
+    """Add new secrets to a baseline; with `prune`, remove entries that match nothing. Raises MisuseError."""
     from gossip.flows.run.baseline import entries_of, write_baseline
 
     baseline, known = _opened(options)
@@ -69,11 +69,11 @@ def update(options: BaselineOptions, *, prune: bool) -> int:
         del baseline.entries[one.known]
     _add(baseline, added)
     write_baseline(options.file, baseline)
-    return _ended(options, summary, f"known secrets: {len(baseline)}; added: {len(added)}, removed: {len(gone)}")
+    return _finish(options, summary, f"known secrets: {len(baseline)}; added: {len(added)}, removed: {len(gone)}")
 
 
 def check(options: BaselineOptions) -> int:
-    """Name entries that match nothing on stdout. Raises MisuseError."""
+    """List the entries that match nothing on stdout. Raises MisuseError."""
     from gossip.connectors.report.display import visible
 
     baseline, known = _opened(options)
@@ -82,15 +82,15 @@ def check(options: BaselineOptions) -> int:
     unmet = list(known.unmet())
     for one in unmet:
         click.echo(visible(f"matches nothing: {one.shown}"))
-    said = f"known secrets: {len(baseline)}, of which match nothing: {len(unmet)}; not known: {len(fresh)}"
-    code = _ended(options, summary, said)
+    message = f"known secrets: {len(baseline)}, of which match nothing: {len(unmet)}; not known: {len(fresh)}"
+    code = _finish(options, summary, message)
     if unmet and (unseen := known.unseen(options.targets, summary)):
         say(f"gossip: keep such entries: {unseen} may hold it\n")
     return code or (EXIT_FINDINGS if unmet else EXIT_CLEAN)
 
 
 def import_(options: BaselineOptions, source: str, kind: str, hmac_key_file: str | None) -> int:
-    """Add what another scanner's file means, and list what it does not mean here. Raises MisuseError."""
+    """Add the findings that another scanner's file refers to, and list its unmatched entries. Raises MisuseError."""
     from gossip.connectors.report.display import visible
     from gossip.engine.baseline.foreign.matching import match_claims
     from gossip.engine.baseline.foreign.reading import read_claims
@@ -111,12 +111,12 @@ def import_(options: BaselineOptions, source: str, kind: str, hmac_key_file: str
     for one in missed:
         click.echo(visible(f"matches nothing: {one.claim.shown}: {one.problem}"))
     count = len(met) - len(missed)
-    code = _ended(options, summary, f"taken over: {count} of {len(met)}; added secrets: {len(baseline) - before}")
+    code = _finish(options, summary, f"taken over: {count} of {len(met)}; added secrets: {len(baseline) - before}")
     return code or (EXIT_FINDINGS if missed else EXIT_CLEAN)
 
 
 def _spellings(finding: Finding) -> Iterable[str]:
-    """What other scanners may call a finding's path: relative to the target, to its parent, or to nothing."""
+    """Return the paths that other scanners may give a finding: relative to the target or its parent, or absolute."""
     from gossip.engine.baseline.foreign.claims import plain_path
 
     whole = os.path.realpath(finding.target)
@@ -152,7 +152,7 @@ def _add(baseline: Baseline, entries: Iterable[Entry]) -> None:
 
 
 def _scanned(options: BaselineOptions, *, show_secrets: bool = False) -> tuple[list[Finding], Summary]:
-    """What a scan with these options finds. Secrets are in the findings only where they are asked for."""
+    """Scan and return the findings and summary. Findings contain their secrets only with `show_secrets`."""
     from gossip.flows.run.baseline import Collected
     from gossip.flows.scan.command import scan_into
 
@@ -170,11 +170,11 @@ def _scanned(options: BaselineOptions, *, show_secrets: bool = False) -> tuple[l
     return collected.findings, summary
 
 
-def _ended(options: BaselineOptions, summary: Summary, said: str) -> int:
+def _finish(options: BaselineOptions, summary: Summary, message: str) -> int:
     from gossip.connectors.report.display import visible
 
     if not options.quiet:
-        say(f"gossip: {options.file}: {said}\n")
+        say(f"gossip: {options.file}: {message}\n")
     for loss in summary.losses_named[:LOSSES_SHOWN]:
         say(visible(f"gossip: not scanned: {loss.where}: {loss.kind} {loss.detail}".rstrip()) + "\n")
     return EXIT_INCOMPLETE if summary.losses else EXIT_CLEAN

@@ -1,11 +1,11 @@
-"""What `gossip eval` does once its options are read."""
+"""Implementation of `gossip eval`."""
 
 from __future__ import annotations
 
 import json
 import os
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -16,15 +16,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from gossip.engine.evaluation.matching import Hit, Label, View
-    from gossip.schemas.finding import Finding
-    from gossip.schemas.summary import Summary
 
 _MANIFEST_BYTES_MAX = 16 * 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True)
 class EvalOptions:
-    """One field an option; see `gossip eval --help`."""
+    """One field per option; see `gossip eval --help`."""
 
     corpus: str
     kind: str = "creddata"
@@ -72,7 +70,7 @@ def _check(options: EvalOptions) -> None:
 
 
 def _files(corpus: str) -> list[tuple[str, str]]:
-    """(name, text) of the file, or of the CSV files of the folder, sorted by name."""
+    """Return (name, text) for the file `corpus`, or for each CSV file in that folder, sorted by name."""
     path = Path(corpus)
     paths = sorted(path.glob("*.csv")) if path.is_dir() else [path]
     if not paths:
@@ -137,7 +135,7 @@ def _hits(options: EvalOptions, about: dict[str, Any]) -> list[Hit]:
 
 
 def _relative(path: str, roots: list[str]) -> str:
-    """A path as labels write it: without the scheme of a URI, without the root, with forward slashes."""
+    """Return `path` in the form that labels use: no URI scheme, no root, forward slashes."""
     path = path.removeprefix("file://").replace("\\", "/")
     for root in roots:
         prefix = root.rstrip("/") + "/"
@@ -153,42 +151,22 @@ def _kept(hits: list[Hit], level: str) -> list[Hit]:
     return [hit for hit in hits if hit.confidence >= least]
 
 
-@dataclass(slots=True)
-class _Collector:
-    """A reporter that keeps places."""
-
-    folder: str
-    hits: list[Hit] = field(default_factory=list)
-
-    def finding(self, finding: Finding) -> None:
-        """Keep where it is."""
-        from gossip.engine.evaluation.matching import Hit
-
-        path = f"{self.folder}/{finding.path}"
-        self.hits.append(Hit(path, finding.line, finding.end_line, finding.rule_id, float(finding.confidence)))
-
-    def close(self, summary: Summary) -> None:
-        """Nothing is left to be done."""
-
-    def abort(self) -> None:
-        """What was found is of no use."""
-        self.hits.clear()
-
-
 def _scanned(options: EvalOptions, about: dict[str, Any]) -> list[Hit]:
     import gossip
+    from gossip.engine.evaluation.matching import Hit
+    from gossip.flows.run.baseline import Collected
     from gossip.flows.scan.command import scan_into
     from gossip.flows.scan.options import ScanOptions
 
     assert options.scan is not None
-    collector = _Collector(options.scan.rstrip("/"))
-    summary = scan_into(ScanOptions((options.scan,), rules=options.rules), collector)
+    collected, folder = Collected(), options.scan.rstrip("/")
+    summary = scan_into(ScanOptions((options.scan,), rules=options.rules), collected)
     about |= {"gossip": gossip.__version__, "policy": summary.policy_hash, "seconds": round(summary.seconds, 2)}
-    return collector.hits
+    return [Hit(f"{folder}/{f.path}", f.line, f.end_line, f.rule_id, float(f.confidence)) for f in collected.findings]
 
 
-def _written(report: dict[str, Any], options: EvalOptions, before: dict[str, Any] | None) -> str:
-    """The report in the format that was asked for."""
+def _rendered(report: dict[str, Any], options: EvalOptions, before: dict[str, Any] | None) -> str:
+    """Return the report in the requested format."""
     from gossip.engine.evaluation.page import render_page
     from gossip.engine.evaluation.report import render
 
@@ -202,7 +180,7 @@ def _written(report: dict[str, Any], options: EvalOptions, before: dict[str, Any
 def _write(report: dict[str, Any], options: EvalOptions, before: dict[str, Any] | None) -> None:
     import click
 
-    text = _written(report, options, before)
+    text = _rendered(report, options, before)
     if options.output is None:
         click.echo(text, nl=False)
         return

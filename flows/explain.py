@@ -1,4 +1,4 @@
-"""What `gossip explain` does: one file through the same steps as in a scan, with every candidate seen."""
+"""Implementation of `gossip explain`: runs one file through the steps of a scan and shows every candidate."""
 
 from __future__ import annotations
 
@@ -25,25 +25,25 @@ if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
 
 TEXT_BYTES_MAX = 64 << 20
-"""A text is explained as a whole; a larger one is cut off there, and that is said."""
+"""A text is explained in one piece. A larger one is truncated to this size, and the output says so."""
 RULES_NAMED_MAX = 12
 _PLACE = re.compile(r"(.+?):(\d+)(?::\d+)?")
 
 
 @dataclass(slots=True)
 class Explained:
-    """One text of a file: the file itself, or something inside it."""
+    """The explanation of one text: a file, or something inside it."""
 
     container: tuple[str, ...]
     steps: tuple[str, ...]
     candidates: list[Explanation]
     keywords: dict[str, list[str]] = field(default_factory=dict)
-    """Of the line asked for: rules by keyword that stands there, of those whose pattern matches nothing on it."""
+    """If no pattern matches the requested line: the keywords on it, each with the ids of its rules."""
     cut: bool = False
 
 
 def place_of(text: str) -> tuple[str, int | None]:
-    """(file, line) of `FILE`, `FILE:LINE` or `FILE:LINE:COLUMN`. A file of that very name comes first."""
+    """Parse `FILE`, `FILE:LINE` or `FILE:LINE:COLUMN` into (file, line). An existing file of that exact name wins."""
     if os.path.lexists(text):
         return text, None
     head, _, tail = text.rpartition(":")
@@ -54,10 +54,7 @@ def place_of(text: str) -> tuple[str, int | None]:
 
 
 def member_of(name: str) -> tuple[str, str]:
-    """File and archive member of `FILE!MEMBER`, as a scan shows them; the member is empty where the file is all.
-
-    Raises MisuseError where there is no such file.
-    """
+    """Split `FILE!MEMBER` into file and archive member (or ""). Raises MisuseError if there is no such file."""
     at = len(name)
     while at > 0:
         if os.path.lexists(name[:at]):
@@ -67,7 +64,7 @@ def member_of(name: str) -> tuple[str, str]:
 
 
 def run_explain(places: tuple[str, ...], detection: Detection, fmt: str) -> None:
-    """Explain each place on stdout. Raises MisuseError for what cannot be read."""
+    """Explain each location on stdout. Raises MisuseError if one cannot be read."""
     make = detector_maker(scan_config([os.curdir], **detection.detection(segment_bytes=2 * TEXT_BYTES_MAX)))
     explainer = Explainer(lambda witness: make(witness=witness))
     detector, rule_set = explainer.detector, explainer.detector.rule_set
@@ -91,7 +88,7 @@ def run_explain(places: tuple[str, ...], detection: Detection, fmt: str) -> None
 
 
 def explain_file(explainer: Explainer, rule_set: RuleSet, file: str, line: int | None) -> Iterator[Explained]:
-    """Every text in a file; with a line, its candidates there. Raises MisuseError for what cannot be read."""
+    """Explain every text in a file, or only the candidates on `line`. Raises MisuseError if it cannot be read."""
     raw = os.fsencode(file)
     for opened in open_file(raw, raw, follow=True):
         if not isinstance(opened, Document):
@@ -122,7 +119,7 @@ def _explained(explainer: Explainer, rule_set: RuleSet, path: bytes, text: Text,
 
 
 def _keywords(rule_set: RuleSet, data: bytes, line: int) -> dict[str, list[str]]:
-    """The keywords on a line, with their rules: places that were looked at."""
+    """Return the keywords on a line, each with the ids of the rules that it triggers."""
     lines = data.split(b"\n", line)
     text = lines[line - 1].lower() if 0 < line <= len(lines) else b""
     found: dict[str, list[str]] = {}

@@ -1,4 +1,4 @@
-"""Open, decode and detect: what one unit holds. No dataflow is needed for that, nor loaded."""
+"""Scans one unit: opens, decodes and searches its documents. Does not import the dataflow runtime."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from gossip.schemas.units import RedactedMatch, ScanUnit
 
 
 def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
-    """Everything one unit holds."""
+    """Scan a unit and return its findings, redacted matches, losses and totals."""
     result = UnitResult(unit.target, totals=Totals(units=1))
     before = tools.detector.suppressed.copy()
     detector = tools.detector if unit.again is None else tools.delta(unit.again)
@@ -41,7 +41,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
             else:
                 _scan_document(tools, searched, unit, opened, result)
     except (GossipError, OSError) as err:
-        # The rest of the unit is lost, and nobody knows how much that is.
+        # The rest of the unit is lost, and its size is unknown.
         result.losses.append(Loss(_kind(err), f"{tools.name(unit.target)}: a {unit.kind} unit", str(err)))
     searched.confirm()
     result.totals.suppressed = tools.detector.suppressed - before
@@ -49,9 +49,9 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
 
 
 class _Searched:
-    """Documents of a unit that were searched, and wait until their hits are confirmed.
+    """Searched documents of a unit whose hits await confirmation.
 
-    Both need most of the processor's cache. In turns, for each document, they took a tenth longer.
+    Searching and confirming each need most of the CPU cache. Alternating them per document took a tenth longer.
     """
 
     def __init__(self, tools: Tools, detector: Detector | DeltaDetector, result: UnitResult) -> None:
@@ -63,7 +63,7 @@ class _Searched:
         self._size = 0
 
     def add(self, document: Document, data: bytes, hits: array[int] | None) -> None:
-        """What was found in a document; `hits` as `Detector.search` gives them."""
+        """Queue a document with its `hits` from `Detector.search`, and confirm the queue if it is full."""
         if hits is None or hits or self.detector.everywhere:
             self._waiting.append((document, data, hits))
             self._size += len(data)
@@ -71,7 +71,7 @@ class _Searched:
                 self.confirm()
 
     def confirm(self) -> None:
-        """Report what the documents hold."""
+        """Confirm the queued hits and add the matches to the result."""
         for document, data, hits in self._waiting:
             found = _matches(document, (), self._confirm(data, hits), self._result)
             if found:
@@ -85,10 +85,10 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
     lineage = document.lineage
     data = None if lineage is None or tools.config.whole_blobs else lineage.data
     if lineage is not None and data is not None:
-        whole = result.totals.whole if document.object_id else Counter[str]()  # only of blobs is that worth saying
+        whole = result.totals.whole if document.object_id else Counter[str]()  # reported for blobs only
         if is_plain(_base_name(document), data, tools.policy):
             hits = _search(searched.detector, lineage, data, whole)
-            if not _stands_in(data, result):
+            if not _is_placeholder(data, result):
                 searched.add(document, data, hits)
             result.totals.bytes += len(data)
             result.totals.documents += 1
@@ -105,7 +105,8 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             members[item.container] = None
             if isinstance(item, Text):
                 scanned += 1
-                # What one rule finds in one reading, another may have found in the other: they are compared by all.
+                # A text with several readings needs all rules: one rule's match may duplicate another's in another
+                # reading.
                 detector = searched.detector if item.alone else tools.detector
                 matches = tools.observer.timed(CONFIRM, _scan_text)(detector, document, item, result)
                 redacted_matches.extend((match, item.container) for match in matches)
@@ -117,15 +118,15 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
         result.losses.append(Loss(_kind(err), document.name, str(err)))
     result.totals.bytes += counted.size
     result.totals.documents += bool(scanned)
-    if not _stands_in(counted.first, result) and redacted_matches:
+    if not _is_placeholder(counted.first, result) and redacted_matches:
         _report(tools, target, document, _chosen(tools, unit, redacted_matches), result)
     _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
         _by_path(tools, target, document, result)
 
 
-def _stands_in(data: bytes, result: UnitResult) -> bool:
-    """Whether Git holds this in the place of a file, which is then noted: what looks like a secret in it is none."""
+def _is_placeholder(data: bytes, result: UnitResult) -> bool:
+    """Return whether `data` is Git's placeholder for a file, and note it if so. It holds no real secrets."""
     kind = stand_in(data)
     if kind:
         result.totals.notes[kind] += 1
@@ -135,7 +136,7 @@ def _stands_in(data: bytes, result: UnitResult) -> bool:
 def _chosen(
     tools: Tools, unit: ScanUnit, redacted_matches: list[tuple[Match, tuple[str, ...]]]
 ) -> list[tuple[Match, tuple[str, ...]]]:
-    """Each leak of a document once, if its rule was to look."""
+    """Return a document's matches without duplicates; in a rescan, only those of the rules being rescanned."""
     inside: dict[tuple[str, ...], list[Match]] = {}
     for match, container in redacted_matches:
         inside.setdefault(container, []).append(match)
@@ -148,7 +149,7 @@ def _chosen(
 
 
 def times(count: int) -> str:
-    """A count in words."""
+    """Return "once" or "N times"."""
     return "once" if count == 1 else f"{count} times"
 
 
@@ -157,7 +158,7 @@ def _kind(err: Exception) -> str:
 
 
 class _Counted:
-    """Chunks, how many bytes were read of them, and the first one."""
+    """Iterates over chunks, counting their bytes and keeping the first chunk."""
 
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks = chunks
@@ -176,22 +177,22 @@ def _base_name(document: Document) -> str:
 
 
 def inside(name: str, container: tuple[str, ...]) -> str:
-    """How a place in an archive is written: `backup.zip!etc/app.env`."""
+    """Return the name of an archive member, such as `backup.zip!etc/app.env`."""
     return "!".join((name, *container))
 
 
 def _search(
     detector: Detector | DeltaDetector, lineage: Lineage, data: bytes, whole: Counter[str]
 ) -> array[int] | None:
-    """The hits of a document held in memory, by what tells it from its base where that is known."""
+    """Return the hits of a document in memory. If its delta base's hits are known, only the changes are searched."""
     base, copies, cause = lineage.base, lineage.copies, lineage.cause
     # Unlink the bases: else one kept document keeps its whole delta chain in memory.
     lineage.base = lineage.copies = None
     known: Base | None = None
     if base is not None and copies is not None:
         if base.hits is None and base.data is not None:
-            base.hits = detector.search(base.data)  # it was not scanned, or not as it is
-        cause = "base"  # it has too many hits, or was let go of before it was scanned
+            base.hits = detector.search(base.data)  # it was not scanned, or not as raw bytes
+        cause = "base"  # it has too many hits, or was released before it was scanned
         if base.hits is not None:
             known = Base(base.hits, base.size, copies())
     hits = detector.search(data, known)
@@ -204,7 +205,7 @@ def _search(
 
 
 def _matches(document: Document, container: tuple[str, ...], scanned: Scanned, result: UnitResult) -> list[Match]:
-    """The matches of one text; what a budget stopped becomes a loss."""
+    """Return the matches of one text, and record a loss for each budget that was exceeded."""
     for cause, count in sorted(scanned.dropped.items()) if scanned.dropped else ():
         detail = f"{times(count)}; the rest of the document was scanned"
         result.losses.append(Loss(f"budget-{cause}", inside(document.name, container), detail))
@@ -212,7 +213,7 @@ def _matches(document: Document, container: tuple[str, ...], scanned: Scanned, r
 
 
 def _scan_text(detector: Detector | DeltaDetector, document: Document, text: Text, result: UnitResult) -> list[Match]:
-    """The matches of one text, at their places in the bytes as they are stored."""
+    """Return the matches of one text, with their offsets mapped back to the stored bytes."""
     found = _matches(document, text.container, detector.scan(text.chunks), result)
     if not text.steps:
         return found
@@ -249,7 +250,7 @@ def _place(
 
 
 def _by_path(tools: Tools, target: int, opened: Document | Skip, result: UnitResult) -> None:
-    """Rules without a regex: they need no content, so a binary file is theirs too."""
+    """Apply the rules that match on the path alone. They need no content, so they cover binary files too."""
     if opened.path is None or not tools.path_wanted(opened.path):
         return
     object_id = opened.object_id if isinstance(opened, Document) else ""
@@ -260,6 +261,6 @@ def _by_path(tools: Tools, target: int, opened: Document | Skip, result: UnitRes
 def _members_by_path(
     tools: Tools, unit: ScanUnit, document: Document, members: Iterable[tuple[str, ...]], result: UnitResult
 ) -> None:
-    """The same for the members of an archive, if their rule was to look."""
+    """Apply the path rules to the members of an archive; in a rescan, only the rules being rescanned."""
     named = (redacted for member in members for redacted in tools.maker.member_redacted_matches(member, document))
     _place(tools, unit.target, document, [one for one in named if unit.again is None or one.rule in unit.again], result)

@@ -1,4 +1,4 @@
-"""Judging messages: what is found in them, and what of them may be sent on."""
+"""Scans Kafka messages, and redacts them for forwarding."""
 
 from __future__ import annotations
 
@@ -28,52 +28,52 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
 
 KIND_MESSAGES = "messages"
-"""Kind of the ledger's rows for messages; their version says which."""
+"""The `kind` of ledger rows for messages. A row's version says which messages it covers."""
 
 _ARCHIVES = (b"\x1f\x8b\x08", b"PK\x03\x04", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ\x00")
 _QUIET_KEYS_MAX = 10_000
-"""Keys that held nothing are not scanned again while they are remembered: most topics have few."""
+"""Most message keys cached as free of secrets, so that they are not scanned again. Most topics have few keys."""
 
 
 @dataclass(frozen=True, slots=True)
 class Judging:
-    """How the messages of a topic are read, and what becomes of them."""
+    """Settings for scanning and forwarding the messages of a topic."""
 
     target: str
     topic: str
     item: bytes
     field_path: tuple[str, ...] = ()
-    """Where in a JSON message the text lies; empty: a message is scanned as it is."""
+    """Path of the text within a JSON message. If empty, the whole message is scanned."""
     min_confidence: int = 0
-    """Of what is reported. All that was found is redacted, and kept in a lake."""
+    """Lowest confidence that is reported. Findings below it are still redacted, and stored in a lake."""
     pair_seconds: float = PAIR_SECONDS
     archives: bool = True
     forward: bool = False
     dead: bool = False
     recorded: bool = False
-    """A ledger wants to know."""
+    """True if ledger records are needed."""
 
 
 class _Place(NamedTuple):
-    """One text of a message, for findings in it."""
+    """The part of a message in which a finding lies."""
 
     message: Message
     part: str
-    """`` for the value, else `#key`, `#header.NAME` or `#` and the field."""
+    """Empty for the value, else `#key`, `#header.NAME`, or `#` and the field's path."""
 
 
 @dataclass(slots=True)
-class _Verdict:
-    """What is known of one message."""
+class _Outcome:
+    """The result of scanning one message."""
 
     spans: dict[str, list[Span]] = field(default_factory=dict)
-    """What must not be sent on, by part."""
+    """The spans to redact, by part."""
     poison: str = ""
-    """Why it cannot be read as it should be."""
+    """The reason why the message is malformed; empty if it is not."""
 
 
 class PartitionJudge:
-    """Judges the messages of one partition, in their order: pairs are found across them."""
+    """Scans the messages of one partition in order, so that pairs can be found across messages."""
 
     def __init__(
         self,
@@ -83,7 +83,7 @@ class PartitionJudge:
         maker: FindingMaker,
         decided: Callable[[], frozenset[str]] = frozenset,
     ) -> None:
-        """`decided`: hashes of the secrets that are no news, for somebody has decided on them."""
+        """`decided` returns the hashes of triaged secrets, which are not reported again."""
         self._judging = judging
         self._partition = partition
         self._detector = detector
@@ -94,7 +94,7 @@ class PartitionJudge:
         self._quiet_keys: set[bytes] = set()
 
     def judge(self, polled: Polled, *, silent: bool = False) -> JudgedMessages:
-        """What becomes of some messages; nothing where they are only read to know (`silent`)."""
+        """Scan a batch. With `silent`, it only refills the pair window, and nothing is reported or forwarded."""
         started = datetime.now(UTC)
         result = UnitResult(0, totals=Totals(units=1 if polled.messages else 0))
         result.losses = list(polled.lost)
@@ -105,11 +105,11 @@ class PartitionJudge:
             value = message.value
             if value is not None:
                 result.totals.bytes += len(value)
-            verdict = self._verdict(message, result)
+            outcome = self._scan_message(message, result)
             if silent:
                 continue
-            if self._judging.forward or (verdict is not None and verdict.poison):
-                self._send_on(message, verdict, forwards, dead)
+            if self._judging.forward or (outcome is not None and outcome.poison):
+                self._forward(message, outcome, forwards, dead)
         result.totals.documents = len(polled.messages)
         result.totals.suppressed = self._detector.suppressed - before + self._window.suppressed
         self._window.suppressed = Counter()
@@ -127,8 +127,8 @@ class PartitionJudge:
         latest = polled.messages[-1].timestamp if polled.messages else 0
         return JudgedMessages(position, polled.start, result, forwards, dead, latest)
 
-    def _verdict(self, message: Message, result: UnitResult) -> _Verdict | None:
-        """None where nothing is to be said: the way of nearly all messages."""
+    def _scan_message(self, message: Message, result: UnitResult) -> _Outcome | None:
+        """Scan one message. Returns None if no part of it needs a full scan, which is the usual case."""
         quiet = self._detector.quiet
         texts: list[tuple[str, bytes]] = []
         key, value = message.key, message.value
@@ -150,14 +150,14 @@ class PartitionJudge:
                 poison = self._field(value, texts, result)
         if not texts and not poison:
             return None
-        verdict = _Verdict(poison=poison)
+        outcome = _Outcome(poison=poison)
         if poison:
             result.losses.append(Loss("poison", self._where(message), poison))
-        self._scan(message, texts, verdict, result)
-        return verdict
+        self._scan(message, texts, outcome, result)
+        return outcome
 
     def _field(self, value: bytes, texts: list[tuple[str, bytes]], result: UnitResult) -> str:
-        """Add a field's text; say why a message has none that can be read. It is scanned as it is then."""
+        """Add the field's text to `texts`. If the message is not JSON, add all of it and return the reason."""
         path = self._judging.field_path
         try:
             text = field_text(value, path)
@@ -170,11 +170,11 @@ class PartitionJudge:
             texts.append(("#" + ".".join(path), text))
         return ""
 
-    def _scan(self, message: Message, texts: list[tuple[str, bytes]], verdict: _Verdict, result: UnitResult) -> None:
+    def _scan(self, message: Message, texts: list[tuple[str, bytes]], outcome: _Outcome, result: UnitResult) -> None:
         for part, data in texts:
             seen = MessageText(message.offset, message.timestamp, message.key, _Place(message, part))
             if data.startswith(_ARCHIVES):
-                self._scan_archive(seen, data, verdict, result)
+                self._scan_archive(seen, data, outcome, result)
                 continue
             matches, dropped = self._detector.candidates([data])
             self._note(dropped, message, result)
@@ -182,10 +182,10 @@ class PartitionJudge:
                 finding = self._finding(match, where.source, result)
                 if finding is not None and where is seen:
                     span = Span(match.start, match.end, finding.secret_hash)
-                    verdict.spans.setdefault(part, []).append(span)
+                    outcome.spans.setdefault(part, []).append(span)
 
-    def _scan_archive(self, seen: MessageText, data: bytes, verdict: _Verdict, result: UnitResult) -> None:
-        """What compressed content holds. It cannot be taken out in place: the whole part is replaced."""
+    def _scan_archive(self, seen: MessageText, data: bytes, outcome: _Outcome, result: UnitResult) -> None:
+        """Scan compressed content. A secret cannot be redacted inside it, so the whole part is replaced."""
         part = seen.source.part
         for item in contents("", iter([data]), self._policy, time.monotonic, None):
             if not isinstance(item, Text):
@@ -197,7 +197,7 @@ class PartitionJudge:
             for match in matches:
                 finding = self._finding(match, seen.source, result, item.container)
                 if finding is not None:
-                    verdict.spans.setdefault(part, []).append(Span(0, len(data), finding.secret_hash))
+                    outcome.spans.setdefault(part, []).append(Span(0, len(data), finding.secret_hash))
 
     def _note(self, dropped: Counter[str], message: Message, result: UnitResult) -> None:
         for cause, count in sorted(dropped.items()):
@@ -219,15 +219,15 @@ class PartitionJudge:
     def _where(self, message: Message) -> str:
         return f"{self._judging.topic}/{self._partition}/{message.offset}"
 
-    def _send_on(
-        self, message: Message, verdict: _Verdict | None, forwards: list[Outgoing], dead: list[Outgoing]
+    def _forward(
+        self, message: Message, outcome: _Outcome | None, forwards: list[Outgoing], dead: list[Outgoing]
     ) -> None:
-        if verdict is None:
+        if outcome is None:
             forwards.append(Outgoing(message.key, message.value, message.headers, message.timestamp, message.offset))
-        elif verdict.poison and self._judging.dead:
-            dead.append(dead_letter(self._redacted(message, verdict.spans), self._where(message), verdict.poison))
+        elif outcome.poison and self._judging.dead:
+            dead.append(dead_letter(self._redacted(message, outcome.spans), self._where(message), outcome.poison))
         elif self._judging.forward:
-            forwards.append(self._redacted(message, verdict.spans))
+            forwards.append(self._redacted(message, outcome.spans))
 
     def _redacted(self, message: Message, spans: dict[str, list[Span]]) -> Outgoing:
         key, value = message.key, message.value
@@ -245,7 +245,7 @@ class PartitionJudge:
         return Outgoing(key, value, headers, message.timestamp, message.offset)
 
     def _record(self, polled: Polled, result: UnitResult, started: datetime) -> UnitRecord:
-        """What the ledger will say. Version and outcome are the channel's to add: it knows of more losses."""
+        """Return the batch's ledger record. The channel adds version and outcome, as it knows of more losses."""
         name = f"{self._judging.topic}/{polled.partition}/{polled.start}".encode()
         return UnitRecord(
             unit_id=unit_id(self._judging.item, KIND_MESSAGES, name).hex(),
@@ -263,9 +263,9 @@ class PartitionJudge:
 
 
 def _outer(value: bytes, path: tuple[str, ...], spans: Iterable[Span]) -> Iterator[Span]:
-    """Spans of a field's text as spans of the message."""
+    """Map spans in a field's text to spans in the message."""
     found = text_span(value, path)
-    if found is None:  # cannot be: the text was read from there
+    if found is None:  # unreachable: the text was read from there
         yield from (Span(0, len(value), span.secret_hash) for span in spans)
         return
     at = places(value[found[0] : found[1]])

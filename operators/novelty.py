@@ -1,7 +1,7 @@
-"""What is new about a change: the secrets that were not there before it.
+"""Finds the secrets that a change introduces: those that were not there before it.
 
-A change is judged by its secrets, not by its files: whoever edits, renames or merges a file that has had a secret for
-years adds none. Content from before the change is looked at only if something was found.
+A change is judged by its secrets, not its files: editing, renaming or merging a file with an old secret adds none.
+Content from before the change is read only if something was found.
 """
 
 from __future__ import annotations
@@ -32,20 +32,18 @@ _WORD = re.compile(rb"\w")
 _ESCAPES = BackslashEscape()
 _TEXT_BYTES_MIN = 8
 _COMPARED_BYTES_MAX = 64 << 20
-"""Of a file: larger ones are not held in memory to look for a text in them."""
+"""Largest file that is held in memory to search for a secret's text."""
 _CONTENTS_KEPT = 1
-"""Files whose content is kept for the next secret."""
+"""Number of file contents cached for the next secret."""
 
 
 def is_change(target: Target) -> bool:
-    """Whether a target is what a change brings, to be judged by its new secrets."""
+    """Return whether a target is a change, of which only new secrets are reported."""
     return (target.kind == "pushed" or target.option("mode") in _MODES) and not target.option("whole_files")
 
 
 def new_secrets(worker: Worker, target: int, findings: Sequence[Finding]) -> tuple[list[Finding], list[Loss]]:
-    """Those findings of a change whose secrets were not there before, in their order; and the files that would have to
-    be here to know that of others.
-    """
+    """Return the findings whose secrets are new, in order, and losses for the missing files needed to judge others."""
     if not findings:
         return [], []
     secrets: dict[str, list[Finding]] = defaultdict(list)
@@ -60,28 +58,28 @@ def new_secrets(worker: Worker, target: int, findings: Sequence[Finding]) -> tup
 
 
 def _key(finding: Finding) -> str:
-    """What tells a secret from others, whichever rule finds it. Of a file that its name gives away, the rule."""
+    """Return a key for the secret that is independent of the rule; for a finding by path, the rule's id."""
     return (finding.unix_hash or finding.secret_hash) if finding.end > finding.start else finding.rule_id
 
 
 class _Comparison:
-    """A change's findings beside what it started from."""
+    """Compares the findings of a change with the content before it."""
 
     def __init__(self, tools: Tools, target: int, examples: list[Finding]) -> None:
-        """`examples`: a place of each secret."""
+        """`examples` holds one occurrence of each secret."""
         self._examples = examples
         self._texts: dict[str, bytes] = {}
-        """By secret, how it stands in its file."""
+        """Cached results of `_text`, by secret."""
         self._tools = tools
         self._target = target
         self._source = cast("ChangeSource", tools.source(target))
         self._secrets: dict[bytes, frozenset[str]] = {}
-        """By blob."""
+        """The secrets of each blob scanned so far."""
         # A file may have thousands of secrets, and is opened once for all of them.
         self._bytes = lru_cache(_CONTENTS_KEPT)(self._read)
         self._content = lru_cache(_CONTENTS_KEPT)(self._plain_content)
         self._lost: dict[bytes, Loss] = {}
-        """Files that a secret may have been in, by blob."""
+        """Missing files that may have held a secret, by blob."""
 
     @cached_property
     def _before(self) -> Before:
@@ -89,8 +87,9 @@ class _Comparison:
 
     @cached_property
     def _gone(self) -> dict[str, set[tuple[str, str]]]:
-        """(path, id) of the files that the change took away or replaced, by the secrets in them. Read once a secret is
-        at a path where it was not.
+        """The (path, id) of the files that the change removed or replaced, by the secrets in them.
+
+        Computed only once a secret appears at a new path.
         """
         found = defaultdict(set)
         for finding in self._scanned(self._before.gone):
@@ -105,7 +104,7 @@ class _Comparison:
 
     @cached_property
     def _came(self) -> list[dict[str, set[str]]]:
-        """Paths of the files that the change brought, by their ids; for each of its ends."""
+        """For each tip of the change, the paths of the files that it added, by object id."""
         ends: list[dict[str, set[str]]] = []
         for came in self._before.came:
             paths: dict[str, set[str]] = defaultdict(set)
@@ -115,7 +114,7 @@ class _Comparison:
         return ends
 
     def new(self, found: list[Finding]) -> list[Finding]:
-        """Of the places of one secret, those that make it new: none if it stands in no more files than before."""
+        """Return the occurrences that make one secret new; none if it is in no more files than before."""
         objects = {finding.object_id for finding in found}
         paths = {finding.path for finding in found}.union(*self._paths(objects))
         held = {path for path in paths if self._was_at(path, found[0])}
@@ -129,11 +128,11 @@ class _Comparison:
         return [finding for finding in found if finding.path not in held] or found
 
     def _paths(self, objects: set[str]) -> list[set[str]]:
-        """Where some files are, at each end of the change."""
+        """Return the paths of `objects` at each tip of the change."""
         return [set().union(*(paths[name] for name in objects if name in paths)) for paths in self._came]
 
     def _was_at(self, path: str, finding: Finding) -> bool:
-        """Whether a secret was in the file already, however the line around it looked."""
+        """Return whether the secret was already in the file at `path`, whatever text surrounded it."""
         key = _key(finding)
         return any(
             key in self._secrets_of(file)
@@ -144,7 +143,7 @@ class _Comparison:
 
     @property
     def losses(self) -> list[Loss]:
-        """What a partial clone left out, and a secret may have been in."""
+        """Files that a partial clone lacks, and that may have held a secret."""
         return list(self._lost.values())
 
     def _secrets_of(self, file: tuple[bytes, bytes]) -> frozenset[str]:
@@ -158,8 +157,9 @@ class _Comparison:
         return self._secrets[blob]
 
     def _text(self, finding: Finding) -> bytes:
-        """The secret as it stands in its file, less escapes; empty where it is packed or encoded there, or a word that
-        may have meant something else.
+        """Return the secret as written in its file, without escapes.
+
+        The result is empty if it is archived or encoded there, or is short or a word that could mean something else.
         """
         key = _key(finding)
         if key not in self._texts:
@@ -179,7 +179,7 @@ class _Comparison:
         return _plain(self._read(file))
 
     def _read(self, file: tuple[bytes, bytes]) -> bytes:
-        """The bytes of a file; none where they cannot be had, or are too many."""
+        """Return the bytes of a file; empty if it is unreadable or too large."""
         parts: list[bytes] = []
         size = 0
         try:
@@ -195,12 +195,12 @@ class _Comparison:
 
 
 def _plain(text: bytes) -> bytes:
-    """A text with the line ends that Git keeps, and without the escapes that whoever writes a file anew may choose."""
+    """Normalise line ends to LF and remove backslash escapes, since a rewrite of the file may change both."""
     return _ESCAPES.replaced(text.replace(b"\r\n", b"\n"))
 
 
 def stands_in(text: bytes, content: bytes) -> bool:
-    """Whether a text is somewhere in a content, and not as a part of a longer word."""
+    """Return whether `text` occurs in `content` other than as part of a longer word."""
     at = content.find(text) if text else -1
     while at >= 0:
         around = content[max(at - 1, 0) : at] + content[at + len(text) : at + len(text) + 1]

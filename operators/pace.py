@@ -1,9 +1,9 @@
-"""Waiting in a dataflow, by a clock that never steps.
+"""Waiting in a dataflow by the monotonic clock.
 
-Bytewax compares `next_awake` and `notify_at` with the wall clock, and where a source without items names no time it
-waits a millisecond by that clock. When the clock steps back meanwhile, the wait is longer by the step. So a step that
-waits tells the runtime that its time has come, always, and looks at the monotonic clock itself. The runtime then asks
-all of them in every pass over the flow; a worker that finds nothing to do in a whole pass sleeps for a moment.
+Bytewax compares `next_awake` and `notify_at` with the wall clock, and waits a millisecond by that clock for an idle
+source that names no time. If the clock is set back meanwhile, the wait grows by as much. So a waiting step always tells
+the runtime that it is due, and checks the monotonic clock itself. The runtime then calls every step in each pass over
+the flow, and a worker that finds nothing to do in a whole pass sleeps briefly.
 """
 
 from __future__ import annotations
@@ -23,30 +23,31 @@ X = TypeVar("X")
 Y = TypeVar("Y")
 
 AT_ONCE = datetime.fromtimestamp(0, UTC)
-"""A time that has come, whatever the clock is set to."""
+"""A time that is in the past however the clock is set."""
 NAP_SECONDS = 0.002
-"""The longest sleep while others may send something: a worker that sleeps does not see it come."""
+"""Longest sleep while other workers may send items, which a sleeping worker does not notice."""
 HURRIED_PASSES = 16
-"""Without sleep, after a step gave items: a pass takes them one step further."""
+"""Passes without sleep after a step has emitted items; each pass moves them one step further."""
 
 
 class Pace:
-    """When one worker sleeps."""
+    """Decides when one worker sleeps."""
 
     def __init__(self) -> None:
         self._waiting: dict[object, float] = {}
-        """Who had nothing to do in this pass, and until when."""
+        """The steps that were idle in this pass, and when each is due."""
         self._began = 0.0
-        """When this pass did."""
+        """Start time of this pass."""
         self._hurried = 0
 
     def hurry(self) -> None:
-        """There are new items in the flow."""
+        """Skip sleeping for the next passes, because there are new items in the flow."""
         self._hurried = HURRIED_PASSES
 
     def wait(self, who: object, due: float, nap: Callable[[], float] = lambda: NAP_SECONDS) -> None:
-        """A step has nothing to do before `due`. The first of a pass says how long a `nap` may be, less the time that
-        other steps have taken.
+        """Note that the step `who` is idle until `due`, and sleep if a whole pass was idle.
+
+        The `nap` of the first step in a pass bounds the sleep, less the time that the pass took.
         """
         if who in self._waiting:  # a pass is over
             if self._hurried:
@@ -61,35 +62,35 @@ class Pace:
 
 @cache
 def _pace(_thread: int) -> Pace:
-    """That of a worker. Not `threading.local`: the runtime's threads are new ones to Python whenever they call it."""
+    """Return a worker's `Pace`. `threading.local` fails here: Python sees a runtime thread as new on each call."""
     return Pace()
 
 
 class PacedPartition(StatefulSourcePartition[X, None]):
-    """A source that is asked again at once after it gave items, and after a pause of its own choice otherwise."""
+    """A source partition that is polled again at once after it gave items, and otherwise after `pause` seconds."""
 
     _due = 0.0
     _pause: float | None = None
-    """One that has yet to begin."""
+    """A pause that has not started yet."""
 
     @abstractmethod
     def batch(self) -> list[X]:
-        """The next items, or none. Raises StopIteration at the end."""
+        """Return the next items, if any. Raises StopIteration at the end."""
 
     @abstractmethod
     def pause(self) -> float:
-        """Seconds until there may be items, after `batch` had none."""
+        """Return the seconds until there may be items, after `batch` returned none."""
 
     def nap(self) -> float:
-        """Seconds for which the worker may sleep at a time during a pause."""
+        """Return the longest single sleep of the worker during a pause."""
         return NAP_SECONDS
 
     def next_batch(self) -> list[X]:
-        """The `batch`, once the pause is over."""
+        """Return `batch()` once the pause is over, else nothing."""
         pace = _pace(threading.get_ident())
         if self._pause is not None:
-            # It begins a pass later: where asking all partitions takes longer than a pause, each pass would ask them
-            # all, and items would go one step in that time.
+            # The pause starts one pass later. Otherwise, if polling all partitions took longer than a pause, every pass
+            # would poll them all, and items would advance only one step in that time.
             self._due, self._pause = time.monotonic() + self._pause, None
         elif time.monotonic() >= self._due:
             if items := self.batch():
@@ -100,25 +101,25 @@ class PacedPartition(StatefulSourcePartition[X, None]):
         return []
 
     def next_awake(self) -> datetime:
-        """Always."""
+        """Return a past time, so that the runtime calls this partition in every pass."""
         return AT_ONCE
 
 
 class PacedLogic(StatefulBatchLogic[X, Y, None]):
-    """A logic whose `notify_at` is by `clock`, which never steps, as the runtime needs it."""
+    """Adapts a logic whose `notify_at` uses the monotonic `clock` to the runtime, which uses the wall clock."""
 
     def __init__(self, logic: StatefulBatchLogic[X, Y, None], clock: Callable[[], datetime]) -> None:
         self.logic = logic
         self._clock = clock
 
     def on_batch(self, values: list[X]) -> tuple[Iterable[Y], bool]:
-        """The logic's."""
+        """Delegate to the wrapped logic."""
         return self.logic.on_batch(values)
 
     def on_notify(self) -> tuple[Iterable[Y], bool]:
-        """The logic's, once its time has come."""
+        """Delegate to the wrapped logic once it is due."""
         pace, due = _pace(threading.get_ident()), self.logic.notify_at()
-        if due is None:  # a batch was first, in this very pass
+        if due is None:  # a batch earlier in this pass cancelled the wait
             return (), StatefulBatchLogic.RETAIN
         if (left := (due - self._clock()).total_seconds()) > 0:
             pace.wait(self, time.monotonic() + left)
@@ -127,12 +128,12 @@ class PacedLogic(StatefulBatchLogic[X, Y, None]):
         return self.logic.on_notify()
 
     def on_eof(self) -> tuple[Iterable[Y], bool]:
-        """The logic's."""
+        """Delegate to the wrapped logic."""
         return self.logic.on_eof()
 
     def notify_at(self) -> datetime | None:
-        """In every pass, while the logic waits for a time."""
+        """Request a notification in every pass while the wrapped logic is waiting for one."""
         return None if self.logic.notify_at() is None else AT_ONCE
 
     def snapshot(self) -> None:
-        """Nothing to resume from."""
+        """Return no state: there is nothing to resume from."""

@@ -1,7 +1,4 @@
-"""Where a run's time goes: phases of one process, each with its own CPU and wall time.
-
-Phases may lie in one another: what passes in an inner one is not the outer one's.
-"""
+"""Measures the CPU and wall time of each phase of a process. Time in a nested phase counts for that phase only."""
 
 from __future__ import annotations
 
@@ -20,19 +17,19 @@ Clock = Callable[[], float]
 
 @dataclass(slots=True)
 class Spent:
-    """What one process spent, in seconds."""
+    """The time that one process spent, in seconds."""
 
     process: str
     cpu: dict[str, float] = field(default_factory=dict)
-    """By phase."""
+    """CPU time by phase."""
     wall: dict[str, float] = field(default_factory=dict)
     total_cpu: float = 0.0
-    """Of all its threads; what no phase has is the runtime's: dataflow, pickling, supervision."""
+    """CPU time of all threads. The part outside any phase is the runtime's: dataflow, pickling, supervision."""
     total_wall: float = 0.0
 
 
 class Profile(Observer):
-    """Measures one process with one working thread. Made before a fork, it is each child's own after `restart`."""
+    """Measures a process with one working thread. A child that inherits it through a fork calls `restart`."""
 
     def __init__(
         self, cpu: Clock = time.thread_time, wall: Clock = time.perf_counter, total: Clock = time.process_time
@@ -41,32 +38,33 @@ class Profile(Observer):
         self.restart()
 
     def restart(self) -> None:
-        """Forget everything: a process begins."""
+        """Reset all measurements, at the start of a process."""
         self._cpu: dict[str, float] = {}
         self._wall: dict[str, float] = {}
         self._stack: list[str] = []
         self._since = self._cpu_since = 0.0
         self._open: dict[str, float] = {}
-        """Wall time by phase since the outermost one began."""
+        """Wall time by phase since the outermost phase began."""
         self._begun = self._wall_clock()
 
     def add(self, phase: str, cpu: float, wall: float) -> None:
-        """Charge a phase with what was measured elsewhere. It is not part of the time since `restart`."""
+        """Add time that was measured elsewhere to a phase, and to the total wall time."""
         self._cpu[phase] = self._cpu.get(phase, 0.0) + cpu
         self._wall[phase] = self._wall.get(phase, 0.0) + wall
         self._begun -= wall
 
-    def _assignment(self) -> None:
-        """Charge what passed since the last turn to the innermost phase."""
+    def _charge_wall(self) -> None:
+        """Charge the wall time since the last phase change to the innermost phase."""
         now = self._wall_clock()
         if self._stack:
             phase = self._stack[-1]
             self._open[phase] = self._open.get(phase, 0.0) + now - self._since
         self._since = now
 
-    def _settle(self) -> None:
-        """Share the CPU time of the outermost phase among those in it, as they shared the wall time: to ask for it at
-        every turn took as long as half of a scan by two processes.
+    def _divide_cpu(self) -> None:
+        """Divide the outermost phase's CPU time among the phases within it, in proportion to their wall time.
+
+        Reading the CPU clock at every phase change cost half the duration of a two-process scan.
         """
         cpu, wall = self._cpu_clock() - self._cpu_since, sum(self._open.values())
         for phase, spent in self._open.items():
@@ -75,25 +73,25 @@ class Profile(Observer):
         self._open.clear()
 
     def phase(self, name: str) -> _Phase:
-        """A context that belongs to a phase."""
+        """Return a context manager whose body counts for the phase `name`."""
         return _Phase(self, name)
 
     def enter(self, name: str) -> None:
-        """A phase begins."""
+        """Begin a phase."""
         if not self._stack:
             self._cpu_since = self._cpu_clock()
-        self._assignment()
+        self._charge_wall()
         self._stack.append(name)
 
     def leave(self) -> None:
-        """The innermost phase ends."""
-        self._assignment()
+        """End the innermost phase."""
+        self._charge_wall()
         self._stack.pop()
         if not self._stack:
-            self._settle()
+            self._divide_cpu()
 
     def timed(self, name: str, work: Callable[P, R]) -> Callable[P, R]:
-        """The same function, whose calls belong to a phase."""
+        """Wrap `work` so that its calls count for the phase `name`."""
 
         @wraps(work)
         def measured(*args: P.args, **kwargs: P.kwargs) -> R:
@@ -106,7 +104,7 @@ class Profile(Observer):
         return measured
 
     def iterated(self, name: str, work: Callable[P, Iterator[X]]) -> Callable[P, Iterator[X]]:
-        """The same generator function; what happens inside it belongs to a phase, what its reader does does not."""
+        """Wrap a generator function so that its own time counts for the phase `name`, but not its consumer's."""
 
         @wraps(work)
         def measured(*args: P.args, **kwargs: P.kwargs) -> Iterator[X]:
@@ -121,7 +119,7 @@ class Profile(Observer):
         return measured
 
     def spent(self, process: str) -> Spent:
-        """What was measured so far."""
+        """Return the measurements so far."""
         wall = self._wall_clock() - self._begun
         return Spent(process, dict(self._cpu), dict(self._wall), self._total_clock(), wall)
 

@@ -1,10 +1,10 @@
-"""Steps of `gossip stream`: fetch, judge, commit, all on the worker that has the partition.
+"""The steps of `gossip stream`: fetch, scan and commit, all on the worker that owns the partition.
 
-A commit is mostly waiting for a broker, so it runs on a thread: the worker turns to its other partitions meanwhile. A
-partition has one run of messages under way at a time, which keeps its order.
+A commit mostly waits for a broker, so it runs in a thread while the worker serves its other partitions. Each partition
+has one batch in flight at a time, which preserves its order.
 
-Messages never cross workers, and nothing is kept in Bytewax's recovery: the position that counts is durable together
-with what came of the messages before it. So a worker may end at any instruction, and another one goes on exactly there.
+Messages never move between workers, and Bytewax's recovery is not used: an offset is committed atomically with the
+output of the messages before it. So a worker may die at any point, and another resumes exactly there.
 """
 
 from __future__ import annotations
@@ -29,26 +29,26 @@ _COMMITTING_SECONDS = 0.002
 
 
 @dataclass(slots=True)
-class _Open:
-    """A partition that this process works on."""
+class _OpenPartition:
+    """The state of a partition that this process has opened."""
 
     channel: Channel
     judge: PartitionJudge
     judged: JudgedMessages | None = None
-    """What is being committed."""
+    """The batch that is being committed."""
     commit: Future[None] | None = None
-    under_way: bool = False
-    """A run of messages was fetched, and its result not handed on."""
+    in_flight: bool = False
+    """True from the fetch of a batch until its commit has finished."""
     ready: list[StreamResult] = field(default_factory=list)
     began: float = 0.0
-    """When the commit did."""
+    """Start time of the commit."""
 
 
 class Streaming:
-    """The partitions of one process. Made before it forks; opens nothing until a partition is its own.
+    """The partitions of one process. Created before the fork; it opens nothing until it is assigned a partition.
 
-    With `once`, a partition ends where its end was when it was opened. Where the topic has gone, all of them end.
-    `failed` is told at once what a channel raises: the runtime hides it behind the panic of its own threads.
+    With `once`, a partition stops at the end offset it had when opened. If the topic is gone, all partitions stop.
+    `failed` receives a channel's exceptions at once, because the runtime hides them behind its own threads' panic.
     """
 
     def __init__(
@@ -62,34 +62,34 @@ class Streaming:
         once: bool = False,
     ) -> None:
         self.took: Callable[[float], None] = lambda _seconds: None
-        """Told how many seconds each commit took."""
+        """Called with the duration of each commit, in seconds."""
         self._once = once
         self.partitions = partitions
         self.rounds = rounds
         self._channel = channel
         self._judge = judge
         self._failed = failed
-        self._open: dict[int, _Open] = {}
+        self._open: dict[int, _OpenPartition] = {}
         self._pool: ThreadPoolExecutor | None = None
 
     def open(self, partition: int) -> None:
-        """Make a partition this process's. Raises what its channel raises."""
+        """Open a partition in this process. Errors of its channel propagate."""
         with reported(self._failed):
-            self._open[partition] = _Open(self._channel(partition), self._judge(partition))
+            self._open[partition] = _OpenPartition(self._channel(partition), self._judge(partition))
 
     def fetch(self, partition: int) -> Polled | None:
-        """Some messages, or none: then a result waits to be handed on. None where there is nothing to do.
+        """Return the next batch, an empty batch if a result is ready to emit, or None if there is nothing to do.
 
-        Raises what the channel raises, and StopIteration at the end.
+        Errors of the channel propagate. Raises StopIteration at the end.
         """
         opened = self._open[partition]
         with reported(self._failed):
             try:
-                if opened.under_way:
+                if opened.in_flight:
                     return self._awaited(opened)
                 polled = None if self.rounds.stopping else opened.channel.poll()
                 if polled is not None:
-                    opened.under_way = True
+                    opened.in_flight = True
                     return polled
                 ended = self.rounds.stopping or (self._once and opened.channel.at_end)
                 opened.channel.settle(now=ended)
@@ -100,25 +100,25 @@ class Streaming:
             opened.channel.close()
         raise StopIteration
 
-    def _awaited(self, opened: _Open) -> Polled | None:
+    def _awaited(self, opened: _OpenPartition) -> Polled | None:
         if opened.commit is None or not opened.commit.done() or opened.judged is None:
             return None
         opened.commit.result()
         self.took(time.perf_counter() - opened.began)
         judged, opened.judged, opened.commit = opened.judged, None, None
         opened.ready.append(judged.committed(opened.channel.origin))
-        opened.under_way = False
+        opened.in_flight = False
         at = judged.position
         return Polled(at.partition, at.offset, at.offset, ())
 
     def busy(self, partition: int) -> bool:
-        """Whether a commit is under way."""
-        return self._open[partition].under_way
+        """Return whether a commit is in progress."""
+        return self._open[partition].in_flight
 
     def judged(self, polled: Polled) -> JudgedMessages | None:
-        """What becomes of messages; None where a result is to be handed on."""
+        """Scan a batch. Returns None for the empty batch that signals a ready result."""
         opened = self._open[polled.partition]
-        if not opened.under_way:
+        if not opened.in_flight:
             return None
         with reported(self._failed):
             begun = opened.channel.position
@@ -129,39 +129,39 @@ class Streaming:
             return judged
 
     def begin_commit(self, judged: JudgedMessages) -> None:
-        """Start the commit of judged messages, on a thread."""
+        """Start committing a scanned batch in a thread."""
         opened = self._open[judged.position.partition]
         opened.judged, opened.began = judged, time.perf_counter()
         opened.commit = self._commits().submit(opened.channel.commit, judged)
 
     def results(self, partition: int) -> list[StreamResult]:
-        """Results of what is durable, each once."""
+        """Return the results that were committed since the last call."""
         opened = self._open[partition]
         found, opened.ready = opened.ready, []
         return found
 
     def step(self, polled: Polled) -> list[StreamResult]:
-        """Judge messages and begin their commit; the results of what was committed."""
+        """Scan a batch and start its commit. Returns the results of finished commits."""
         judged = self.judged(polled)
         if judged is not None:
             self.begin_commit(judged)
         return self.results(polled.partition)
 
     def _commits(self) -> ThreadPoolExecutor:
-        """Threads begin here: this process was forked before."""
+        """Return the thread pool. It is created on first use, which is after the fork."""
         if self._pool is None:
             self._pool = ThreadPoolExecutor(max(1, len(self._open)), thread_name_prefix="commit")
         return self._pool
 
 
 class StreamSource(FixedPartitionedSource[Polled, None]):
-    """One partition for each that this machine has of the topic's."""
+    """A source with one partition for each Kafka partition assigned to this machine."""
 
     def __init__(self, streaming: Streaming) -> None:
         self._streaming = streaming
 
     def list_parts(self) -> list[str]:
-        """All of them, whatever process asks."""
+        """Return all partitions; every process gives the same answer."""
         return [str(number) for number in self._streaming.partitions]
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> StreamPartition:
@@ -178,19 +178,19 @@ class StreamPartition(PacedPartition[Polled]):
         self._partition = partition
 
     def batch(self) -> list[Polled]:
-        """A run of messages, or nothing."""
+        """Return a batch of messages, or nothing."""
         polled = self._streaming.fetch(self._partition)
         return [polled] if polled is not None else []
 
     def pause(self) -> float:
-        """Shorter while a commit is under way."""
+        """Return the time until the next fetch, which is shorter during a commit."""
         return _COMMITTING_SECONDS if self._streaming.busy(self._partition) else _IDLE_SECONDS
 
     def snapshot(self) -> None:
-        """Nothing to resume from: the position lies with the outputs."""
+        """Return no state: the offset is stored with the outputs."""
 
 
 @operator
 def stream(step_id: str, up: Stream[Polled], streaming: Streaming) -> Stream[StreamResult]:
-    """Judge messages and commit what comes of them, where they were fetched. Results come once that is durable."""
+    """Scan messages and commit the output on the worker that fetched them. Emits results once they are durable."""
     return op.flat_map("step", up, streaming.step)

@@ -139,9 +139,9 @@ def reopen(ctx: click.Context, /, **values: Any) -> None:
 
 
 def _triage(ctx: click.Context, values: dict[str, Any], status: VerdictStatus) -> None:
-    from gossip.flows.findings.triage import judge
+    from gossip.flows.findings.triage import record_decision
 
-    judge(_with_parent(ctx, values), status)
+    record_decision(_with_parent(ctx, values), status)
 
 
 def _with_parent(ctx: click.Context, values: dict[str, Any]) -> dict[str, Any]:

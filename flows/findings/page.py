@@ -1,4 +1,4 @@
-"""What `gossip report` does once its options are read."""
+"""Implementation of `gossip report` and `gossip serve`."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 
 
 def write_report(values: Mapping[str, Any]) -> None:
-    """Write the page. Raises MisuseError and the errors of lake and output."""
+    """Write the HTML report. Raises MisuseError, and lake and output errors."""
     from gossip.connectors.report.base import Output
     from gossip.connectors.report.display import size_of
 
     place = lake_named(values["state"], values["uri"], values["options"])
     out = Output(values["output"])
     try:
-        page = _maker(place, values)("")
+        page = _page_builder(place, values)("")
         out.write(page)
         out.commit()
     except BaseException:
@@ -41,19 +41,19 @@ def write_report(values: Mapping[str, Any]) -> None:
 
 
 def serve_page(values: Mapping[str, Any]) -> None:
-    """Serve the page until a signal comes. Raises MisuseError, and the lake's errors at the start."""
+    """Serve the page until a signal arrives. Raises MisuseError, and lake errors at startup."""
     from gossip.connectors.lake.views import state_of
     from gossip.flows.findings.server import LivePage, PageServer
     from gossip.flows.process.http import listen, url_of
 
     place = lake_named(values["state"], values["uri"], values["options"])
-    page = LivePage(lambda: state_of(place), _maker(place, values))
+    page = LivePage(lambda: state_of(place), _page_builder(place, values))
     page.state()
     stopped = []
 
     def stop(number: int, _frame: object) -> None:
         stopped.append(signal.Signals(number).name)
-        # Whoever serves must go on for this to return.
+        # `shutdown` waits for the serving loop, which runs in this thread.
         threading.Thread(target=server.shutdown).start()
 
     with listen(values["listen"], "--listen") as listener:
@@ -69,8 +69,8 @@ def _token(path: str | None) -> str | None:
     return None if path is None else read_text(path, what="--token-file").strip()
 
 
-def _maker(place: Location, values: Mapping[str, Any]) -> Callable[[str], bytes]:
-    """What makes the page for a state of the lake. The rules are read now, once. Raises MisuseError."""
+def _page_builder(place: Location, values: Mapping[str, Any]) -> Callable[[str], bytes]:
+    """Load the rules once, and return a function that builds the page for a lake version. Raises MisuseError."""
     from gossip.engine.rules.loader import advice
 
     references, revocations = advice(Path(values["rules_file"]) if values["rules_file"] else None)
@@ -84,7 +84,7 @@ def make_page(
     state: str = "",
     revocations: Mapping[str, Revoking | None] | None = None,
 ) -> bytes:
-    """The page of a lake as it is now. Raises the lake's errors."""
+    """Build the page from the lake's current contents. Raises lake errors."""
     from gossip.connectors.lake.overview import overview
     from gossip.connectors.lake.views import connect
     from gossip.connectors.report.page.building import About, build_page

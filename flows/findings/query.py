@@ -1,4 +1,4 @@
-"""What `gossip query` does once its options are read: rows in four formats."""
+"""Implementation of `gossip query`: writes rows as a table, JSON lines, CSV or Parquet."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _BY_EXTENSION = MappingProxyType(
 def run_query(
     sql: str, *, state: str | None, uri: str | None, fmt: str | None, output: str | None, options: Iterable[str]
 ) -> None:
-    """Answer a query on stdout or in a file. Raises MisuseError for what was asked wrongly, and the lake's errors."""
+    """Run a query and write its rows to stdout or a file. Raises MisuseError for bad input, and lake errors."""
     from gossip.connectors.lake.views import query
     from gossip.connectors.report.base import Output
 
@@ -39,7 +39,7 @@ def run_query(
         _WRITERS[chosen](answer, out)
         out.commit()
     except BrokenPipeError:
-        # The reader has seen enough: no error. Python would complain when it flushes stdout at exit.
+        # A closed pipe is not an error. Redirect stdout, or Python would complain when it flushes it at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except BaseException:
         out.abort()
@@ -49,7 +49,7 @@ def run_query(
 
 
 def default_format(output: str | None) -> str:
-    """The format that an output's extension names; of stdout, what suits it. Raises MisuseError."""
+    """Return the format for a file's extension; for stdout, table on a terminal, else jsonl. Raises MisuseError."""
     if output is None or output == "-":
         return "table" if sys.stdout.isatty() else "jsonl"
     extension = os.path.splitext(output)[1].lower()
@@ -108,14 +108,14 @@ def _write_table(answer: Answer, out: Output) -> None:
     for row in rows:
         table.add_row(*map(Text, row))
     text = io.StringIO()
-    # Files and pipes get whole cells: a width is a property of a terminal.
+    # Only a terminal has a width. In files and pipes, cells are not wrapped.
     width = out.columns or 10_000
     Console(file=text, width=width, force_terminal=False, color_system=None).print(table)
     out.write(utf8("\n".join(line.rstrip() for line in text.getvalue().splitlines()) + "\n"))
 
 
 def _record(names: list[str], row: list[str], columns: int) -> str:
-    """A row of a table that is wider than the terminal: a line a column."""
+    """Format a row with one line per column, for tables that are wider than the terminal."""
     from gossip.connectors.report.terminal import wrapped
 
     indent = max(map(len, names))
@@ -143,7 +143,7 @@ _WRITERS: dict[str, Callable[[Any, Any], None]] = {
 
 
 class _File:
-    """An Output as the file that Arrow writes to."""
+    """Adapts an `Output` to the file interface that Arrow writes to."""
 
     closed = False
 
@@ -158,18 +158,18 @@ class _File:
         return len(data)
 
     def tell(self) -> int:
-        """Bytes written."""
+        """Return the number of bytes written."""
         return self._at
 
     def flush(self) -> None:
-        """The Output does that in the end."""
+        """Do nothing: the `Output` flushes when it is committed."""
 
     def close(self) -> None:
-        """The Output's owner does that."""
+        """Do nothing: the owner of the `Output` closes it."""
 
 
 def plain(value: Any) -> Any:
-    """A value of Arrow as JSON can hold it: times in ISO 8601, whole decimals as integers, bytes in hex.
+    """Convert an Arrow value for JSON: times in ISO 8601, whole decimals as integers, bytes in hex.
 
     >>> plain(Decimal(7)), plain(b"a"), plain([Decimal("1.5")])
     (7, '61', [1.5])

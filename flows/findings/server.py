@@ -1,8 +1,7 @@
-"""The page of a lake over HTTP: made anew when the lake has changed, for those who may see it, and for nothing but
-reading.
+"""Serves the report page over HTTP, read-only, and rebuilds it when the lake changes.
 
-On an address that only this machine reaches nobody has to log in. A page of some other site could still lead a browser
-here under its own name, so requests must name this machine. Elsewhere a token is needed, which such a page lacks.
+On a loopback address no login is needed. Another site could still send a browser here under its own name (DNS
+rebinding), so the Host header must name this machine. Other addresses require a token, which such a site lacks.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ from gossip.schemas.errors import GossipError, MisuseError
 if TYPE_CHECKING:
     import socket
 
-LOOK_SECONDS = 1.0
-"""How old an answer about the lake may be."""
-REST = 4
-"""A page is used for so many times the CPU seconds that it took to make: a busy lake costs a fifth of a processor."""
+POLL_SECONDS = 1.0
+"""Shortest time between two polls of the lake's version."""
+REUSE_FACTOR = 4
+"""A page is reused for this many times the CPU seconds of its build, so a busy lake costs a fifth of a CPU."""
 TOKEN_CHARS_MIN = 16
 HEADERS: Mapping[str, str] = {
     "Cache-Control": "no-store",
@@ -39,19 +38,19 @@ HEADERS: Mapping[str, str] = {
 
 
 class LivePage:
-    """The page as the lake is, or was a moment ago. Any thread may ask.
+    """A thread-safe cache of the page. `poll` returns the lake's version and `make` builds the page for a version.
 
-    `look` says which state the lake is in, `make` builds the page of a state; both may raise errors of ours.
+    Both may raise GossipError.
     """
 
     def __init__(
         self,
-        look: Callable[[], str],
+        poll: Callable[[], str],
         make: Callable[[str], bytes],
         clock: Callable[[], float] = time.monotonic,
         spent: Callable[[], float] = time.process_time,
     ) -> None:
-        self._look = look
+        self._poll = poll
         self._make = make
         self._clock = clock
         self._spent = spent
@@ -61,29 +60,29 @@ class LivePage:
         self._page: tuple[str, bytes] = ("", b"")
 
     def state(self) -> str:
-        """The state of which `page` would be."""
+        """Return the lake version that `page` would show."""
         with self._lock:
-            return self._seen()
+            return self._polled_state()
 
     def page(self) -> bytes:
-        """The page; one thread makes it, the others wait."""
+        """Return the page. If it is out of date, one thread rebuilds it while the others wait."""
         with self._lock:
-            state = self._seen()
+            state = self._polled_state()
             if self._page[0] != state:
                 began = self._spent()
                 self._page = (state, self._make(state))
-                self._due = self._clock() + max(LOOK_SECONDS, REST * (self._spent() - began))
+                self._due = self._clock() + max(POLL_SECONDS, REUSE_FACTOR * (self._spent() - began))
             return self._page[1]
 
-    def _seen(self) -> str:
+    def _polled_state(self) -> str:
         if self._clock() >= self._due:
-            self._state = self._look()
-            self._due = self._clock() + LOOK_SECONDS
+            self._state = self._poll()
+            self._due = self._clock() + POLL_SECONDS
         return self._state
 
 
 class PageServer(Server):
-    """Serves a page until it is closed. Without a token only to this machine: raises MisuseError elsewhere."""
+    """Serves a page until closed. Raises MisuseError for a non-loopback address without a token."""
 
     def __init__(self, listener: socket.socket, page: LivePage, token: str | None) -> None:
         host = listener.getsockname()[0]
@@ -100,10 +99,10 @@ class _Handler(Handler):
     server: PageServer
 
     def respond(self) -> tuple[int, bytes, Mapping[str, str]]:
-        """The page at `/`, and at `/state` what the page compares itself with."""
-        if self.server.token is None and not _is_here(self.headers.get("Host", "")):
-            return 421, b"ask for this machine by the name localhost, or by its address\n", HEADERS
-        if self.server.token is not None and not self._may_see(self.server.token):
+        """Serve the page at `/`, and at `/state` the lake version, which the page polls to detect changes."""
+        if self.server.token is None and not _is_local(self.headers.get("Host", "")):
+            return 421, b"address this machine as localhost, or by its IP address\n", HEADERS
+        if self.server.token is not None and not self._is_authorized(self.server.token):
             return 401, b"the token is the password\n", {**HEADERS, "WWW-Authenticate": 'Basic realm="gossip"'}
         try:
             if self.path == "/":
@@ -114,8 +113,8 @@ class _Handler(Handler):
             return 503, f"{visible(str(err))}\n".encode(), HEADERS
         return 404, b"there are / and /state\n", HEADERS
 
-    def _may_see(self, token: str) -> bool:
-        """Whether the password of the login, whatever its name, is the token."""
+    def _is_authorized(self, token: str) -> bool:
+        """Return whether the Basic auth password equals the token. The user name is ignored."""
         kind, _, given = self.headers.get("Authorization", "").partition(" ")
         try:
             password = b64decode(given, validate=True).partition(b":")[2]
@@ -124,10 +123,10 @@ class _Handler(Handler):
         return kind.lower() == "basic" and hmac.compare_digest(password, token.encode())
 
 
-def _is_here(host: str) -> bool:
-    """Whether a Host header names this machine in a way that no name server decides.
+def _is_local(host: str) -> bool:
+    """Return whether a Host header names this machine without relying on DNS.
 
-    >>> _is_here("localhost:80"), _is_here("127.0.0.1"), _is_here("[::1]:80"), _is_here("example.com"), _is_here("")
+    >>> tuple(map(_is_local, ("localhost:80", "127.0.0.1", "[::1]:80", "example.com", "")))
     (True, True, True, False, False)
     """
     name = host.rpartition(":")[0] if host.rpartition(":")[2].isdecimal() else host

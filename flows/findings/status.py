@@ -1,4 +1,4 @@
-"""`gossip status`: what a state remembers of its targets, for programs and for people."""
+"""`gossip status`: the progress that a state records for its targets, as JSON or text."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from gossip.flows.service.metrics import label_of
 
 
 def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
-    """The status of a state folder, as JSON can hold it. Raises MisuseError and the lake's errors."""
+    """Return the status of a state folder as JSON-compatible data. Raises MisuseError and lake errors."""
     lake = lake_of(state, storage_options(options))
     targets = [row | {"label": label_of(row["target"])} for row in target_rows(lake, unparked_of(state))]
     return plain({"lake": lake.shown, "targets": targets, "last_run": last_run(lake)})
 
 
 def status_lines(status: dict[str, Any]) -> Iterable[str]:
-    """A status as lines for people."""
+    """Yield the lines of the text form of `status`."""
     yield f"Lake: {visible(status['lake'])}"
     for target in status["targets"]:
         place = f"{target['lane']}, label {target['label']}, last written {target['recorded_at']}"

@@ -1,4 +1,4 @@
-"""One finding of the lake for people: its row in the list, and what `gossip findings show` prints."""
+"""Text forms of a finding in the lake: its row in the list, and the output of `gossip findings show`."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _CLOSE = "make sure that it is revoked for good, and not only suspended; a refus
 
 
 def list_row(row: Mapping[str, Any]) -> Row:
-    """The finding as a row of a list."""
+    """Convert a finding to a row of the list."""
     places = row["occurrences"]
     first = places[0]
     shown = next((place for place in places if place["presence"] == "present"), first)
@@ -44,7 +44,7 @@ def list_row(row: Mapping[str, Any]) -> Row:
     in_files = _IN_FILES.get(row["state"])
     remarks = [row["status"]] if row["status"] != "open" else []
     if in_files is False and not any(place["object_id"] for place in places):
-        in_files = None  # of a plain file there is no history
+        in_files = None  # a plain file has no history
     if row["state"] == "reappeared" or (in_files is None and row["state"] != "open"):
         remarks.append(row["state"])
     return Row(
@@ -63,7 +63,7 @@ def list_row(row: Mapping[str, Any]) -> Row:
 
 
 def _path(target: str, place: Mapping[str, Any]) -> str:
-    """The path of a place. The lake knows a file by its first name: a checkout on this machine tells today's."""
+    """Return an occurrence's path. The lake has a file's first name; a local checkout gives its current one."""
     path, blob = place["path"], place["object_id"]
     if not path:
         return f"<blob {blob[:BLOB_SHORT_CHARS]}>" if blob else target
@@ -81,19 +81,19 @@ def _head(repository: str) -> RepositoryHead:
     return GitSource(Target("git", repository, repository)).head()
 
 
-def finding_lines(row: Mapping[str, Any], columns: int | None, fix: str, ask: str = "") -> Iterable[str]:
-    """Lines without their ends; the last has the command `fix`. `ask`: the command that asks the provider, if one can.
+def finding_lines(row: Mapping[str, Any], columns: int | None, fix: str, verify: str = "") -> Iterable[str]:
+    """Yield the lines that describe a finding. `fix` and `verify` are commands to suggest; `verify` may be empty.
 
-    Nothing in them steers a terminal: paths, names and a provider's facts are what strangers wrote.
+    Control characters are escaped, because paths, names and a provider's facts are untrusted.
     """
 
     def shown(lines: Iterable[str]) -> Iterable[str]:
         return (wrapped(visible(line), columns, _LABEL_CHARS) for line in lines)
 
     yield from shown(_lines(row))
-    if ask and row["live"] is None:
-        yield "  verdict    nobody has asked its provider whether it works; this does:"
-        yield f"    {ask}"
+    if verify and row["live"] is None:
+        yield "  verdict    not verified; to check with its provider, run:"
+        yield f"    {verify}"
     yield from shown(_rotation(row))
     yield f"  then       {fix}"
 
@@ -142,10 +142,10 @@ def _verdict(row: Mapping[str, Any]) -> Iterable[str]:
 
 def _place(place: Mapping[str, Any]) -> Iterable[str]:
     where = f"{place['path'] or place['object_id'] or '-'}:{place['line']}:{place['column']}"
-    said = [
+    remarks = [
         text for text in (_PRESENCE.get(place["presence"] or ""), "unreachable" if place["unreachable"] else "") if text
     ]
-    yield f"    {where}{'  (' + ', '.join(said) + ')' if said else ''}"
+    yield f"    {where}{'  (' + ', '.join(remarks) + ')' if remarks else ''}"
     if place["container_path"]:
         yield f"      inside {' > '.join(place['container_path'])}"
     if place["decode_path"]:

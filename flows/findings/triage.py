@@ -1,4 +1,4 @@
-"""What `gossip findings` does once its options are read."""
+"""Implementation of `gossip findings`: list, show and triage."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from gossip.schemas.triage import VerdictStatus
 
 TABLE_ROWS = 100
-"""Rows of a table in a file or a pipe, unless --limit says something else."""
+"""Default row limit of a table written to a file or a pipe."""
 _ALL_STATES = (*KNOWN_STATES, "retracted")
 _CSV_COLUMNS = (
     "finding_id", "rule_id", "description", "level", "confidence", "status", "reason", "until", "decided_by",
@@ -39,7 +39,7 @@ _CSV_COLUMNS = (
 
 
 def list_findings(values: Mapping[str, Any]) -> int:
-    """List findings, and return the exit code. Raises MisuseError and the lake's errors."""
+    """List findings and return the exit code. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import Findings
     from gossip.connectors.report.base import Output
 
@@ -50,30 +50,32 @@ def list_findings(values: Mapping[str, Any]) -> int:
     wanted = wanted_of(values)
     limit = values["limit"]
     out = Output(values["output"])
-    watched = chosen == "table" and out.is_terminal
+    on_terminal = chosen == "table" and out.is_terminal
     if limit is None and chosen == "table" and not values["everything"]:
-        limit = ROWS_SHOWN if watched else TABLE_ROWS
+        limit = ROWS_SHOWN if on_terminal else TABLE_ROWS
     try:
         with Findings(place, wanted, limit or None, urgent_first=chosen == "table") as found:
             for piece in _WRITERS[chosen](found, out):
                 out.write(piece)
             total, shown = found.total, found.shown
-            closing = _closing(found, values) if watched else ""
+            footer = _footer(found, values) if on_terminal else ""
         out.commit()
     except BaseException:
         out.abort()
         raise
-    if watched:
-        say(closing)
+    if on_terminal:
+        say(footer)
     elif shown < total:
         say(f"gossip: {total - shown} more; --limit 0 shows all {total}\n")
     return EXIT_FINDINGS if total and not values["exit_zero"] else EXIT_CLEAN
 
 
-def _closing(found: Findings, values: Mapping[str, Any]) -> str:
-    """What follows the list on a terminal: how many there are, and the next step."""
+def _footer(found: Findings, values: Mapping[str, Any]) -> str:
+    """Return the text that follows the list on a terminal: the counts and the next step."""
     if not found.total and (values["live"] or values["liveness"]):
-        return f"No secrets to list. Only those have a verdict that this has asked about:\n  {_verify(values)}\n"
+        return (
+            f"No secrets to list. Only verified secrets have a verdict; to verify, run:\n  {_verify_command(values)}\n"
+        )
     if not found.total:
         return "No secrets to list; --status all takes in those that were decided on\n"
     levels, first = found.tally()
@@ -87,27 +89,27 @@ def _closing(found: Findings, values: Mapping[str, Any]) -> str:
     step = "if it is revoked for good, close it" if verdicts.get("revoked") == found.total else "how to revoke it"
     return (
         f"{more}\n{counted(found.total, 'secret')}: {counts}\n"
-        f"Next: look at the first, and {step}:\n  {_about('show', first, values)}\n"
+        f"Next: look at the first, and {step}:\n  {_finding_command('show', first, values)}\n"
     )
 
 
-def _about(verb: str, finding_id: str, values: Mapping[str, Any]) -> str:
-    """A command of `gossip findings` about one finding of this lake."""
+def _finding_command(verb: str, finding_id: str, values: Mapping[str, Any]) -> str:
+    """Return the command line `gossip findings VERB ID` for this lake."""
     return command("findings", verb, finding_id[:12], *lake_words(values["state"], values["uri"]))
 
 
-def _verify(values: Mapping[str, Any], *words: str) -> str:
-    """The command that asks providers. It needs the state, which a lake that is named by itself does not tell."""
+def _verify_command(values: Mapping[str, Any], *words: str) -> str:
+    """Return a `gossip verify` command line. With `--lake` the state folder is unknown, and shown as DIR."""
     return command("verify", *(lake_words(values["state"]) if values["uri"] is None else ("--state", "DIR")), *words)
 
 
 def wanted_of(values: Mapping[str, Any]) -> Wanted:
-    """Filters as typed. Raises MisuseError for a date that is none."""
+    """Return the filters that the options select. Raises MisuseError for an invalid date."""
     from gossip.connectors.lake.found import Wanted
 
     given = set(values["statuses"])
     statuses = tuple(status for status in STATUSES if status in given)
-    # To the views a finding of which the head is unknown is `open`, too: two words for two things here.
+    # The views call an unknown head state `open`. The command line says `unknown`, as `open` is a triage status.
     states = tuple(state for state in _ALL_STATES if ("unknown" if state == "open" else state) in given)
     if not given:
         statuses = ("open",)
@@ -130,7 +132,7 @@ def wanted_of(values: Mapping[str, Any]) -> Wanted:
 
 
 def moment(text: str, option: str, *, end: bool = False) -> datetime:
-    """A day, or a time in ISO 8601, UTC where it says nothing else. `end`: of a day, its end. Raises MisuseError."""
+    """Parse an ISO 8601 date or time, UTC by default. With `end`, a date means its end. Raises MisuseError."""
     try:
         day = date.fromisoformat(text)
     except ValueError:
@@ -144,8 +146,8 @@ def moment(text: str, option: str, *, end: bool = False) -> datetime:
     return found if found.tzinfo is not None else found.replace(tzinfo=UTC)
 
 
-def judge(values: Mapping[str, Any], status: VerdictStatus) -> None:
-    """Write what somebody decides about findings. Raises MisuseError and the lake's errors."""
+def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
+    """Record a triage decision for findings. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import resolve
     from gossip.connectors.lake.triage import record_verdicts
     from gossip.schemas.triage import Verdict
@@ -179,7 +181,7 @@ def _login() -> str:
 
 
 def show_finding(name: str, values: Mapping[str, Any]) -> None:
-    """Write all about one finding to stdout. Raises MisuseError and the lake's errors."""
+    """Write the details of one finding to stdout. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import Findings, Wanted, resolve
     from gossip.connectors.report.base import Output
     from gossip.connectors.report.display import json_utf8
@@ -190,19 +192,19 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
     with Findings(place, Wanted(ids=(finding,))) as found:
         row = next(iter(found.rows()))
         row["also"] = found.also(finding)
-        asking = found.asking(tenant, row["secret_hash"]) if row["live"] else None
+        last_check = found.asking(tenant, row["secret_hash"]) if row["live"] else None
     references, checks = advice(Path(values["rules_file"]) if values["rules_file"] else None)
     row["references"] = list(references.get(row["rule_id"], ()))
-    # The rule whose check has answered knows the provider, also where this finding is a generic rule's.
-    answered = asking["rule_id"] if asking and row["live"] != "unclear" else ""
+    # The rule whose check got an answer identifies the provider, even if this finding comes from a generic rule.
+    answered = last_check["rule_id"] if last_check and row["live"] != "unclear" else ""
     revoking = checks.get(answered) or checks.get(row["rule_id"])
-    row |= {"live_check": asking, "revoke": revoking._asdict() if revoking else None}
+    row |= {"live_check": last_check, "revoke": revoking._asdict() if revoking else None}
     out = Output(None)
     if values["fmt"] == "json":
         out.write(json_utf8(row) + b"\n")
     else:
-        ask = _verify(values, "--finding", row["finding_id"][:12]) if row["rule_id"] in checks else ""
-        lines = finding_lines(row, out.columns, _about("fix", finding, values), ask)
+        verify = _verify_command(values, "--finding", row["finding_id"][:12]) if row["rule_id"] in checks else ""
+        lines = finding_lines(row, out.columns, _finding_command("fix", finding, values), verify)
         out.write("".join(f"{line}\n" for line in lines).encode())
     out.commit()
 

@@ -1,4 +1,4 @@
-"""Hooks in the folder that Git looks in, beside those of others."""
+"""Installs and removes Gossip's hooks in Git's hooks folder, preserving other hooks."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 ASIDE = ".replaced-by-gossip"
-"""Suffix of a hook that was there before, and is only kept."""
+"""Suffix of an earlier hook that is kept but not run."""
 _LEGACY = ".legacy"
-"""Suffix under which pre-commit keeps the hook that it found, and runs it first."""
-_MAKERS = (
+"""Suffix that the pre-commit framework gives to an existing hook, which it then runs first."""
+_HOOK_MANAGERS = (
     (b"call_lefthook", "lefthook", "lefthook.yml"),
     (b"SKIP_SIMPLE_GIT_HOOKS", "simple-git-hooks", "its settings in package.json"),
 )
-"""What is in the hooks of programs that write them anew, whatever is there; and where people tell them what to run."""
+"""Hook managers that overwrite hooks: a marker in their scripts, their name, and where they are configured."""
 
 
 class Installer:
-    """Puts hooks into one repository."""
+    """Installs and removes the hooks of one repository."""
 
     def __init__(self, location: str) -> None:
-        """`location` is or lies in the repository. Raises MisuseError where there is none."""
+        """Find the repository that is or contains `location`. Raises MisuseError if there is none."""
         found = meant(location, os.environ)
         if found is None:
             raise MisuseError(f"{location}: not a Git repository and in none")
@@ -39,34 +39,34 @@ class Installer:
         named, self._shared = repository.git.hooks_path()
         self._root = found.root
         self._common = str(repository.common.resolve())
-        # git-config(1): a relative core.hooksPath is so to where hooks are run.
+        # git-config(1): a relative core.hooksPath is relative to the folder in which hooks run.
         folder = Path(found.root, os.path.expanduser(named)) if named else repository.common.absolute() / "hooks"
         self._husky = folder if folder.name == "_" else None
-        """What husky 9 makes anew with every `npm install`: hooks that run those that people write, a folder above."""
+        """The folder that husky 9 regenerates on `npm install`. Its hooks run the user's, one folder above."""
         self.folder = folder if self._husky is None else folder.parent
-        self._waiting = not named and os.path.isdir(os.path.join(found.root, ".husky"))
+        self._husky_pending = not named and os.path.isdir(os.path.join(found.root, ".husky"))
         if os.path.lexists(folder) and not folder.is_dir():
             raise MisuseError(
                 f"{visible(str(folder))}: core.hooksPath names it, and it is no folder: Git runs no hooks"
             )
 
     def options(self, kind: str, values: Mapping[str, Any]) -> list[str]:
-        """The options that are written into a hook. githooks(5): those of a push are run in the repository's folder."""
+        """Return the options to write into a hook. githooks(5): pre-receive runs in the Git directory."""
         return script_options(values, self._common if kind == "pre-receive" else self._root)
 
     def install(self, kind: str, options: list[str], *, append: bool, force: bool) -> list[str]:
-        """Write the hook; returns what was done, a line each. Raises MisuseError where another hook is in the way."""
+        """Write the hook and return messages on what was done. Raises MisuseError if another hook is in the way."""
         if self._shared and not force:
             raise MisuseError(
                 f"{visible(str(self.folder))}: core.hooksPath of your own settings names it, and all your repositories "
                 "share it; pass --force to install there, or set core.hooksPath in the repository"
             )
         path = self._path(kind)
-        known, said = os.path.lexists(path), list[str]()
+        known, messages = os.path.lexists(path), list[str]()
         if known and not is_ours(path):
-            said = self._make_room(path, kind, append=append, force=force)
+            messages = self._move_aside(path, kind, append=append, force=force)
         if self._husky is not None:
-            _put_back(self._husky / kind)  # where a hook of ours was, until we knew better
+            _restore(self._husky / kind)  # earlier versions installed the hook here
             if not os.path.lexists(self._husky / kind):
                 _write(self._husky / kind, stub(kind))
                 (self._husky / ".gitignore").write_text("*")
@@ -74,19 +74,19 @@ class Installer:
         text = script(kind, options, chain, husky=self._husky is not None)
         had = options_in(os.fsdecode(_beginning(path)))
         _write(path, text)
-        verb = "renewed" if known and not said else "installed"
+        verb = "renewed" if known and not messages else "installed"
         lost = f"; its options were {visible(had)}" if had and had != options_in(text) else ""
-        said.append(f"{verb} {visible(str(path))}{lost}")
-        if self._waiting:
-            said.append("husky takes the hooks over when it is set up, as by npm install: run this again then")
-        return said
+        messages.append(f"{verb} {visible(str(path))}{lost}")
+        if self._husky_pending:
+            messages.append("husky takes the hooks over when it is set up, as by npm install: run this again then")
+        return messages
 
-    def _make_room(self, path: Path, kind: str, *, append: bool, force: bool) -> list[str]:
-        """Put somebody else's hook out of the way, as asked; returns what is to be said of it."""
+    def _move_aside(self, path: Path, kind: str, *, append: bool, force: bool) -> list[str]:
+        """Rename another tool's hook as `append` or `force` requests, and return the messages for the user."""
         text = _beginning(path)
         hints = [
-            f"{name} makes its hooks anew, and drops others: let it run `gossip hook {kind}`, by {where}"
-            for mark, name, where in _MAKERS
+            f"{name} regenerates its hooks, and drops others: let it run `gossip hook {kind}`, by {where}"
+            for mark, name, where in _HOOK_MANAGERS
             if mark in text
         ]
         if not append and not force:
@@ -100,7 +100,7 @@ class Installer:
         return [f"the hook that was there {what} {visible(str(aside))}", *hints]
 
     def remove(self, kind: str) -> list[str]:
-        """Take the hook away; returns what was done. Raises MisuseError where the hook is somebody else's."""
+        """Remove the hook and return messages on what was done. Raises MisuseError if it is not Gossip's."""
         path = self._path(kind)
         if self._husky is not None and not is_ours(path) and is_ours(self._husky / kind):
             path = self._husky / kind
@@ -108,17 +108,17 @@ class Installer:
             return [f"there is no {visible(str(path))}"]
         if not is_ours(path):
             raise MisuseError(f"{visible(str(path))}: not made by Gossip; it stays")
-        return _put_back(path)
+        return _restore(path)
 
     def _path(self, kind: str) -> Path:
-        """Where the hook is or will be: pre-commit moves those that it finds."""
+        """Return the path of Gossip's hook, which the pre-commit framework may have renamed."""
         path = self.folder / kind
         moved = path.with_name(kind + _LEGACY)
         return moved if is_ours(moved) and not is_ours(path) else path
 
 
 def is_ours(path: Path) -> bool:
-    """Whether a hook was made by Gossip."""
+    """Return whether the hook at `path` was written by Gossip."""
     return MARK.encode() in _beginning(path)
 
 
@@ -130,24 +130,24 @@ def _beginning(path: Path) -> bytes:
         return b""
 
 
-def _put_back(path: Path) -> list[str]:
-    """Take a hook of ours away, and put back what was there before it; returns what was done."""
+def _restore(path: Path) -> list[str]:
+    """Remove Gossip's hook and restore the previous one. Returns messages on what was done."""
     if not is_ours(path):
         return []
     path.unlink()
-    said = [f"removed {visible(str(path))}"]
+    messages = [f"removed {visible(str(path))}"]
     for suffix in (CHAINED, ASIDE):
         before = path.with_name(path.name.removesuffix(_LEGACY) + suffix)
         if path.name.endswith(_LEGACY) and FRAMEWORK.encode() in _beginning(before):
-            before.unlink()  # it has made its hook anew since
+            before.unlink()  # pre-commit has since written a new hook
         elif os.path.lexists(before) and not os.path.lexists(path):
             before.rename(path)
-            said.append(f"put back what was there before, from {visible(str(before))}")
-    return said
+            messages.append(f"put back what was there before, from {visible(str(before))}")
+    return messages
 
 
 def _write(path: Path, text: str) -> None:
-    """Put a hook in its place, whole or not at all."""
+    """Write a hook atomically."""
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}-{secrets.token_hex(8)}")
     temporary.write_text(text, encoding="utf-8", errors="surrogateescape")

@@ -1,4 +1,4 @@
-"""What a hook is about: the commit in the making, a push, or what the pre-commit framework asks for besides."""
+"""Determines what a hook scans: the staged commit, a push, or the range or files that pre-commit passes."""
 
 from __future__ import annotations
 
@@ -24,29 +24,29 @@ if TYPE_CHECKING:
 FILES_MAX = 50_000
 MIB_MAX = 512
 LINES_MAX = 100_000
-"""Refs of one push."""
+"""Most refs in one push."""
 _MIB = 1 << 20
 _TRACKING = "refs/remotes/"
 
 
 class Scope(NamedTuple):
-    """What is scanned, and how it is spoken of."""
+    """The target that a hook scans, and how its messages describe it."""
 
     target: Target
     what: str
-    """`commit`, `push`, `head` (instead of a push that is not described), `received`, `files` or `commits`."""
+    """One of `commit`, `push`, `head` (when the pushed refs are unknown), `received`, `files` or `commits`."""
     root: str
-    """The root of the worktree; of a bare repository, its own folder."""
+    """The root of the worktree, or the folder of a bare repository."""
     stand: str
-    """The folder of the worktree in which the reader is."""
+    """The user's folder within the worktree."""
     named: frozenset[str] = frozenset()
-    """The files that count; all if there are none."""
+    """The files to report on; empty means all."""
 
 
 def scope_of(
     kind: str, arguments: tuple[str, ...], options: HookOptions, environment: Mapping[str, str]
 ) -> Scope | None:
-    """What a hook has to scan; None where that is nothing. Raises MisuseError."""
+    """Return what a hook has to scan, or None if there is nothing. Raises MisuseError."""
     called = calling(environment)
     if called is None:
         raise MisuseError(f"{os.getcwd()}: not a Git repository and in none; hooks are run in one")
@@ -62,44 +62,47 @@ class _Hook:
     environment: Mapping[str, str]
 
     def to_commit(self) -> Scope | None:
-        """What the index of the commit that is being made adds to HEAD; or what pre-commit asks for.
+        """Return the scope of pre-commit: the staged changes, or what the pre-commit framework requests.
 
-        That runs its hooks also for a range, for some files and for all (its commands/run.py). It names a range by
-        variables, and files by arguments if it is told to. Only Git gives GIT_INDEX_FILE.
+        The framework also runs hooks for a range, some files or all files (its commands/run.py). It passes a range in
+        variables, and files as arguments if configured to. Only Git sets GIT_INDEX_FILE.
         """
         names = self._names()
         if "GIT_INDEX_FILE" not in self.environment:
-            start, end = map(self._said, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF"))
+            start, end = map(self._variable, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF"))
             if start and end:
                 return self._pushed("commits", [(self._commit(end), end, self._commit(start))], [])
-            if (names or self._said("PRE_COMMIT")) and not self._is_staged(names):
+            if (names or self._variable("PRE_COMMIT")) and not self._is_staged(names):
                 return self._files(names)
         return self._scope("commit", "git", {"mode": "staged"}, names)
 
     def to_push(self) -> Scope | None:
-        """Commits that the remote does not have, as far as is known here: by its answer and by remote-tracking refs."""
+        """Return the scope of pre-push: commits that the remote lacks, going by its refs and our tracking refs."""
         rows = [(new, ref, old) for ref, new, _, old in _rows(4, "<ref> <id> <ref> <id>")]
         what = "push"
-        if not rows and not self.arguments:  # Git names the remote; pre-commit says all by variables
-            start, end, ref = map(self._said, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF", "PRE_COMMIT_LOCAL_BRANCH"))
-            if end or ref:  # of a history that begins with this push there is the branch alone
+        if not rows and not self.arguments:  # Git passes the remote; pre-commit passes only variables
+            start, end, ref = map(
+                self._variable, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF", "PRE_COMMIT_LOCAL_BRANCH")
+            )
+            if end or ref:  # the first push of a history has only the branch
                 rows = [(self._commit(end or ref), ref or end, self._commit(start) if start else "0")]
-            elif self._said("PRE_COMMIT"):
-                return self._files(frozenset())  # it is run by hand, and nothing is pushed
-        if not rows:  # nothing is pushed, or a program between Git and us has kept its words to itself: who can tell?
+            elif self._variable("PRE_COMMIT"):
+                return self._files(frozenset())  # run by hand, without a push
+        if not rows:  # either nothing is pushed, or a wrapper has consumed Git's input; we cannot tell which
             what, rows = "head", self._head()
         return self._pushed(what, rows, self._tracking())
 
     def _head(self) -> list[tuple[str, str, str]]:
-        """HEAD, as something that is pushed; nothing where it has no commit."""
+        """Return HEAD as a pushed ref, or nothing if it has no commit."""
         head = self._repository().head()
         return [(head.hex(), "HEAD", "0")] if head else []
 
     def _tracking(self) -> list[str]:
-        """The refs that say what the remote has: its own, and those of others at the same URL. Git gives its name, or
-        the URL again if somebody has pushed to that, and the URL; where nobody says which it is, all count.
+        """Return patterns for the tracking refs of the remote, and of other remotes with the same URL.
+
+        Git passes the remote's name (the URL, for a push to a URL) and its URL. If the remote is unknown, all count.
         """
-        named = self.arguments or tuple(map(self._said, ("PRE_COMMIT_REMOTE_NAME", "PRE_COMMIT_REMOTE_URL")))
+        named = self.arguments or tuple(map(self._variable, ("PRE_COMMIT_REMOTE_NAME", "PRE_COMMIT_REMOTE_URL")))
         remote, url = named[0], "".join(named[1:2]) or named[0]
         if not remote:
             return [f"{_TRACKING}*"]
@@ -113,16 +116,16 @@ class _Hook:
 
     @staticmethod
     def _is_at(repository: Repository, name: str, url: str) -> bool:
-        """Whether a remote is what a URL leads to, in whatever spelling."""
-        said = (repository.git.setting(f"remote.{name}.{key}") for key in ("url", "pushurl"))
-        return any(normal_url(each) == normal_url(url) for each in said if each)
+        """Return whether the remote `name` points to `url`, in any spelling."""
+        urls = (repository.git.setting(f"remote.{name}.{key}") for key in ("url", "pushurl"))
+        return any(normal_url(each) == normal_url(url) for each in urls if each)
 
     def received(self) -> Scope | None:
-        """Commits that no ref of the repository leads to."""
+        """Return the scope of pre-receive: commits that no existing ref reaches."""
         rows = [(new, ref, old) for old, new, ref in _rows(3, "<old id> <new id> <ref>")]
         return self._pushed("received", rows, ["*"])
 
-    def _said(self, name: str) -> str:
+    def _variable(self, name: str) -> str:
         return self.environment.get(name, "")
 
     def _scope(self, what: str, kind: str, options: dict[str, str], named: frozenset[str] = frozenset()) -> Scope:
@@ -133,23 +136,23 @@ class _Hook:
         return Scope(target, what, called.root, prefix(called, self.environment), named)
 
     def _files(self, names: frozenset[str]) -> Scope:
-        """Files as they are on disk; without names, all that Git does not ignore."""
+        """Return a scope of files on disk: `names`, or if that is empty, all that Git does not ignore."""
         return self._scope("files", "files", {"only": "\0".join(sorted(names))} if names else {})
 
     def _names(self) -> frozenset[str]:
-        """The files that are given as arguments, by their paths in the worktree. Folders are submodules."""
+        """Return the file arguments as paths in the worktree. Folders, which are submodules, are dropped."""
         places = (os.path.split(os.path.abspath(name)) for name in self.arguments)
         found = (os.path.join(os.path.realpath(folder), name) for folder, name in places)
         return frozenset(os.path.relpath(path, self.called.root) for path in found if not os.path.isdir(path))
 
     def _is_staged(self, names: frozenset[str]) -> bool:
-        """Whether something is staged, and all of the names are; a file that goes away is, too."""
+        """Return whether something is staged, including all of `names`. A deletion counts as staged."""
         repository = self._repository()
         store = repository.store()
         try:
             head, index = repository.head_files(store, TreeReader(store)), set(repository.staged(set()))
         except PermanentError:
-            return True  # the scan says what is wrong
+            return True  # the scan will report the error
         staged = {os.fsdecode(path) for path, _ in head ^ index}
         return bool(staged) and names <= staged
 
@@ -157,7 +160,7 @@ class _Hook:
         return Repository(self.called.location, self.called.shown(os.curdir), around=self.called.around)
 
     def _commit(self, revision: str) -> str:
-        """The id of the commit that a revision names. Raises MisuseError."""
+        """Resolve a revision to a commit id. Raises MisuseError."""
         if is_hex_id(revision):
             return revision
         repository = self._repository()
@@ -167,7 +170,7 @@ class _Hook:
             raise MisuseError(f"{revision}: not a commit of this repository (is the clone shallow?)") from err
 
     def _pushed(self, what: str, rows: Iterable[tuple[str, str, str]], known: list[str]) -> Scope | None:
-        """New commits; None where there are none: rows are (new id, ref, old id)."""
+        """Return a scope of the new commits, or None if there are none. `rows` are (new id, ref, old id)."""
         tips, hidden = [], list(known)
         for new, ref, old in rows:
             for text in (new, old):
@@ -189,10 +192,10 @@ class _Hook:
 
 
 def _rows(width: int, shape: str) -> list[list[str]]:
-    """The lines that Git writes to a hook. Raises MisuseError for what Git does not write."""
+    """Parse the lines that Git writes to a hook's stdin. Raises MisuseError for malformed ones."""
     rows: list[list[str]] = []
     if sys.stdin is None or sys.stdin.isatty():
-        return rows  # typed by somebody, who would wait for ever
+        return rows  # run by hand: reading would block
     for number, raw in enumerate(sys.stdin.buffer, 1):
         if number > LINES_MAX:
             raise MisuseError(f"over {LINES_MAX:,} refs in one push; push fewer at a time")

@@ -1,4 +1,4 @@
-"""What a hook says: which secrets, where, and what to do about each."""
+"""The output of a hook: the secrets found, their locations, and what to do about them."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ _REMOVE = {
     "files": "revoke it, and take it out of the file; if it was committed, the history keeps it.",
 }
 _ALLOW = "put a comment with gossip:allow on its line"
-_THERE = " in the same commit"
-"""What a later commit says of a line does not hold for this one."""
+_SAME_COMMIT = " in the same commit"
+"""A comment added by a later commit does not apply to this one."""
 _ELSE = "; where none can stand, the hook's option --baseline helps."
 _UNSEEN = "What could not be scanned is for you to look into. The hook's option --accept-incomplete lets it pass."
 _SKIP_PUSH = "git push --no-verify skips this check, and every other."
@@ -48,44 +48,45 @@ _PASS = {
 
 
 class HookReporter:
-    """Collects findings, a secret once, in the order of the scan. A `Reporter`."""
+    """A `Reporter` that groups findings by secret, in scan order."""
 
     def __init__(self, what: str, stand: str = "", or_else: str = "") -> None:
-        """`what` and `stand` are those of the `Scope`: places are spelled so that an editor opens them from there.
-        `or_else`: how to let a finding pass by the baseline, if there is one; of a commit, it ends in a command that
-        takes the files.
+        """`what` and `stand` come from the `Scope`. Paths are shown relative to `stand`, so that editors open them.
+
+        `or_else` is advice on allowing a finding through the baseline, if there is one. For a commit it ends in a
+        command, to which the file names are appended.
         """
         self._what = what
-        self._stand = stand
+        self._user_folder = stand
         self._or_else = or_else
         self._secrets: dict[str, list[Finding]] = {}
 
     def finding(self, finding: Finding, /) -> None:
-        """Keep it with those of the same secret."""
+        """Add a finding to the group of its secret."""
         self._secrets.setdefault(finding.finding_id, []).append(finding)
 
     def close(self, summary: Summary) -> None:
-        """Nothing is written: `text` is asked for."""
+        """Do nothing: the caller prints `text`."""
 
     def abort(self) -> None:
-        """Nothing was written."""
+        """Do nothing: nothing was written."""
 
     def text(self, summary: Summary, report_only: bool, *, accept_incomplete: bool) -> str:  # noqa: FBT001
-        """Everything that is to be said, line ends included."""
+        """Return the hook's whole output, with line ends."""
         lines: list[str] = []
         incomplete = bool(summary.losses)
         refused = not report_only and (bool(self._secrets) or (incomplete and not accept_incomplete))
         if self._secrets:
             count = len(self._secrets)
             noun = "secret" if count == 1 else "secrets"
-            lines.append(f"gossip: {count:,} {noun} in {_WHAT[self._what]}{self._so(refused=refused)}")
+            lines.append(f"gossip: {count:,} {noun} in {_WHAT[self._what]}{self._refusal(refused=refused)}")
             for findings in list(self._secrets.values())[:SECRETS_SHOWN_MAX]:
                 lines += ["", *self._block(findings)]
             if count > SECRETS_SHOWN_MAX:
                 lines += ["", f"  and {count - SECRETS_SHOWN_MAX:,} more"]
         if incomplete:
             head = f"gossip: {_WHAT[self._what]} could not be scanned in full"
-            lines += [head + ("" if self._secrets else self._so(refused=refused)), *_losses(summary)]
+            lines += [head + ("" if self._secrets else self._refusal(refused=refused)), *_losses(summary)]
         advice = self._advice(unseen=incomplete and refused and not accept_incomplete)
         if advice:
             lines += ["", *advice]
@@ -93,25 +94,25 @@ class HookReporter:
             return ""
         return "\n".join(lines) + "\n"
 
-    def _so(self, *, refused: bool) -> str:
+    def _refusal(self, *, refused: bool) -> str:
         return f"; {_REFUSED[self._what]}" if refused and self._what in _REFUSED else ""
 
     def _advice(self, *, unseen: bool) -> list[str]:
-        """What to do. `unseen`: also about what could not be scanned."""
+        """Return the lines of advice; with `unseen`, also on what could not be scanned."""
         found: list[str] = []
         if self._secrets:
             or_else = self._or_else or ("." if self._what == "received" else _ELSE)
             if self._or_else and self._what == "commit":
                 files = dict.fromkeys(self._path(places[0]) for places in self._secrets.values())
                 or_else += f" -- {shell_line(*files)}"
-            allow = _ALLOW if self._what in _REMOVE else _ALLOW + _THERE
+            allow = _ALLOW if self._what in _REMOVE else _ALLOW + _SAME_COMMIT
             found = [f"If it is real: {_REMOVE.get(self._what, _REWRITE)}", f"If it is not: {allow}{or_else}"]
         if unseen:
             found.append(_UNSEEN)
         return [*found, _PASS[self._what]] if found and self._what in _PASS else found
 
     def _block(self, findings: list[Finding]) -> list[str]:
-        """A secret and its first places."""
+        """Return the lines for one secret and its first occurrences."""
         first = findings[0]
         lines = [f"  {self._place(first)}  {visible(first.rule_id)}, {first.level}  {visible(first.preview)}".rstrip()]
         if first.commit:
@@ -122,7 +123,11 @@ class HookReporter:
         return lines
 
     def _path(self, finding: Finding) -> str:
-        return os.path.relpath(finding.path, self._stand) if finding.path and self._stand else finding.shown_path
+        return (
+            os.path.relpath(finding.path, self._user_folder)
+            if finding.path and self._user_folder
+            else finding.shown_path
+        )
 
     def _place(self, finding: Finding) -> str:
         members = "".join(f"!{member}" for member in finding.container_path)

@@ -1,4 +1,4 @@
-"""Baselines on disk, and what a scan does with one."""
+"""Reads and writes baseline files, and matches a scan's findings against them."""
 
 from __future__ import annotations
 
@@ -22,57 +22,59 @@ if TYPE_CHECKING:
 
 
 class KnownSecrets:
-    """A baseline that a scan asks about each finding, and what the scan met of it."""
+    """Matches findings against a baseline, and tracks which entries were matched."""
 
     def __init__(self, where: str, baseline: Baseline) -> None:
         self._where = where
         self.baseline = baseline
         self._known: defaultdict[str, list[Known]] = defaultdict(list)
-        """By hash of the secret."""
+        """Entries by secret hash."""
         for known in baseline.entries:
             self._known[known.secret_hash].append(known)
-        self._met: set[Known] = set()
+        self._matched: set[Known] = set()
         self.suppressed = 0
-        """Findings that were known: one secret may have many."""
+        """Number of findings that the baseline covered; one secret may have many."""
 
     def check_key(self, tenant_key: bytes, state: str | None = None) -> None:
-        """Raises MisuseError where the scan's hashes cannot be compared with the baseline's: it would hide nothing."""
+        """Raise MisuseError if the baseline was made with another tenant key: no hash would match."""
         if self.baseline.key_id != tenant_key_id(tenant_key).hex():
             instead = f"; this scan has the state {state}, and --no-state in its place scans without" if state else ""
             raise MisuseError(
-                f"{self._where}: was made with another tenant key than this scan uses; give that one, or make the "
-                f"baseline anew with this one (--tenant-key-file; the key of a state is DIR/tenant.key){instead}"
+                f"{self._where}: was made with another tenant key than this scan uses; give that one, or recreate "
+                f"the baseline with this one (--tenant-key-file; the key of a state is DIR/tenant.key){instead}"
             )
 
     def covers(self, finding: Finding) -> bool:
-        """Whether the baseline has the secret of a finding."""
-        # A baseline may have been made of files with the line ends of Windows, or have a key as it is spelled here.
+        """Return whether the baseline has the finding's secret, and count the match."""
+        # The baseline may hold the hash of the secret with Unix line ends, or exactly as it is written here.
         known = self._known.get(finding.unix_hash, []) + self._known.get(finding.secret_hash, [])
         if not known:
             return False
-        self._met.update(known)
+        self._matched.update(known)
         self.suppressed += 1
         return True
 
     def unmet(self) -> Iterator[Entry]:
-        """Entries that matched nothing so far, in the order of the file."""
-        return (one for one in self.baseline if one.known not in self._met)
+        """Yield the entries that have matched nothing so far, in file order."""
+        return (one for one in self.baseline if one.known not in self._matched)
 
     def unseen(self, targets: Sequence[str], summary: Summary) -> str:
-        """Where a secret may be that a scan did not meet, in words; empty if the scan saw everything."""
+        """Describe what the scan did not see, where unmatched secrets may still be; empty if it saw everything."""
         if summary.losses:
             return "what could not be scanned"
         places = [os.path.realpath(target) for target in targets or (".",)]
-        # A baseline in a folder of a repository may be that folder's own; one further up is that of more.
+        # A baseline inside the scanned folder may cover just that folder; one further up covers more.
         own = any(os.path.realpath(self._where).startswith(os.path.join(place, "")) for place in places)
         if any(map(os.path.isfile, places)) or (summary.notes["folder"] and not own):
             return "what is not in these targets"
         return "history that this shallow clone lacks" if summary.notes["shallow"] else ""
 
     def said(self, check: str, *, complete: bool) -> str:
-        """A line for people. `complete`: what was not met is not there; the command `check` names that."""
-        text = f"Baseline: left out {counted(len(self._met), 'known secret')} in {counted(self.suppressed, 'place')}"
-        left = len(self.baseline) - len(self._met)
+        """Return the summary line. If the scan was `complete`, it refers to the command `check` for stale entries."""
+        text = (
+            f"Baseline: left out {counted(len(self._matched), 'known secret')} in {counted(self.suppressed, 'place')}"
+        )
+        left = len(self.baseline) - len(self._matched)
         if complete and left:
             text += f"; {left} of {len(self.baseline)} entries match nothing (`{check}` names them)"
         return f"{text}\n"
@@ -85,25 +87,25 @@ class Collected:
         self.findings: list[Finding] = []
 
     def finding(self, finding: Finding, /) -> None:
-        """Take one."""
+        """Keep the finding."""
         self.findings.append(finding)
 
     def close(self, summary: Summary) -> None:
-        """Nothing is left to do."""
+        """Do nothing."""
 
     def abort(self) -> None:
-        """Nothing was opened."""
+        """Do nothing."""
 
 
 def open_baseline(path: str) -> Baseline:
-    """The baseline in a file. Raises MisuseError for a file that cannot be read or is none."""
+    """Read the baseline at `path`. Raises MisuseError if the file is unreadable or not a baseline."""
     if not os.path.lexists(path):
-        raise MisuseError(f"{path}: No such file; {_instead(path)}")
+        raise MisuseError(f"{path}: No such file; {_advice(path)}")
     return parse(read_text(path), path)
 
 
-def _instead(path: str) -> str:
-    """What to do about a baseline that is not there. In a subfolder, that of the project may be meant."""
+def _advice(path: str) -> str:
+    """Return advice for a missing baseline. In a subfolder, the user may mean the project's."""
     for folder in Path.cwd().parents if os.path.basename(path) == path else ():
         if (folder / path).is_file():
             return f"is {os.path.relpath(folder / path)} meant?"
@@ -111,12 +113,12 @@ def _instead(path: str) -> str:
 
 
 def known_secrets(path: str) -> KnownSecrets:
-    """What a scan asks of the baseline in a file. Raises MisuseError."""
+    """Return a matcher for the baseline at `path`. Raises MisuseError."""
     return KnownSecrets(path, open_baseline(path))
 
 
 def write_baseline(path: str, baseline: Baseline) -> None:
-    """Put a baseline in its place, whole or not at all. Raises the errors of outputs."""
+    """Write a baseline atomically. Raises output errors."""
     from gossip.connectors.report.base import Output
 
     out = Output(path)
@@ -129,7 +131,7 @@ def write_baseline(path: str, baseline: Baseline) -> None:
 
 
 def entries_of(findings: Iterable[Finding], reason: str) -> list[Entry]:
-    """One entry a secret and rule, with the place where it was first."""
+    """Return one entry per secret and rule, with the path of its earliest occurrence."""
     first: dict[Known, Finding] = {}
     for finding in findings:
         known = entry(finding.unix_hash or finding.secret_hash, finding.rule_id).known

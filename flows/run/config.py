@@ -1,7 +1,4 @@
-"""The settings of a run, from plain options.
-
-Where compiled rules are kept.
-"""
+"""Builds a run's `ScanConfig` from plain options, including the cache folder for compiled rules."""
 
 from __future__ import annotations
 
@@ -20,40 +17,39 @@ from gossip.schemas.units import Target
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+MODES = ("history", "checkout", "staged", "since")
 
 
 def default_cache_folder() -> str:
-    """GOSSIP_CACHE_DIR, else `gossip` in the user's cache folder, else a temporary folder of the user's own.
+    """Return GOSSIP_CACHE_DIR, else `gossip` in the user's cache folder, else a private temporary folder.
 
-    Empty where nothing can be kept. Containers and cron jobs may have no home, no name for the user, no place to write.
+    Returns "" if none is usable: containers and cron jobs may have no home, user name or writable folder.
     """
     named = os.environ.get("GOSSIP_CACHE_DIR")
     if named:
         return named
     home, base = os.path.expanduser("~"), os.environ.get("XDG_CACHE_HOME")
     folder = os.path.join(base or os.path.join(home, ".cache"), "gossip")
-    # A home that is not there is not to be made: system users have one that must never be. Nor is anything relative
-    # meant: what lies in the folder that is scanned may be anybody's.
-    known = os.path.isabs(folder) and (base or (os.path.isdir(home) and not _is_borrowed(home)))
-    return folder if known and (_can_be_made(folder) or _is_filled(folder)) else _temporary_folder()
+    # Never create a missing home: that of a system user must not exist. Never use a relative path: the contents of the
+    # scanned folder are untrusted.
+    known = os.path.isabs(folder) and (base or (os.path.isdir(home) and not _is_sudo_users_home(home)))
+    return folder if known and (_can_be_made(folder) or _has_compiled_rules(folder)) else _temporary_folder()
 
 
-def _is_borrowed(home: str) -> bool:
-    """Whether a home is that of a user who has asked sudo for this run: what root made there, the user could not write
-    to later.
-    """
+def _is_sudo_users_home(home: str) -> bool:
+    """Return whether `home` belongs to the user who ran sudo, who could not write to what root creates there."""
     return "SUDO_UID" in os.environ and os.stat(home).st_uid != os.geteuid()
 
 
 def _can_be_made(folder: str) -> bool:
-    """Whether files may be written to a folder, or to what is there of the way to it."""
+    """Return whether the folder, or its nearest existing ancestor, is writable."""
     while not os.path.lexists(folder) and os.path.dirname(folder) != folder:
         folder = os.path.dirname(folder)
     return os.access(folder, os.W_OK | os.X_OK)
 
 
-def _is_filled(folder: str) -> bool:
-    """Whether somebody has kept compiled rules in a folder for others to read, as in an image."""
+def _has_compiled_rules(folder: str) -> bool:
+    """Return whether the folder already holds readable compiled rules, as in a container image."""
     with suppress(OSError):
         names = (name for name in os.listdir(folder) if name.endswith(".program"))
         return any(os.access(os.path.join(folder, name), os.R_OK) for name in names)
@@ -61,7 +57,7 @@ def _is_filled(folder: str) -> bool:
 
 
 def _temporary_folder() -> str:
-    """A folder that no other user can have filled: compiled rules are code. Empty where there is none."""
+    """Return a folder that only this user can write to, because compiled rules are code; "" if there is none."""
     user = os.geteuid() if hasattr(os, "geteuid") else 0
     folder = os.path.join(os.environ.get("TMPDIR") or "/tmp", f"gossip-{user}")  # noqa: S108 - see below
     try:
@@ -72,9 +68,6 @@ def _temporary_folder() -> str:
         return ""
     own = stat.S_ISDIR(found.st_mode) and found.st_uid == user and not found.st_mode & 0o077
     return folder if own else ""
-
-
-MODES = ("history", "checkout", "staged", "since")
 
 
 @keywords(DETECTION_OPTIONS)
@@ -95,8 +88,9 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
     no_git: bool = False,
     **detection: Any,
 ) -> ScanConfig:
-    """Settings of a scan. `mode`, `since`, `refs` and `excluded_refs` are for Git targets. Raises MisuseError; opens
-    nothing.
+    """Return the settings of a scan, without opening a target. Raises MisuseError.
+
+    `mode`, `since`, `refs` and `excluded_refs` apply to Git targets.
     """
     refuse_empty_rules(detection.get("rules"))
     switches = {"gitignore": gitignore, "ignored": ignored or no_git, "verify": verify_packs}
@@ -114,18 +108,18 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
 
 
 def config_of(detection: Detection, *targets: Target, tenant_key: bytes | None = None) -> ScanConfig:
-    """Settings of a run whose targets are known already. Raises MisuseError for a wrong key."""
+    """Return the settings of a run whose targets are already resolved. Raises MisuseError for an invalid key."""
     return ScanConfig(targets, checked_key(tenant_key), cache_folder=default_cache_folder(), **detection.detection())
 
 
 def refuse_empty_rules(rules: str | None) -> None:
-    """Raise MisuseError for an empty name of a rule file, which would be taken for the built-in rules."""
+    """Raise MisuseError for an empty rule file name, which would otherwise select the built-in rules."""
     if rules == "":
         raise MisuseError("--rules: needs a file, not an empty text (is a variable unset?)")
 
 
 def _check_mode(mode: str, options: dict[str, str], refs: tuple[str, ...]) -> None:
-    """Raises MisuseError where options do not go with the mode."""
+    """Raise MisuseError if the options conflict with the mode."""
     if mode not in MODES:
         raise MisuseError(f"mode {mode!r}: must be one of {', '.join(MODES)}")
     if mode == "since" and "since" not in options:

@@ -1,4 +1,4 @@
-"""The tenant key of a run: from a file, from the environment, or the open one."""
+"""The tenant key of a run: from a file, from the environment, or the public default."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ KEY_VARIABLE = "GOSSIP_TENANT_KEY"
 
 
 def checked_key(given: bytes | None) -> bytes:
-    """The tenant key of a run: the given one, or the open one for None. Raises MisuseError."""
+    """Return `given`, or the public default key for None. Raises MisuseError if its length is wrong."""
     key = open_tenant_key() if given is None else given
     if len(key) != HASH_BYTES:
         raise MisuseError(f"tenant key of {len(key)} bytes: it must have {HASH_BYTES}")
@@ -22,7 +22,7 @@ def checked_key(given: bytes | None) -> bytes:
 
 
 def tenant_key_of(path: str | None) -> bytes | None:
-    """The key in a file, None for none. Raises MisuseError."""
+    """Return the key in the file `path`, or None without a path. Raises MisuseError."""
     if path is None:
         return None
     try:
@@ -34,16 +34,16 @@ def tenant_key_of(path: str | None) -> bytes | None:
 
 
 def open_tenant_key() -> bytes:
-    """The key of runs that were given none.
+    """Return the public default key, used when none is given.
 
-    It is the same everywhere and no secret: ids then agree between machines, as CI needs, but whoever reads a report
-    can test guesses of a short password against its hash. Give a key of your own where that matters.
+    It is the same everywhere, so ids agree between machines, as CI needs. But anyone who reads a report can test
+    guesses of a short password against its hash. Use your own key if that matters.
     """
     return derive(TAG_OPEN_KEY)
 
 
 def given_key(of_file: bytes | None) -> bytes | None:
-    """The tenant key that the user gave: a file's, else the environment's. Raises MisuseError."""
+    """Return the key that the user gave: the file's, else the environment's, else None. Raises MisuseError."""
     if of_file is not None:
         return of_file
     text = os.environb.get(KEY_VARIABLE.encode())

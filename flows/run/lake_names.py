@@ -1,7 +1,7 @@
-"""Which state folder and lake a command means: those of `--state` and `--lake`, else of the variable GOSSIP_STATE.
+"""Resolves a command's state folder and lake from `--state`, `--lake` and GOSSIP_STATE.
 
-None is ever looked for in or above a scanned folder: a state says what need not be scanned, and a repository could
-bring one along.
+A state is never looked for in or above a scanned folder: it says what can be skipped, and an untrusted repository could
+contain one.
 """
 
 from __future__ import annotations
@@ -16,23 +16,23 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
 
 VARIABLE = "GOSSIP_STATE"
-STORAGE_HELP = "Option of the object store, such as AWS_REGION=eu-north-1; may be given again."
+STORAGE_HELP = "Object store option, such as AWS_REGION=eu-north-1. Repeatable."
 
 
 def usual_state() -> str | None:
-    """The folder that the environment names, None for none. Files of CI systems and `.env` leave a `~` as it is."""
+    """Return the folder in GOSSIP_STATE, or None. `~` is expanded, because CI and `.env` files do not expand it."""
     return os.path.expanduser(os.environ.get(VARIABLE, "")) or None
 
 
 def lake_words(state: str | None, uri: str | None = None) -> tuple[str, ...]:
-    """The options that name a lake in a command to paste; none where the environment does."""
+    """Return the options that name a lake in a suggested command; none if the environment names it."""
     if uri is not None:
         return ("--lake", uri)
     return () if state is None or state == usual_state() else ("--state", state)
 
 
 def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Location:
-    """The lake that `--state`, `--lake` or the environment names. Raises MisuseError."""
+    """Return the lake that `--state`, `--lake` or the environment names. Raises MisuseError."""
     from gossip.connectors.state.folder import lake_of
 
     if state is None and uri is not None:
@@ -44,14 +44,14 @@ def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Lo
 
 
 def find_lake(place: str, options: Iterable[str]) -> Location:
-    """The lake that a user named, with the options of its store. Raises MisuseError; options are in no message."""
+    """Return the lake at `place`, with its storage options. Raises MisuseError, which never shows the options."""
     from gossip.connectors.lake.location import find_location
 
     return find_location(place, storage_options(options))
 
 
 def storage_options(options: Iterable[str]) -> dict[str, str]:
-    """Options of an object store as typed, KEY=VALUE. Raises MisuseError without showing them."""
+    """Parse KEY=VALUE storage options. Raises MisuseError, which never shows them."""
     pairs: dict[str, str] = {}
     for option in options:
         key, equals, value = option.partition("=")

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def pairs_of(texts: Iterable[str]) -> dict[str, str]:
-    """What `--kafka-option` was given. Raises MisuseError."""
+    """Parse the KEY=VALUE arguments of `--kafka-option`. Raises MisuseError."""
     found = {}
     for text in texts:
         name, equals, value = text.partition("=")
@@ -28,9 +28,7 @@ def pairs_of(texts: Iterable[str]) -> dict[str, str]:
 def event_topic(
     url: str, options: Mapping[str, str], min_confidence: int, known: KnownSecrets | None = None
 ) -> EventTopic:
-    """The topic of an address, for findings that are not `known`. Raises MisuseError, and errors of ours where the
-    cluster does not answer.
-    """
+    """Open the topic at `url` for findings that are not `known`. Raises MisuseError, or GossipError if unreachable."""
     from gossip.connectors.kafka.address import parse_address
     from gossip.connectors.kafka.client import Client
     from gossip.connectors.kafka.events import EventTopic

@@ -1,4 +1,4 @@
-"""What `gossip scan` shows of the fetches of remote targets: on stderr, like all progress."""
+"""Shows on stderr the progress of the fetches of remote targets in `gossip scan`."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ _TO_LINE_START = "\r\x1b[K"
 
 @contextmanager
 def fetching(config: ScanConfig, options: ScanOptions) -> Iterator[ScanConfig]:
-    """The configuration once its remote targets are here. Raises MisuseError."""
-    shown = _Shown(lines=not options.quiet, moving=not options.no_progress and is_terminal(sys.stderr))
+    """Fetch the remote targets and yield the configuration that points to their mirrors. Raises MisuseError."""
+    shown = _FetchProgress(lines=not options.quiet, moving=not options.no_progress and is_terminal(sys.stderr))
     with fetched(config, options.targets, options.state, shown) as here:
         if options.state is None and not options.quiet and any(map(is_waiting, config.targets)):
             tell("gossip: fetched into a temporary folder; with --state DIR the next scan takes only what is new\n")
         yield here
 
 
-class _Shown:
-    """A line a fetch, which counts up on a terminal."""
+class _FetchProgress:
+    """Prints one line per fetch; on a terminal it is updated in place."""
 
     def __init__(self, *, lines: bool, moving: bool) -> None:
         self._lines = lines
@@ -43,7 +43,7 @@ class _Shown:
         self._last = 0.0
 
     def __call__(self, name: str, progress: Progress | None) -> None:
-        """Of one more step of a fetch, or of its end."""
+        """Report a step of the fetch `name`, or its end if `progress` is None."""
         if not self._lines:
             return
         with self._lock:

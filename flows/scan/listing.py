@@ -1,4 +1,4 @@
-"""What `gossip scan` shows on a terminal: its secrets as a list, each with whether the files still hold it."""
+"""The list that `gossip scan` shows on a terminal: each secret, and whether it is still in the files."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 
 class ListReporter(CollectingReporter):
-    """Writes the list to standard output when the scan ends: only then is it known what comes first."""
+    """Writes the list to stdout when the scan ends, because only then is the order known."""
 
     def __init__(self, targets: tuple[Target, ...], lake: Location | None, *, everything: bool) -> None:
-        """`lake`: that of an incremental scan. `everything`: all secrets, not only the first."""
+        """`lake` is the lake of an incremental scan. `everything` lists all secrets, not just the first."""
         super().__init__(Output(None))
         self._targets = {target.name: target for target in targets}
         self._lake = lake
@@ -40,7 +40,7 @@ class ListReporter(CollectingReporter):
         """All secrets in the order of the list, once the scan has ended."""
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
-        """The list, and an empty line before the summary."""
+        """Yield the list, and an empty line before the summary."""
         if not findings:
             return
         secrets: defaultdict[str, list[Finding]] = defaultdict(list)
@@ -50,14 +50,14 @@ class ListReporter(CollectingReporter):
             found = list(group)
             for finding in found:
                 secrets[finding.finding_id].append(finding)
-            with suppress(GossipError, OSError):  # a HEAD that cannot be read is a loss of the scan already
+            with suppress(GossipError, OSError):  # the scan has already reported an unreadable HEAD
                 current |= {place.finding_id: place for place in reversed(_in_files(self._targets[name], found))}
                 if _sees_head(self._targets[name]) and "interrupted" not in summary.losses:
                     seen_whole.add(name)
-        # An incremental scan has seen new places only: the files may hold the same secret since long ago.
-        remembered = _at_head(self._lake) if self._lake is not None and len(current) < len(secrets) else {}
+        # An incremental scan sees only new occurrences; the files may hold an older one of the same secret.
+        in_lake = _at_head(self._lake) if self._lake is not None and len(current) < len(secrets) else {}
         for name, places in secrets.items():
-            otherwise = remembered.get(name, False) if places[0].target in seen_whole else None
+            otherwise = in_lake.get(name, False) if places[0].target in seen_whole else None
             self.rows.append(self._row(places, current.get(name), in_files=name in current or otherwise))
         self.rows.sort(key=urgency)
         shown, out = self.rows[: self._limit], self._output
@@ -68,7 +68,7 @@ class ListReporter(CollectingReporter):
     def _row(self, places: list[Finding], current: Finding | None, *, in_files: bool | None) -> Row:
         first = min(places, key=lambda place: commit_time(place.date) or UNCOMMITTED)
         shown = current or first
-        # No editor opens a URL: where there is no other target, it would only take room.
+        # Editors cannot open a URL, so omit it if it is the only target.
         target = "" if len(self._targets) == 1 and not os.path.lexists(shown.target) else shown.target
         presence = presence_of(in_files=in_files, unreachable=all(place.unreachable for place in places))
         return Row(
@@ -85,7 +85,7 @@ class ListReporter(CollectingReporter):
 
 
 def _in_files(target: Target, found: list[Finding]) -> list[Finding]:
-    """The places that are in a target's files: those not committed first, then those of HEAD by today's names."""
+    """Return the occurrences in a target's current files: uncommitted ones, then HEAD's under their current paths."""
     if target.kind != "git" or target.option("mode") in {"staged", "checkout"}:
         return found
     from gossip.connectors.git.source import GitSource
@@ -100,14 +100,14 @@ def _in_files(target: Target, found: list[Finding]) -> list[Finding]:
 
 
 def _sees_head(target: Target) -> bool:
-    """Whether a secret that the scan reports, and did not find in HEAD, is not there."""
+    """Return whether the scan covered HEAD, so that a secret not found in HEAD is known to be absent from it."""
     from gossip.connectors.git.refs.selection import RefSelection
 
     return RefSelection.of(target).everything and not target.option("whole_files")
 
 
 def _at_head(lake: Location) -> dict[str, bool | None]:
-    """By id, the findings that the lake does not know to be gone from the files. Raises the lake's errors."""
+    """Return `at_head` by finding id, except for findings known to be gone from the files. Raises lake errors."""
     from gossip.connectors.lake.views import query
 
     answer = query(lake, "SELECT finding_id, at_head FROM findings WHERE at_head IS NOT false")

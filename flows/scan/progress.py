@@ -1,4 +1,4 @@
-"""The progress bar on a terminal: found so far, in how much of how much, time left."""
+"""The progress bar on a terminal: secrets found, bytes scanned and expected, and time left."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PRINT_SECONDS = 0.1
 
 
 class ProgressBar:
-    """Follows the totals of a run. On stderr, and gone when the run ends."""
+    """Shows the totals of a run on stderr, and disappears when the run ends."""
 
     def __init__(self, console: Console) -> None:
         self._progress = Progress(
@@ -39,11 +39,11 @@ class ProgressBar:
         self._progress.start()
 
     def stop(self) -> None:
-        """Take the bar away, for the end or for lines of output."""
+        """Remove the bar, at the end or to make room for output."""
         self._progress.stop()
 
     def update(self, summary: Summary, planned_units: int) -> None:
-        """New totals. What is still to come is taken to be like what came: how much a pack unfolds to, nobody knows."""
+        """Show new totals. The size of the remaining units is extrapolated, as a pack's unpacked size is unknown."""
         total = summary.bytes * max(planned_units / summary.units, 1) if planned_units and summary.units else None
         (task,) = self._progress.tasks
         text = progress_text(summary, total, task.elapsed or 0)
@@ -51,7 +51,7 @@ class ProgressBar:
 
 
 def progress_text(summary: Summary, total: float | None, seconds: float) -> str:
-    """What stands beside the bar after so many seconds. `total`: bytes that are expected; None: not known yet."""
+    """Return the text beside the bar after `seconds`. `total` is the expected bytes, or None if not yet known."""
     text = f"{summary.secrets:,} found in {size_of(summary.bytes)}"
     if not total:
         return text
@@ -63,10 +63,10 @@ def progress_text(summary: Summary, total: float | None, seconds: float) -> str:
 
 
 class Interleaved:
-    """An output on the same terminal as the bar: the bar steps aside while findings are printed.
+    """Wraps a reporter that shares the terminal with the bar, and hides the bar while findings are printed.
 
-    That takes milliseconds, and a history has thousands of findings within a second: so they are printed together, ten
-    times a second at most, by a thread that lives until then.
+    Hiding takes milliseconds, and a history can yield thousands of findings a second. So a timer thread prints them in
+    batches, at most ten times a second.
     """
 
     def __init__(self, reporter: Reporter, bar: ProgressBar) -> None:
@@ -75,11 +75,11 @@ class Interleaved:
         self._waiting: list[Finding] = []
         self._printer: Timer | None = None
         self._error: GossipError | BrokenPipeError | None = None
-        """Of the output, for whoever calls next."""
+        """An error from the timer thread, raised by the next call."""
         self._lock = Lock()
 
     def finding(self, finding: Finding, /) -> None:
-        """Print one finding soon."""
+        """Queue a finding for the next batch."""
         with self._lock:
             self._raise()
             self._waiting.append(finding)
@@ -89,7 +89,7 @@ class Interleaved:
                 self._printer.start()
 
     def close(self, summary: Summary) -> None:
-        """Print what is left."""
+        """Print the remaining findings and close the reporter."""
         self._end()
         self._bar.stop()
         for finding in self._waiting:
@@ -99,7 +99,7 @@ class Interleaved:
         self._reporter.close(summary)
 
     def abort(self) -> None:
-        """Give the output up; the bar stays."""
+        """Abort the reporter; the bar stays."""
         self._end()
         self._reporter.abort()
 
@@ -116,7 +116,7 @@ class Interleaved:
             self._bar.start()
 
     def _end(self) -> None:
-        """No thread prints any more."""
+        """Cancel the timer thread and wait for it."""
         with self._lock:
             printer, self._printer = self._printer, None
         if printer is not None:

@@ -1,8 +1,6 @@
-"""What `gossip scan` says on stderr when it ends: the summary, and advice.
+"""The text that `gossip scan` prints on stderr when it ends: the summary, unused configuration, and the next step.
 
-The end of a scan's summary: what lies in the scanned root and was not used, and the next step.
-
-No file of a target is used by itself: whoever can write to a repository could silence its scan.
+Rule and ignore files in a target are never used automatically: anyone who can write to it could silence its scan.
 """
 
 from __future__ import annotations
@@ -47,14 +45,14 @@ _IGNORE_FILES = (".gitleaksignore", ".betterleaksignore", ".secrets.baseline")
 
 
 class Advice:
-    """Lines without their ends. A command has a line of its own, which is indented."""
+    """Produces lines of advice, without line ends. Each command is on an indented line of its own."""
 
     def __init__(self, options: ScanOptions, targets: Sequence[Target]) -> None:
         self._options = options
         self._targets = targets
 
     def unused(self) -> Iterator[str]:
-        """Files of rules and of known secrets in the roots of the targets, each with the command that uses it."""
+        """Name the unused rule and ignore files in the targets' roots, each with the command that would use it."""
         found = [(target.name, name) for target in self._targets for name in self._unused_in(target.name)]
         if found and len(self._targets) > 1:
             names = ", ".join(sorted({name for _, name in found}))
@@ -79,30 +77,30 @@ class Advice:
             return [name for name in names if os.path.isfile(os.path.join(root, name))]
 
         rules = [] if self._options.rules else there(*_RULE_FILES)
-        # Beside a baseline of ours, the files of others have been taken over.
+        # If there is a Gossip baseline, assume that other scanners' files were imported into it.
         return rules + ([] if self._options.baseline else there(BASELINE_NAME) or there(*_IGNORE_FILES))
 
     def baseline_check(self) -> str:
-        """The command that checks this scan's baseline against its targets."""
+        """Return the command that checks this scan's baseline against its targets."""
         if not can_be_repeated(self._options):
             return command("baseline", "check")
         shared = {"baseline", "rules", "decode", "tenant_key_file"}
         return command("baseline", "check", *_words(self._options, shared))
 
     def state(self) -> Iterator[str]:
-        """Which state was used, where the command does not show it."""
+        """Name the state if it came from the environment, since the command line does not show it."""
         state = self._options.state
         if state is not None and state == usual_state():
             yield f"State: {visible(state)}, from {VARIABLE}; --no-state scans without it"
 
     def next_step(self, summary: Summary, *, cut: bool) -> Iterator[str]:
-        """What to do now. `cut`: the list did not show all secrets."""
+        """Suggest the next step. `cut` means that the list did not show all secrets."""
         options = self._options
         if "interrupted" in summary.losses:
             goes_on = "it goes on where it was" if options.state else "with --state DIR a stopped scan goes on"
             yield f"Next: run it again; {goes_on}"
         elif PARKED in summary.losses:
-            yield "Next: mend what could not be read, and let the next scan try it again:"
+            yield "Next: fix what could not be read, and let the next scan try it again:"
             yield f"  {command('unpark', *lake_words(options.state))}"
         elif options.state is not None:
             yield "Next: see all that is open, and decide on it:"
@@ -130,14 +128,14 @@ class Advice:
             yield self._again("-v")
 
     def _lacks_hook(self) -> bool:
-        """Whether the one target is a plain clone in which a hook can be installed without ado."""
+        """Return whether the only target is a plain clone with no pre-commit hook and no core.hooksPath."""
         folder = Path(self._targets[0].name, ".git")
         if len(self._targets) > 1 or not os.path.isdir(folder) or os.path.lexists(folder / "hooks" / "pre-commit"):
             return False
         return "hookspath" not in small_text(folder / "config").lower()
 
     def _again(self, *more: str) -> str:
-        """The same scan with more options; it writes, sends and remembers nothing."""
+        """Return this scan's command with `more` options, and without outputs, topic, state or verification."""
         if not can_be_repeated(self._options):
             return f"  (the same command with {shell_line(*more)})"
         plain: dict[str, Any] = {"state": None, "lake": None, "to": None, "fmt": None, "outputs": (), "verify": False}
@@ -147,13 +145,13 @@ class Advice:
 
 
 def _free_name() -> str:
-    """A name for a page that replaces no file."""
+    """Return a report file name that is not in use."""
     names = (f"report-{number}.html" if number > 1 else "report.html" for number in count(1))
     return next(name for name in names if not os.path.lexists(name))
 
 
 def can_be_repeated(options: ScanOptions) -> bool:
-    """Whether a printed command can do a scan again: standard input is gone, and what may be a login is never shown."""
+    """Return whether a printed command can repeat the scan: pipes are consumed, and credentials are never shown."""
     urls = (target for target in options.targets if "://" in target)
     logins = any("?" in url or without_credentials(url) != url for url in urls)
     spent = any(map(is_pipe, options.targets))
@@ -161,7 +159,7 @@ def can_be_repeated(options: ScanOptions) -> bool:
 
 
 def _words(options: ScanOptions, only: Collection[str] | None = None) -> Iterator[str]:
-    """The targets, and those options that are not as by default; `only`: of the fields with these names."""
+    """Yield the targets and the non-default options as arguments; with `only`, just the options of those fields."""
     yield from (f"./{target}" if target.startswith("-") else target for target in options.targets)
     for name, one in options_of(ScanOptions).items():
         if only is None or name in only:
@@ -178,8 +176,9 @@ def say_summary(  # noqa: PLR0913
     *,
     verdicts: str = "",
 ) -> None:
-    """Say what was scanned, found, left out and lost; to somebody at a terminal also what to do next. `next_steps` are
-    said in the place of that, to everybody. `verdicts`: what providers have said.
+    """Print what was scanned, found, skipped and lost, and on a terminal the next step.
+
+    `next_steps` replaces that step, and is printed with or without a terminal. `verdicts` is the verification summary.
     """
     summary, rows = report.summary, listing.rows if listing is not None else []
     brief = listing is not None and not options.everything
@@ -206,7 +205,7 @@ def say_summary(  # noqa: PLR0913
 
 
 def _sees_all(options: ScanOptions) -> bool:
-    """Whether a secret that the scan did not find is not there."""
+    """Return whether the scan covered everything, so that a secret it did not find is absent."""
     refs = options.branches or options.refs or options.excluded_refs
     rules = options.enabled_rules or options.disabled_rules or options.min_confidence
     unopened = options.decode == "off" or not options.archives

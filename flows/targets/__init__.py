@@ -1,1 +1,1 @@
-"""From what the user named to the source that reads it."""
+"""Resolves the targets that the user names, and opens the sources that read them."""

@@ -1,4 +1,4 @@
-"""Which target a name means: a path, a repository, a URL or standard input."""
+"""Resolves names to targets: paths, repositories, URLs and standard input."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 STDIN = "-"
-_WANTS = {"since": "--since", "staged": "--staged", "checkout": "--no-history"}
+_MODE_OPTIONS = {"since": "--since", "staged": "--staged", "checkout": "--no-history"}
 LIST_BYTES_MAX = 64 << 20
 
 
 def names_in(path: str) -> list[str]:
-    """The targets in a file that has one a line, and perhaps comments. Raises MisuseError."""
+    """Return the targets in a file with one per line, skipping `#` comments. Raises MisuseError."""
     from gossip.engine.usertext import read_text
 
     lines = (line.strip() for line in read_text(path, most=LIST_BYTES_MAX, names=True).split("\n"))
@@ -26,18 +26,18 @@ def names_in(path: str) -> list[str]:
 
 
 def distinct(paths: Iterable[str]) -> list[str]:
-    """`paths` without those that name an earlier one once more, in another spelling or by a link.
+    """Return `paths` without those that repeat an earlier one, in another spelling or through a link.
 
-    A path would be scanned twice and each of its findings reported twice, under the same id.
+    Otherwise the path would be scanned twice, and each finding reported twice under the same id.
     """
     first: dict[str, str] = {}
     for path in paths:
-        first.setdefault(_place(path), path)
+        first.setdefault(_canonical(path), path)
     return list(first.values())
 
 
-def _place(path: str) -> str:
-    """What two spellings of a target have in common."""
+def _canonical(path: str) -> str:
+    """Return a key that is equal for all spellings of a target."""
     from gossip.connectors.git.remote.urls import is_remote, normal_url
     from gossip.flows.targets.urls import is_url
 
@@ -49,7 +49,7 @@ def _place(path: str) -> str:
 
 
 def targets_of(paths: Iterable[str], mode: str, options: dict[str, str]) -> tuple[Target, ...]:
-    """What is to be scanned, each once: folders may lie in one repository, and that is what is meant."""
+    """Return the distinct targets for `paths`. Outside history mode, folders of one repository are one target."""
     found: dict[str, Target] = {}
     for name in distinct(paths):
         target = _target(name, len(found), mode, options)
@@ -73,9 +73,9 @@ def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target
         return target
     if is_url(name):
         if mode != "history":
-            raise MisuseError(f"{without_credentials(name)}: {_WANTS[mode]} is for Git repositories")
+            raise MisuseError(f"{without_credentials(name)}: {_MODE_OPTIONS[mode]} is for Git repositories")
         return url_target(name, index)
-    if not os.path.lexists(name) and mode != "staged":  # a file that a commit takes away may be named
+    if not os.path.lexists(name) and mode != "staged":  # the commit may delete the named file
         raise MisuseError(f"{name or repr(name)}: no such file or folder")
     if mode != "history":
         return _within_git(name, index, mode, options)
@@ -87,13 +87,14 @@ def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target
 
 
 def _within_git(name: str, index: int, mode: str, options: dict[str, str]) -> Target:
-    """The repository that a path is or lies in. What Git tells hooks of its index and objects holds; for files on disk
-    only where nothing on disk says whose they are.
+    """Return the target for the repository that is or contains `name`.
+
+    Git's variables for hooks (index, objects) apply; in checkout mode, only if no repository is found on disk.
     """
     from gossip.connectors.git.calling import meant
 
     found = (meant(name, {}) if mode == "checkout" else None) or meant(name, os.environ)
     if found is None:
-        raise MisuseError(f"{name}: not a Git repository and in none, which {_WANTS[mode]} needs")
+        raise MisuseError(f"{name}: not a Git repository and in none, which {_MODE_OPTIONS[mode]} needs")
     named = {**options, **found.around.options(), "mode": mode}
     return Target("git", found.location, found.shown(name), tuple(sorted(named.items())), index)

@@ -1,4 +1,4 @@
-"""The table of sources: target kind to class. A kind that ends in `://` takes the URLs of that scheme."""
+"""Maps target kinds to source classes. A kind that ends in `://` handles the URLs of that scheme."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ SOURCES = MappingProxyType(
 
 
 GROUP = "gossip.connectors"
-"""Entry points of other packages: scheme of a URL to `module:SourceClass`. What is in the table cannot be replaced."""
+"""Entry point group for plugins: URL scheme to `module:SourceClass`. Plugins cannot replace entries of `SOURCES`."""
 
 PACKS_HELD_MAX = 128
-"""Packs that are opened beforehand: each holds two file handles. Later repositories are opened when they are needed."""
+"""Most packs opened in advance; each holds two file handles. Further repositories are opened on demand."""
 
 
 def open_source(target: Target) -> Source:
-    """The source of a target; its module is imported when first needed. Raises what opening it raises."""
+    """Open the source of a target, importing its module on first use. Errors of the source propagate."""
     place = SOURCES.get(target.kind) or SOURCES.get(f"{target.kind}://")
     if place is not None:
         module, _, name = place.partition(":")
@@ -48,19 +48,19 @@ def open_source(target: Target) -> Source:
 
 
 def has_connector(name: str) -> bool:
-    """Whether the table or an installed package has the source of a scheme, such as `notes` for `notes://...`."""
+    """Return whether `SOURCES` or a plugin handles a scheme, such as `notes` for `notes://...`."""
     return f"{name}://" in SOURCES or (name not in SOURCES and name in _installed_points().names)
 
 
 def _installed_points() -> EntryPoints:
-    """What packages have installed. Its library takes 10 ms to import: only who names a URL pays for it."""
+    """Return the plugins' entry points. The import takes 10 ms, so it is deferred until a URL is named."""
     from importlib.metadata import entry_points
 
     return entry_points(group=GROUP)
 
 
 def _installed(name: str) -> EntryPoint:
-    """What a package has installed under a name. Raises MisuseError where that is not one thing."""
+    """Return the plugin entry point called `name`. Raises MisuseError unless there is exactly one."""
     found = {point.value: point for point in _installed_points().select(name=name)}
     if not found:
         raise MisuseError(f"{name}: no installed package has a connector of that name; is it in this environment?")
@@ -70,18 +70,16 @@ def _installed(name: str) -> EntryPoint:
 
 
 class OpenedSources:
-    """Sources that were opened before the processes of a run are forked: all of them see a repository as it was then,
-    whatever is packed anew or deleted meanwhile.
-    """
+    """Sources opened before a run forks, so that all workers see the same repository despite repacks or deletions."""
 
     def __init__(self, targets: Iterable[Target]) -> None:
-        """Raises what opening them raises."""
+        """Open the sources of `targets`; their errors propagate."""
         self._sources: dict[int, Source] = {}
         self._packs = 0
         self.add(targets)
 
     def add(self, targets: Iterable[Target]) -> None:
-        """Open more. Raises what opening them raises."""
+        """Open the sources of more targets; their errors propagate."""
         given = list(targets)
         for target in given:
             source = open_source(target)
@@ -91,5 +89,5 @@ class OpenedSources:
                 self._sources[target.index] = source
 
     def __call__(self, target: Target) -> Source:
-        """The source of a target, for one thread of a process."""
+        """Return the source of a target, for use by one thread per process."""
         return self._sources.get(target.index) or open_source(target)

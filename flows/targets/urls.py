@@ -1,4 +1,4 @@
-"""Targets that are URLs, but for those of Git: of other packages' connectors, and of everything that fsspec reads."""
+"""Targets that are URLs other than Git's: Kafka topics, plugin connectors, and everything that fsspec reads."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _LOCAL = frozenset({"files", "git", "lost", "stdin"})
 
 
 def is_url(text: str) -> bool:
-    """Whether a target names something that is neither here nor a Git repository."""
+    """Return whether `text` is a URL of something other than local files or a Git repository."""
     if "://" not in text:
         return False
     from gossip.connectors.objects.names import is_objects
@@ -26,7 +26,7 @@ def is_url(text: str) -> bool:
 
 
 def url_target(text: str, index: int) -> Target:
-    """The target of a URL, without its login, which this process keeps. Raises MisuseError."""
+    """Return the target for a URL. Credentials are removed from it and kept in this process. Raises MisuseError."""
     scheme = text.partition("://")[0].lower()
     if scheme == "kafka":
         from gossip.connectors.kafka.address import parse_address
@@ -45,12 +45,12 @@ def url_target(text: str, index: int) -> Target:
 
 
 def is_elsewhere(target: Target) -> bool:
-    """Whether a target's location is a URL and no path, and how much it holds cannot be seen from here."""
+    """Return whether a target's location is a URL rather than a path, so that its size is not known locally."""
     return target.kind not in _LOCAL
 
 
 def use_storage_options(config: ScanConfig, options: Mapping[str, str]) -> bool:
-    """Keep the options for the targets that are object stores; whether there are any."""
+    """Register the storage options if any target is an object store, and return whether one is."""
     if not any(target.kind == "objects" for target in config.targets):
         return False
     from gossip.connectors.objects.access import use_options

@@ -1,6 +1,6 @@
-"""The line that says which store is waited for: one a minute and server, whichever threads and processes wait.
+"""Reports waits for unresponsive stores: one line per minute and server, across all threads and processes.
 
-Workers have no stderr of their own, so the run's is kept for them. Call these functions before they are forked.
+Workers have no stderr, so the run's is duplicated for them. Call these functions before the workers are forked.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _ERASE_LINE = "\r\x1b[K"
 
 
 def say_waits() -> None:
-    """For a scan. On a terminal the line takes the place of the progress bar, which is drawn anew below it."""
+    """Report a scan's waits on stderr. On a terminal the line replaces the progress bar, which is redrawn below."""
     stderr = os.dup(2)
     start = _ERASE_LINE if os.isatty(stderr) and os.environ.get("TERM") != "dumb" else ""
 
@@ -34,7 +34,7 @@ def say_waits() -> None:
 
 
 def log_waits(log: Callable[[str], None]) -> None:
-    """For a service, whose `log` writes to stderr."""
+    """Report a service's waits through `log`, which writes to stderr."""
     stderr = open(os.dup(2), "w", encoding="utf-8", closefd=False)  # noqa: SIM115 - lives as long as the process
 
     def write(sentence: str) -> None:

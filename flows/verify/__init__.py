@@ -1,4 +1,4 @@
-"""Asking providers whether secrets work: `gossip verify`, and `--verify` of scans and watches.
+"""Verification with providers of whether secrets work: `gossip verify`, and `--verify` of scans and watches.
 
-One process with threads, for it waits for networks: so no secret crosses a process.
+The work is network-bound, so it runs in threads of one process, and no secret crosses a process boundary.
 """

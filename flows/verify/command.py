@@ -1,4 +1,4 @@
-"""`gossip verify` from its options to its exit code."""
+"""Implementation of `gossip verify`."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.lake_names import storage_options
 from gossip.flows.verify.reading import Targets
 from gossip.flows.verify.run import Outcome, Run, Verifier
-from gossip.flows.verify.session import ask_now
-from gossip.flows.verify.text import for_people, next_step, outcome_pieces, plan_lines, plan_pieces, summary_lines
+from gossip.flows.verify.session import verify_now
+from gossip.flows.verify.text import next_step, outcome_pieces, plan_lines, plan_pieces, stderr_text, summary_lines
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import WORKING
@@ -36,7 +36,7 @@ FORMATS = ("table", "jsonl")
 
 
 def run_verify(options: VerifyOptions) -> int:
-    """Ask, and return the exit code. Raises MisuseError before anything is sent, and the errors of lake and output."""
+    """Verify and return the exit code. Raises MisuseError before anything is sent, and lake and output errors."""
     fmt = options.fmt or ("table" if is_terminal(sys.stdout) else "jsonl")
     if fmt not in FORMATS:
         raise MisuseError(f"--format {fmt}: must be table or jsonl; `gossip findings` and `gossip report` have more")
@@ -48,20 +48,20 @@ def run_verify(options: VerifyOptions) -> int:
         config, permits, Targets.of_state(state.folder), nullcontext if options.quiet else say_compiling
     )
     candidates, left_out = verifier.candidates_in(state.lake, _wanted(options, state))
-    _refuse_idle_filters(options, verifier, state, found=bool(candidates or left_out))
+    _refuse_unmatched_filters(options, verifier, state, found=bool(candidates or left_out))
     out = Output(None)
     if options.dry_run:
         run = Run.on(LivenessTable(state.lake, verifier.tenant), verifier, again=options.again, dry=True)
         run.prepare(candidates)
         _write(out, plan_pieces(run, fmt, out.columns))
-        say("" if options.quiet else for_people(plan_lines(run, left_out)))
+        say("" if options.quiet else stderr_text(plan_lines(run, left_out)))
         return EXIT_CLEAN
-    run, stop = ask_now(verifier, candidates, state, _topic(options), again=options.again, quiet=options.quiet)
+    run, stop = verify_now(verifier, candidates, state, _topic(options), again=options.again, quiet=options.quiet)
     outcomes = list(run.outcomes.values())
     _write(out, outcome_pieces(outcomes, left_out, fmt, out, everything=options.everything))
     if not options.quiet:
         then = next_step(outcomes, options.state) if out.is_terminal else ()
-        say(for_people([*summary_lines(outcomes, left_out, run.rests), *then]))
+        say(stderr_text([*summary_lines(outcomes, left_out, run.paused_until), *then]))
     return _exit_code(outcomes, exit_zero=options.exit_zero) if stop is None else EXIT_SIGNAL + stop.number
 
 
@@ -73,7 +73,7 @@ def _exit_code(outcomes: list[Outcome], *, exit_zero: bool) -> int:
 
 
 def _state(options: VerifyOptions) -> State:
-    """The state, which a scan or a watch may hold meanwhile."""
+    """Open the state without locking it: a scan or a watch may be using it."""
     if not is_state(options.state):
         raise MisuseError(f"{options.state}: no state there; `gossip scan TARGET --state DIR` makes one")
     stores = storage_options(options.storage_options)
@@ -88,8 +88,8 @@ def _wanted(options: VerifyOptions, state: State) -> Wanted:
     return replace(chosen, statuses=OPEN_STATUSES)
 
 
-def _refuse_idle_filters(options: VerifyOptions, verifier: Verifier, state: State, *, found: bool) -> None:
-    """Raise MisuseError for a slip of the pen, which would read as "none works"."""
+def _refuse_unmatched_filters(options: VerifyOptions, verifier: Verifier, state: State, *, found: bool) -> None:
+    """Raise MisuseError for a filter that matches nothing: a typo would otherwise look like "no secret works"."""
     for glob in options.rule_globs:
         if not any(fnmatchcase(name, glob) or name == glob for name in verifier.checks):
             raise MisuseError(f"--rule {glob}: no rule of that name has a check (docs/rules/checks.md)")
@@ -108,7 +108,7 @@ def _topic(options: VerifyOptions) -> EventTopic | None:
 
 
 def _write(out: Output, pieces: Iterable[bytes]) -> None:
-    """A reader that has seen enough changes no exit code: the answers are in the lake."""
+    """Write to stdout. A closed pipe does not change the exit code, because the results are in the lake."""
     with suppress(BrokenPipeError):
         for piece in pieces:
             out.write(piece)

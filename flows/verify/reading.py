@@ -1,6 +1,7 @@
-"""Reading the secrets of candidates again. A document is opened once for all that are sought in it at that time.
+"""Reads secrets again from the targets in which they were found, because the lake stores only their hashes.
 
-The targets in which secrets were found, as they lie on this machine. Nothing is fetched.
+Repositories are read as they are on this machine; they are not fetched. Each document is opened once per pass, for all
+the secrets sought in it.
 """
 
 from __future__ import annotations
@@ -37,11 +38,14 @@ if TYPE_CHECKING:
     from gossip.flows.verify.candidates import Candidate
 
 _OPEN_MAX = 8
-"""Sources that stay open: each holds the files of its packs."""
+"""Most sources kept open; each holds file handles for its packs."""
+PLACES_MAX = 8
+"""Most occurrences that are read to recover one secret."""
+_EVERYTHING = Policy(archives=True, binary=True)
 
 
 class Targets:
-    """Finds the target of a place. `named` gives those that a name and a target's id may mean."""
+    """Resolves occurrences to their targets. `named(name, target_id)` returns the targets that may be meant."""
 
     def __init__(self, named: Callable[[str, str], list[Target]]) -> None:
         self._named = cache(named)
@@ -50,17 +54,17 @@ class Targets:
 
     @classmethod
     def of_run(cls, targets: Iterable[Target]) -> Targets:
-        """Those of a scan or a watch."""
+        """Resolve among the targets of the current scan or watch."""
         by_name = {target.name: target for target in targets}
         return cls(lambda name, _id: [by_name[name]] if name in by_name else [])
 
     @classmethod
     def of_state(cls, folder: str) -> Targets:
-        """Those that were ever scanned with a state folder."""
-        return cls(_Remembered(folder).named)
+        """Resolve among all targets that were ever scanned with the state in `folder`."""
+        return cls(_StateTargets(folder).named)
 
     def sources(self, place: SecretPlace) -> Iterator[RereadSource]:
-        """The sources that may have a place, of those that can be opened."""
+        """Yield the sources that may contain `place`, skipping those that cannot be opened."""
         for target in self._named(place.target, place.target_id):
             try:
                 source = self._opened(target)
@@ -70,11 +74,11 @@ class Targets:
                 yield source
 
     def is_elsewhere(self, place: SecretPlace) -> bool:
-        """Whether a server has to be asked for a place."""
+        """Return whether reading `place` requires contacting a server."""
         return any(map(is_elsewhere, self._named(place.target, place.target_id)))
 
     def homes(self, places: Iterable[SecretPlace]) -> set[str]:
-        """The servers of the repositories in which some places lie: that of the URL, or a clone's `origin`."""
+        """Return the servers of the repositories that contain `places`, from their URL or a clone's `origin`."""
         return {self._home(target) for place in places for target in self._named(place.target, place.target_id)}
 
 
@@ -86,27 +90,27 @@ def _home(target: Target) -> str:
     return ""
 
 
-class _Remembered:
-    """What the names in a lake mean."""
+class _StateTargets:
+    """Resolves the target names stored in the lake of a state."""
 
     def __init__(self, folder: str) -> None:
         self._folder = folder
         self._folders = folders_of(folder)
-        self._by_id = cache(self._identified)
+        self._by_id = cache(self._targets_by_id)
 
     def named(self, name: str, target_id: str) -> list[Target]:
-        """Of folders with one name those with the id; else what the name means here, for a folder may have moved."""
+        """Return the recorded folders with this name and id, else what the name means now: folders can move."""
         try:
             if name not in self._folders and is_remote(name):
                 return [self._mirror(name)]
-            # Positions in a topic move on, and its messages go.
+            # Kafka messages cannot be read again: offsets advance and messages expire.
             if is_url(name):
                 return [] if name.startswith("kafka://") else [url_target(name, 0)]
         except GossipError:
             return []
         return self._by_id(name).get(target_id) or [_local(name, name)]
 
-    def _identified(self, name: str) -> dict[str, list[Target]]:
+    def _targets_by_id(self, name: str) -> dict[str, list[Target]]:
         found: dict[str, list[Target]] = {}
         for path in self._folders.get(name, ()):
             # A repository may have been scanned as a plain folder.
@@ -126,20 +130,18 @@ def _local(name: str, path: str) -> Target:
     return Target("git" if is_repository(path) else "files", path, name)
 
 
-PLACES_MAX = 8
-"""Of one secret, that are tried."""
-_EVERYTHING = Policy(archives=True, binary=True)
-
-
 class Reader:
-    """Reads places. `detectors` are tried in turn for what was found in encoded text."""
+    """Reads secrets from their occurrences. `detectors` are tried in order for secrets found in encoded text."""
 
     def __init__(self, targets: Targets, key: TenantKey, detectors: Sequence[Callable[[], Detector]]) -> None:
         self.targets = targets
         self._rereaders = [Rereader(key, detector) for detector in detectors]
 
     def read(self, needed: Mapping[Candidate, tuple[Companion, ...]], *, local: bool) -> dict[Candidate, list[Reading]]:
-        """What places give: one for a secret that is enough by itself, else all. `local`: no server is asked."""
+        """Read each candidate's secret with the given companion values. With `local`, no server is contacted.
+
+        One reading is enough for a secret without companions. For the others, all occurrences are read.
+        """
         readings: dict[Candidate, list[Reading]] = {candidate: [] for candidate in needed}
         left = {candidate: self._in_order(candidate, local=local) for candidate in needed}
         while left := {candidate: places for candidate, places in left.items() if places}:
@@ -159,20 +161,20 @@ class Reader:
         return readings
 
     def _in_order(self, candidate: Candidate, *, local: bool) -> list[SecretPlace]:
-        """Local ones before remote ones, plain before decoded."""
+        """Return the occurrences to read: local before remote, plain before decoded."""
         elsewhere = self.targets.is_elsewhere
         places = (place for place in candidate.places if not (local and elsewhere(place)))
         return sorted(places, key=lambda x: (elsewhere(x), bool(x.decode_path or x.container_path)))[:PLACES_MAX]
 
     def _in_document(self, sought: list[Sought]) -> Iterator[tuple[Sought, Reading]]:
         place, left = sought[0].place, set(sought)
-        # In a history the scan did not know the file's name, from which that of a compressed member is made.
+        # A compressed member is named after its file, but a history scan did not know the file's name. Try both.
         names = (place.path.rpartition("/")[2], "")[:: -1 if place.object_id else 1]
-        ways = product(self._rereaders, names, self.targets.sources(place), raw_paths(place.path))
-        for rereader, name, source, path in ways:
+        combinations = product(self._rereaders, names, self.targets.sources(place), raw_paths(place.path))
+        for rereader, name, source, path in combinations:
             first = rereader is self._rereaders[0]
             wanted = [one for one in sought if one in left and (first or one.place.decode_path)]
-            with suppress(GossipError, OSError):  # as if the place were gone
+            with suppress(GossipError, OSError):  # treated as if the occurrence were gone
                 for one, reading in rereader.read(_contents(source, path, place, name), wanted) if wanted else ():
                     left.remove(one)
                     yield one, reading

@@ -1,17 +1,12 @@
-"""One run over some candidates: which are due, their secrets read again and asked about, and what comes of each.
-
-What asking works with, made and checked before anything is scanned or sent.
-
-What a state remembers of askings: in its lake, and until they are there in a file beside it.
-"""
+"""One verification run. `Verifier` holds its settings, `Run` verifies what is due, `Recorder` stores the results."""
 
 from __future__ import annotations
 
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from functools import cache
@@ -20,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import gossip
 from gossip.connectors.lake.liveness import LivenessTable
 from gossip.connectors.live.client import Client
-from gossip.connectors.state.asked import Asked, held_asked
+from gossip.connectors.state.asked import Asked
 from gossip.engine.identity import TenantKey
 from gossip.engine.live.due import due_after, holds, liveness_after
 from gossip.engine.live.routes import Routes
@@ -32,10 +27,10 @@ from gossip.flows.verify.candidates import (
     candidates_of,
     checks_by_rule,
     request_plan_of,
-    unasked,
+    unsent_plan,
 )
 from gossip.flows.verify.reading import PLACES_MAX, Reader
-from gossip.flows.verify.sending import Asker
+from gossip.flows.verify.sending import Sender
 from gossip.schemas.detection import DETECTION_OPTIONS, DecodeMode
 from gossip.schemas.ledger import new_run_id
 from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said, unclear
@@ -43,7 +38,6 @@ from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said
 if TYPE_CHECKING:
     from gossip.connectors.lake.found import Wanted
     from gossip.connectors.lake.location import Location
-    from gossip.connectors.state.folder import State
     from gossip.engine.detect.detector import Detector
     from gossip.engine.rules.cache import Compiling
     from gossip.flows.verify.reading import Targets
@@ -52,30 +46,32 @@ if TYPE_CHECKING:
     from gossip.schemas.permits import Permits
 
 COMMIT_SECONDS = 2.0
-Announce = Callable[[list[CheckRow]], None]
-"""Is given rows that the lake has; after a run that was killed, some of them once more."""
+Publish = Callable[[list[CheckRow]], None]
+"""Receives rows once they are in the lake. After a run was killed, it may receive some of them again."""
+_NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
+"""Reasons that say nothing about the secret, and are not written to the lake."""
 
 
-class Memory:
-    """Takes rows from any thread. Raises errors of ours."""
+class Recorder:
+    """Stores results from any thread: at once in a journal file, then in batches in the lake. Raises GossipError."""
 
-    def __init__(self, table: LivenessTable, asked: Asked, announce: Announce) -> None:
+    def __init__(self, table: LivenessTable, journal: Asked, publish: Publish) -> None:
         self.table = table
-        self._asked = asked
-        self._announce = announce
+        self._journal = journal
+        self._publish = publish
         self._waiting: list[CheckRow] = []
-        self._announced: set[CheckRow] = set()
+        self._published: set[CheckRow] = set()
         self._lock, self._writing = threading.Lock(), threading.Lock()
         self._due = time.monotonic() + COMMIT_SECONDS
 
     def add(self, row: CheckRow) -> None:
-        """Keep a row, whatever becomes of this process."""
+        """Write a row to the journal, so that it survives a crash, and queue it for the lake."""
         with self._lock:
             self._waiting.append(row)
-            self._asked.add(row)
+            self._journal.add(row)
 
     def claim(self, row: CheckRow, last: CheckRow | None) -> bool:
-        """Commit an `verification` row. False where another run has written one since `last`: that one goes on."""
+        """Commit a row with the status `asking`. Returns False if another run wrote one since `last`, and so wins."""
         with self._writing:
             self.table.append([row])
             runs = [one["run_id"] for one in self.table.rows_of("secret_hash", row.secret_hash)]
@@ -83,61 +79,51 @@ class Memory:
         return before[-1:] == ([] if last is None else [last.run_id])
 
     def commit_if_due(self) -> None:
-        """To be called often."""
+        """Commit and publish the queued rows, at most once in COMMIT_SECONDS."""
         if time.monotonic() >= self._due:
             with self._lock:
                 rows, self._waiting = self._waiting, []
             with self._writing:
                 self.table.append(rows)
-            self._announce(rows)
-            self._announced.update(rows)
+            self._publish(rows)
+            self._published.update(rows)
             self._due = time.monotonic() + COMMIT_SECONDS
 
-    def settle(self) -> None:
-        """Commit what the file has and the lake has not, and forget it there. No thread may add any more."""
-        rows = self._asked.left()
+    def recover(self) -> None:
+        """Commit the journal's rows that the lake lacks, then clear it. No thread may add rows meanwhile."""
+        rows = self._journal.left()
         runs = (one for run in {row.run_id for row in rows} for one in self.table.rows_of("run_id", run))
         written = {(one["run_id"], one["secret_hash"]) for one in runs if one["status"] != "asking"}
         self.table.append([row for row in rows if (row.run_id, row.secret_hash) not in written])
-        self._announce([row for row in rows if row not in self._announced])
-        self._asked.clear()
-
-
-@contextmanager
-def remembering(state: State, tenant: str, announce: Announce, waiting: Callable[[], None]) -> Iterator[Memory]:
-    """The memory of a state, for one run at a time: `waiting` is called if another one asks. Raises errors of ours."""
-    with held_asked(state.folder, waiting) as asked:
-        memory = Memory(LivenessTable(state.lake, tenant), asked, announce)
-        memory.settle()
-        yield memory
-        memory.settle()
+        self._publish([row for row in rows if row not in self._published])
+        self._journal.clear()
 
 
 class Verifier:
-    """The checks of some rules, where they may ask, and how secrets are read again. Opens no socket."""
+    """Checks, routes, HTTP client and secret reader of one verification run. Creating it opens no socket."""
 
     def __init__(
         self, config: ScanConfig, permits: Permits, targets: Targets, compiling: Compiling = nullcontext
     ) -> None:
-        """Raises MisuseError."""
+        """Load the checks and validate the options. Raises MisuseError."""
         built_in = load_rules(replace(config, rules=None, enabled_rules=(), disabled_rules=()))
         self.checks = checks_by_rule(load_rules(config, checks=True), built_in)
         self.level = permits.level
         self.routes = Routes(permits, [one.check for one in self.checks.values()])
         self.client = Client(f"gossip/{gossip.__version__}", permits.ca)
         self.tenant, self.key = config.tenant, TenantKey(config.tenant_key)
-        # Nobody has kept how a finding's scan decoded: first as most do, then all.
+        # Findings do not record their scan's decode mode, so try the usual mode first, then the most thorough.
         modes: dict[DecodeMode, None] = {"anchors" if config.decode == "off" else config.decode: None, "thorough": None}
         self.reader = Reader(targets, self.key, [_detector(config, mode, compiling) for mode in modes])
 
     def candidates(self, places: Iterable[SecretPlace]) -> tuple[list[Candidate], Counter[str]]:
-        """As `candidates_of`."""
+        """Return the candidates among `places`, and the counts of secrets left out, by reason."""
         return candidates_of(places, self.checks, self.level, datetime.now(UTC))
 
     def candidates_in(
         self, lake: Location, wanted: Wanted, targets: Container[str] | None = None
     ) -> tuple[list[Candidate], Counter[str]]:
-        """The same for findings of a lake; of all its targets, or of some by name. Raises its errors."""
+        """Like `candidates`, for the findings in a lake, optionally only of the named `targets`. Raises lake errors."""
         from gossip.connectors.lake.liveness import secret_places
 
         places, secrets = secret_places(lake, wanted, self.checks, self.tenant, PLACES_MAX)
@@ -151,25 +137,25 @@ def _detector(config: ScanConfig, decode: DecodeMode, compiling: Compiling) -> C
     return cache(lambda: build_detector(widest, compiling))
 
 
-_NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
-"""These say nothing of a secret: the lake stays as it is."""
-
-
 class Outcome(NamedTuple):
-    """What a run knows of one secret in the end."""
+    """The final result of a run for one secret."""
 
     candidate: Candidate
     said: Said
-    """Of this run's asking, or of the last one where that still holds."""
+    """The answer from this run, or the previous one if that has not expired."""
     liveness: Liveness
     endpoint: str
     asked: bool
-    """In this run."""
+    """True if the secret was sent in this run."""
 
 
 @dataclass
 class Run:
-    """`again`: whatever was said before. `patient`: see `due.holds`. `dry`: no server is asked for a document."""
+    """Verifies candidates: `prepare` finds those that are due and reads their secrets, `verify` sends them.
+
+    `again` ignores earlier results. `patient` lets an attempt that sent nothing delay the next one (see `due.holds`).
+    `dry` reads no document from a server.
+    """
 
     verifier: Verifier
     known: Mapping[str, Known]
@@ -177,95 +163,95 @@ class Run:
     patient: bool = False
     dry: bool = False
     outcomes: dict[str, Outcome] = field(default_factory=dict)
-    """By the hash of the secret."""
+    """Outcomes by secret hash."""
     request_plans: list[RequestPlan] = field(default_factory=list)
-    """Of the candidates that are due."""
-    rests: dict[str, datetime] = field(default_factory=dict)
-    """Until when endpoints want no requests, of those that are not to be asked now."""
-    _memory: Memory | None = None
-    _alike: dict[tuple[str, ...], list[RequestPlan]] = field(default_factory=dict)
-    """Request plans that would make the same request, such as the id of a key and the key: the first one makes it."""
+    """Plans for the candidates that are due."""
+    paused_until: dict[str, datetime] = field(default_factory=dict)
+    """Endpoints that must not be contacted now, and until when."""
+    _recorder: Recorder | None = None
+    _duplicates: dict[tuple[str, ...], list[RequestPlan]] = field(default_factory=dict)
+    """Plans that would make the same request, such as those of a key and its id. Only the first is sent."""
     _claimed: set[str] = field(default_factory=set)
-    """Secrets whose row `verification` needs a successor, even where nothing was sent after all."""
+    """Secrets with an `asking` row. It needs a following row even if nothing was sent after all."""
     _id: str = field(default_factory=new_run_id)
 
     @classmethod
     def on(
         cls, table: LivenessTable, verifier: Verifier, *, again: bool = False, patient: bool = False, dry: bool = False
     ) -> Run:
-        """A run that knows what a lake does."""
-        return cls(verifier, table.known(), again, patient, dry, rests={} if again else table.rests())
+        """Create a run that starts from the results and endpoint pauses recorded in `table`."""
+        return cls(verifier, table.known(), again, patient, dry, paused_until={} if again else table.rests())
 
     def prepare(self, candidates: Sequence[Candidate]) -> None:
-        """Find out what is due, and read that again. Nothing is sent or written."""
+        """Plan the requests for the candidates that are due, reading their secrets again. Sends and writes nothing."""
         routes, reader, needed = self.verifier.routes, self.verifier.reader, {}
         for candidate in candidates:
             check = candidate.check
-            if self._holds(candidate) and not self._may_have_new_values(candidate):
-                self._keep(candidate)
-            elif candidate.rivalled or not routes.allows(check):
-                self._add(unasked(candidate, "ambiguous" if candidate.rivalled else "effect not allowed", routes))
+            if self._is_fresh(candidate) and not self._may_have_new_values(candidate):
+                self._reuse_last(candidate)
+            elif candidate.tied or not routes.allows(check):
+                self._add(unsent_plan(candidate, "ambiguous" if candidate.tied else "effect not allowed", routes))
             else:
                 needed[candidate] = tuple(one for one in check.companions if one.use != "host" or not routes.own(check))
         for candidate, readings in reader.read(needed, local=self.dry).items():
             homes = reader.targets.homes(candidate.places) if candidate.check.self_hosted else ()
             self._add(request_plan_of(candidate, readings, routes, self.verifier.key, homes))
 
-    def ask(self, memory: Memory | None, progress: Callable[[int, int], None]) -> None:
-        """Ask what is due. However that ends, every candidate has an outcome. Raises what the memory raises."""
-        self._memory = memory
-        sent = sorted((request_plan for request_plan in self.request_plans if request_plan.attempts), key=self._turn)
-        for request_plan in sent:
-            self._alike.setdefault(_request_of(request_plan), []).append(request_plan)
+    def verify(self, recorder: Recorder | None, progress: Callable[[int, int], None]) -> None:
+        """Send the planned requests. Every candidate gets an outcome, even if the recorder or a signal raises."""
+        self._recorder = recorder
+        sent = sorted((plan for plan in self.request_plans if plan.attempts), key=self._priority)
+        for plan in sent:
+            self._duplicates.setdefault(_request_of(plan), []).append(plan)
         others = len(self.outcomes) + len(self.request_plans) - len(sent)
 
         def tick() -> None:
             progress(len(self.outcomes) - others, len(sent))
-            if memory is not None:
-                memory.commit_if_due()
+            if recorder is not None:
+                recorder.commit_if_due()
 
         try:
-            if memory is not None and sent:
-                memory.table.make()
-            for request_plan in self.request_plans:
-                if not request_plan.attempts:
-                    self._end(request_plan, request_plan.endpoint, unclear(request_plan.held_back))
-            asker = Asker(self.verifier.client.send, self, self.verifier.routes.rate, set(self.rests))
-            asker.ask([first for first, *_ in self._alike.values()], tick)
+            if recorder is not None and sent:
+                recorder.table.make()
+            for plan in self.request_plans:
+                if not plan.attempts:
+                    self._finish(plan, plan.endpoint, unclear(plan.held_back))
+            sender = Sender(self.verifier.client.send, self, self.verifier.routes.rate, set(self.paused_until))
+            sender.send_all([first for first, *_ in self._duplicates.values()], tick)
         finally:
-            for request_plan in self.request_plans:
-                if request_plan.candidate.secret_hash not in self.outcomes:
-                    self._end(request_plan, request_plan.endpoint, unclear("not reached"))
+            for plan in self.request_plans:
+                if plan.candidate.secret_hash not in self.outcomes:
+                    self._finish(plan, plan.endpoint, unclear("not reached"))
 
-    def may_count(self, request_plan: RequestPlan) -> bool:
-        """Write down that a request is made which counts; whether no other run has done so first."""
-        row = self._row(request_plan, request_plan.endpoint, Said("asking"))
-        if self._memory is not None and not self._memory.claim(row, self._last(request_plan.candidate)):
+    def may_count(self, plan: RequestPlan) -> bool:
+        """Record the intent to make a request that the provider counts. Returns False if another run did so first."""
+        row = self._row(plan, plan.endpoint, Said("asking"))
+        if self._recorder is not None and not self._recorder.claim(row, self._last(plan.candidate)):
             return False
         self._claimed.add(row.secret_hash)
         return True
 
-    def answered(self, request_plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
-        """Take the end of a request plan."""
+    def answered(self, plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
+        """Record the answer for a plan, and for all plans that would make the same request."""
         if rest:
-            self.rests[endpoint] = datetime.now(UTC) + timedelta(seconds=rest)
-        for one in self._alike[_request_of(request_plan)]:
-            self._end(one, endpoint, said)
+            self.paused_until[endpoint] = datetime.now(UTC) + timedelta(seconds=rest)
+        for one in self._duplicates[_request_of(plan)]:
+            self._finish(one, endpoint, said)
 
-    def _end(self, request_plan: RequestPlan, endpoint: str, said: Said) -> None:
-        candidate, row = request_plan.candidate, self._row(request_plan, endpoint, said)
+    def _finish(self, plan: RequestPlan, endpoint: str, said: Said) -> None:
+        candidate, row = plan.candidate, self._row(plan, endpoint, said)
         liveness = liveness_after(self.known.get(candidate.secret_hash), candidate.check, said, row.asked_at)
         self.outcomes[candidate.secret_hash] = Outcome(candidate, said, liveness, endpoint, said.reason not in UNSENT)
         last = self._last(candidate)
         same = last is not None and last.said == said and holds(last, row.check_key, row.asked_at, patient=True)
-        news = said.reason not in _NO_ROW and not (same and said.reason in UNSENT)
-        if self._memory is not None and (news or row.secret_hash in self._claimed):
-            self._memory.add(row)
+        worth_recording = said.reason not in _NO_ROW and not (same and said.reason in UNSENT)
+        if self._recorder is not None and (worth_recording or row.secret_hash in self._claimed):
+            self._recorder.add(row)
 
-    def _turn(self, request_plan: RequestPlan) -> tuple[bool, float]:
-        """What nobody has asked about comes first, and of that the newest: a run may be long, or be stopped."""
-        seen = max((place.seen_at.timestamp() for place in request_plan.candidate.places if place.seen_at), default=0)
-        return request_plan.candidate.secret_hash in self.known, -seen
+    def _priority(self, plan: RequestPlan) -> tuple[bool, float]:
+        """Sort key: never verified first, then newest first, because a run may be long or be stopped."""
+        seen = max((place.seen_at.timestamp() for place in plan.candidate.places if place.seen_at), default=0)
+        return plan.candidate.secret_hash in self.known, -seen
 
     def _last(self, candidate: Candidate) -> CheckRow | None:
         known = self.known.get(candidate.secret_hash)
@@ -275,27 +261,27 @@ class Run:
         parts = (candidate.check.digest, self.verifier.routes.spelled(candidate.check), candidate.secret_hash)
         return self.verifier.key.check_key(part.encode() for part in parts).hex()
 
-    def _holds(self, candidate: Candidate) -> bool:
+    def _is_fresh(self, candidate: Candidate) -> bool:
         key = self._check_key(candidate)
         return not self.again and holds(self._last(candidate), key, datetime.now(UTC), patient=self.patient)
 
     def _may_have_new_values(self, candidate: Candidate) -> bool:
-        """Whether a place was found since the last asking that may have what those before it lacked."""
+        """Return whether an occurrence found since the last verification may supply values that were missing."""
         last = self.known[candidate.secret_hash].last
         matters = bool(candidate.check.companions) or last.said.reason in UNSENT
         new = any(place.seen_at is None or place.seen_at > last.asked_at for place in candidate.places)
         return matters and new and last.said.status not in WORKING
 
-    def _add(self, request_plan: RequestPlan) -> None:
-        """An answer that holds gives way to new values alone."""
-        last = self._last(request_plan.candidate)
-        unchanged = last is not None and last.said.reason not in UNSENT and request_plan.with_key in {"", last.with_key}
-        if unchanged and self._holds(request_plan.candidate):
-            self._keep(request_plan.candidate)
+    def _add(self, plan: RequestPlan) -> None:
+        """Queue a plan, unless an unexpired answer exists and the plan has no new values to send."""
+        last = self._last(plan.candidate)
+        unchanged = last is not None and last.said.reason not in UNSENT and plan.with_key in {"", last.with_key}
+        if unchanged and self._is_fresh(plan.candidate):
+            self._reuse_last(plan.candidate)
         else:
-            self.request_plans.append(request_plan)
+            self.request_plans.append(plan)
 
-    def _keep(self, candidate: Candidate) -> None:
+    def _reuse_last(self, candidate: Candidate) -> None:
         known = self.known[candidate.secret_hash]
         said, liveness = known.last.said, known.liveness
         if said.status == "asking" or liveness is None:
@@ -303,24 +289,24 @@ class Run:
             liveness = liveness_after(known, candidate.check, said, known.last.asked_at)
         self.outcomes[candidate.secret_hash] = Outcome(candidate, said, liveness, known.last.endpoint, asked=False)
 
-    def _row(self, request_plan: RequestPlan, endpoint: str, said: Said) -> CheckRow:
-        candidate, now = request_plan.candidate, datetime.now(UTC)
+    def _row(self, plan: RequestPlan, endpoint: str, said: Said) -> CheckRow:
+        candidate, now = plan.candidate, datetime.now(UTC)
         return CheckRow(
             tenant=self.verifier.tenant,
             secret_hash=candidate.secret_hash,
             run_id=self._id,
             check_key=self._check_key(candidate),
-            with_key=request_plan.with_key,
-            rule_id=candidate.by.rule_id,
+            with_key=plan.with_key,
+            rule_id=candidate.rule.rule_id,
             check_digest=candidate.check.digest,
             endpoint=endpoint,
             said=said,
             asked_at=now,
             due_at=now + due_after(candidate.check, said, self._last(candidate)),
-            rests_until=self.rests.get(endpoint),
+            rests_until=self.paused_until.get(endpoint),
         )
 
 
-def _request_of(request_plan: RequestPlan) -> tuple[str, ...]:
-    check = request_plan.candidate.check
-    return check.kind or check.digest, request_plan.endpoint, request_plan.with_key, request_plan.held_back
+def _request_of(plan: RequestPlan) -> tuple[str, ...]:
+    check = plan.candidate.check
+    return check.kind or check.digest, plan.endpoint, plan.with_key, plan.held_back

@@ -1,7 +1,4 @@
-"""Asking: threads take the request plans of an endpoint one after the other. Secrets live here, and go to the client.
-
-The endpoints of a run, shared by its threads: whose turn it is, and which are given up.
-"""
+"""Sends verification requests from a pool of threads, within the rate and concurrency limits of each endpoint."""
 
 from __future__ import annotations
 
@@ -26,47 +23,52 @@ if TYPE_CHECKING:
     from gossip.engine.live.routes import Route, Server
 
 AT_ONCE = 2
-"""Requests to one endpoint."""
-UNDER_WAY_MAX = 8
-"""Requests to all."""
+"""Most concurrent requests to one endpoint."""
+IN_FLIGHT_MAX = 8
+"""Most concurrent requests in total."""
 OFFLINE_MAX = 3
-"""Providers that cannot be connected to, while none has answered: then no further one is tried."""
-_LOOK_SECONDS = 0.1
-"""A wait may get shorter: a secret that works ends the slow pace."""
+"""If this many providers are unreachable and none has answered, no further provider is tried."""
+_POLL_SECONDS = 0.1
+"""Waits are polled because they can get shorter: a working secret ends an endpoint's slow rate."""
+T = TypeVar("T")
+THREADS_MAX = 128
+"""Most sender threads. The majority only wait for their endpoint's permit."""
+RETRY_SECONDS = 1.0
+_TICK_SECONDS = 0.2
 
 
 class Endpoints:
-    """Gives out permits. `resting`: those that earlier runs were told to leave alone."""
+    """Rate limiter shared by the threads of a run. `paused` names the endpoints that earlier runs have paused."""
 
-    def __init__(self, resting: Collection[str]) -> None:
+    def __init__(self, paused: Collection[str]) -> None:
         self.stop = threading.Event()
-        """Once it is set, no more permits are given."""
-        self._resting = resting
+        """Once set, no more permits are granted."""
+        self._paused = paused
         self._lock = threading.Lock()
         self._paces: dict[str, Pace] = {}
         self._slots: dict[str, threading.Semaphore] = {}
-        self._under_way = threading.Semaphore(UNDER_WAY_MAX)
+        self._in_flight = threading.Semaphore(IN_FLIGHT_MAX)
         self._tried: set[str] = set()
         self._offline: set[str] = set()
         self._answered = False
 
     def add(self, name: str, rate: float) -> None:
-        """Make an endpoint known, before any thread runs."""
+        """Register an endpoint. Call this before any thread starts."""
         self._paces[name], self._slots[name] = Pace(rate), threading.Semaphore(AT_ONCE)
-        if name in self._resting:
+        if name in self._paused:
             self._paces[name].closed = "not reached"
 
     @contextmanager
     def permit(self, name: str) -> Iterator[None]:
-        """Wait for the right to one request. Raises Unasked."""
+        """Wait until one request to the endpoint is allowed. Raises Unasked if it is closed or the run has stopped."""
         with self._slots[name]:
             while True:
-                with self._under_way:
+                with self._in_flight:
                     wait = self._take(name)
                     if not wait:
                         yield
                         return
-                self.stop.wait(min(wait, _LOOK_SECONDS))
+                self.stop.wait(min(wait, _POLL_SECONDS))
 
     def _take(self, name: str) -> float:
         with self._lock:
@@ -79,7 +81,7 @@ class Endpoints:
             return pace.take(time.monotonic())
 
     def heard(self, name: str, said: Said, pause: float | None, *, fixed: bool) -> Said:
-        """As `Pace.heard`. Only a `fixed` host says something of this machine: one near a secret may be long gone."""
+        """Pass a result to `Pace.heard`. Only `fixed` hosts show that we are offline: a scanned host may be gone."""
         with self._lock:
             self._answered |= said.reason not in UNSENT
             if said.reason == "offline" and fixed:
@@ -87,119 +89,112 @@ class Endpoints:
             return self._paces[name].heard(said, pause, time.monotonic())
 
     def rest_of(self, name: str) -> float:
-        """Seconds for which later runs are to leave an endpoint alone."""
+        """Return the seconds for which later runs must not contact the endpoint."""
         return self._paces[name].rest
 
 
-T = TypeVar("T")
-THREADS_MAX = 128
-"""Most of them wait for the permit of their endpoint."""
-RETRY_SECONDS = 1.0
-_TICK_SECONDS = 0.2
-
-
 class Listener(Protocol):
-    """Who is told of request plans, from any thread. What it raises ends the run."""
+    """Receives the events of a `Sender`, from any thread. An exception that it raises ends the run."""
 
-    def may_count(self, request_plan: RequestPlan) -> bool:
-        """Whether a request may be made that counts at the provider."""
+    def may_count(self, plan: RequestPlan) -> bool:
+        """Return whether this run may make a request that the provider counts."""
 
-    def answered(self, request_plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
-        """A request plan has ended. `rest`: the seconds for which the endpoint is to be left alone."""
+    def answered(self, plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
+        """Receive the result of a plan. `rest` is the seconds for which the endpoint must not be contacted."""
 
 
-class Asker:
-    """One round of asking. `rate`: the user's, for all endpoints."""
+class Sender:
+    """Sends the requests of one run. `rate`, if given, replaces the checks' rates for all endpoints."""
 
     def __init__(
         self,
         send: Callable[[Route, Request], Answer],
         listener: Listener,
         rate: float | None = None,
-        resting: Collection[str] = (),
+        paused: Collection[str] = (),
     ) -> None:
         self._send = send
         self._listener = listener
         self._rate = rate
-        self._endpoints = Endpoints(resting)
+        self._endpoints = Endpoints(paused)
         self._controls: dict[tuple[Server, str], Said | None] = {}
-        self._controlling: dict[tuple[Server, str], threading.Lock] = {}
+        self._control_locks: dict[tuple[Server, str], threading.Lock] = {}
         self._failures: list[BaseException] = []
 
-    def ask(self, request_plans: Sequence[RequestPlan], tick: Callable[[], None]) -> None:
-        """Ask all; `tick` is called meanwhile. Whatever is raised, the requests under way are waited for first."""
-        lines: defaultdict[str, deque[RequestPlan]] = defaultdict(deque)
+    def send_all(self, request_plans: Sequence[RequestPlan], tick: Callable[[], None]) -> None:
+        """Carry out all plans, calling `tick` meanwhile. Waits for requests in flight before it raises anything."""
+        queues: defaultdict[str, deque[RequestPlan]] = defaultdict(deque)
         rates: dict[str, float] = {}
-        for request_plan in request_plans:
-            lines[request_plan.endpoint].append(request_plan)
-            for name in (route.server.name for attempt in request_plan.attempts for route in attempt.routes):
-                rate = self._rate or request_plan.candidate.check.rate
+        for plan in request_plans:
+            queues[plan.endpoint].append(plan)
+            for name in (route.server.name for attempt in plan.attempts for route in attempt.routes):
+                rate = self._rate or plan.candidate.check.rate
                 rates[name] = min(rate, rates.get(name, rate))
         for name, rate in rates.items():
             self._endpoints.add(name, rate)
-        turns = deque([*lines.values()] * AT_ONCE)
-        # Events, for a signal within `join` makes Python take a running thread for ended (bpo-45274).
-        ends: list[threading.Event] = []
+        backlog = deque([*queues.values()] * AT_ONCE)
+        # Wait on events: a signal during `Thread.join` makes Python treat a running thread as ended (bpo-45274).
+        finished: list[threading.Event] = []
         try:
-            for _ in range(min(len(turns), THREADS_MAX)):
-                end = threading.Event()
-                threading.Thread(target=self._work, args=(turns, end), daemon=True).start()
-                ends.append(end)
-            for end in ends:
-                while not end.wait(_TICK_SECONDS):
+            for _ in range(min(len(backlog), THREADS_MAX)):
+                done = threading.Event()
+                threading.Thread(target=self._work, args=(backlog, done), daemon=True).start()
+                finished.append(done)
+            for done in finished:
+                while not done.wait(_TICK_SECONDS):
                     tick()
         finally:
             self._endpoints.stop.set()
-            for end in ends:
-                end.wait()
+            for done in finished:
+                done.wait()
         if self._failures:
             raise self._failures[0]
 
-    def _work(self, turns: deque[deque[RequestPlan]], end: threading.Event) -> None:
+    def _work(self, backlog: deque[deque[RequestPlan]], done: threading.Event) -> None:
         try:
-            while (line := _next(turns)) is not None:
-                while not self._endpoints.stop.is_set() and (request_plan := _next(line)) is not None:
-                    endpoint, said = self._plan_requests(request_plan)
-                    self._listener.answered(request_plan, endpoint, said, self._endpoints.rest_of(endpoint))
+            while (queue := _next(backlog)) is not None:
+                while not self._endpoints.stop.is_set() and (plan := _next(queue)) is not None:
+                    endpoint, said = self._carry_out(plan)
+                    self._listener.answered(plan, endpoint, said, self._endpoints.rest_of(endpoint))
         except BaseException as err:
             self._failures.append(err)
             self._endpoints.stop.set()
         finally:
-            end.set()
+            done.set()
 
-    def _plan_requests(self, request_plan: RequestPlan) -> tuple[str, Said]:
-        """Who has the last word, and which. A secret is dead only if every server refuses it with all its values."""
-        heard: list[tuple[str, Said]] = []
-        claims = [request_plan] if request_plan.candidate.check.effect == "counts" else []
+    def _carry_out(self, plan: RequestPlan) -> tuple[str, Said]:
+        """Return the deciding endpoint and its result. Revoked means that all servers refused all sets of values."""
+        results: list[tuple[str, Said]] = []
+        claims = [plan] if plan.candidate.check.effect == "counts" else []
         try:
-            for attempt in request_plan.attempts:
-                heard.append(self._attempt(request_plan.candidate.check, attempt, claims))
-                if heard[-1][1].status in WORKING:
-                    return heard[-1]
+            for attempt in plan.attempts:
+                results.append(self._attempt(plan.candidate.check, attempt, claims))
+                if results[-1][1].status in WORKING:
+                    return results[-1]
         except _ClaimedError:
-            return request_plan.endpoint, unclear("not reached")
+            return plan.endpoint, unclear("not reached")
         except GossipError:
             raise
         except Exception:  # a bug in one check must not end the others; its message may hold the secret
-            return request_plan.endpoint, unclear("error")
-        name, said = _doubt_first(heard)
-        return name, unclear("other values", said.code) if request_plan.held_back and said.status == "revoked" else said
+            return plan.endpoint, unclear("error")
+        name, said = _combined(results)
+        return name, unclear("other values", said.code) if plan.held_back and said.status == "revoked" else said
 
     def _attempt(self, check: Check, attempt: Attempt, claims: list[RequestPlan]) -> tuple[str, Said]:
-        heard: list[tuple[str, Said]] = []
+        results: list[tuple[str, Said]] = []
         for route in attempt.routes:
             doubt = self._control(check, attempt.values, route) if check.needs_control else None
             said = doubt or self._request(check, attempt.values, route, claims)
             if said.status != "revoked" and said.reason not in UNSENT:
                 return route.server.name, said
-            heard.append((route.server.name, said))
-        name, said = _doubt_first(heard)
+            results.append((route.server.name, said))
+        name, said = _combined(results)
         return name, unclear(attempt.doubt, said.code) if said.status == "revoked" and attempt.doubt else said
 
     def _control(self, check: Check, values: Mapping[str, str], route: Route) -> Said | None:
-        """Why the answers of a server would prove nothing; None where it refuses a made-up secret."""
+        """Send a made-up secret as a control. Returns None if the server refuses it, else why its answers are void."""
         key = route.server, check.digest
-        with self._controlling.setdefault(key, threading.Lock()):
+        with self._control_locks.setdefault(key, threading.Lock()):
             if key in self._controls:
                 return self._controls[key]
             said = self._request(check, {**values, SECRET: made_up(values[SECRET])}, route, [])
@@ -210,7 +205,7 @@ class Asker:
             return self._controls.get(key, said)
 
     def _request(self, check: Check, values: Mapping[str, str], route: Route, claims: list[RequestPlan]) -> Said:
-        """What one server says. Once more if it was silent or asked for a short pause, unless requests count."""
+        """Return one server's result. Retries once after silence or a short throttle, unless requests are counted."""
         name, said = route.server.name, None
         for again in (check.effect != "counts", False):
             try:
@@ -229,7 +224,7 @@ class Asker:
         return said
 
     def _exchange(self, check: Check, values: Mapping[str, str], route: Route) -> tuple[Said, float | None, bool]:
-        """The verdict of one request, the pause that was asked for, and whether not a byte has come."""
+        """Send one request. Returns its result, the pause that the server requested, and whether no byte arrived."""
         try:
             answer = self._send(route, request_for(check, values, route))
         except Unasked as err:
@@ -238,17 +233,17 @@ class Asker:
 
 
 class _ClaimedError(Exception):
-    """Another run asks about this secret."""
+    """Another run is verifying this secret."""
 
 
-def _next(line: deque[T]) -> T | None:
+def _next(queue: deque[T]) -> T | None:
     with suppress(IndexError):
-        return line.popleft()
+        return queue.popleft()
     return None
 
 
-def _doubt_first(heard: list[tuple[str, Said]]) -> tuple[str, Said]:
-    """Of refusals and unclear answers the first unclear one; which does not say that nothing was sent, if some was."""
-    name, said = next((one for one in heard if one[1].status == "unclear"), heard[0])
-    partly = said.reason in UNSENT and any(other.reason not in UNSENT for _, other in heard)
+def _combined(results: list[tuple[str, Said]]) -> tuple[str, Said]:
+    """Return the first unclear answer, else the first refusal; `not all asked` if only some requests were sent."""
+    name, said = next((one for one in results if one[1].status == "unclear"), results[0])
+    partly = said.reason in UNSENT and any(other.reason not in UNSENT for _, other in results)
     return name, unclear("not all asked") if partly else said

@@ -1,24 +1,26 @@
-"""Asking while somebody waits: with a state or without one, with progress on a terminal, until a signal comes."""
+"""Runs a verification in the foreground, with progress on a terminal, and opens the recorder of a state."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
+from gossip.connectors.lake.liveness import LivenessTable
+from gossip.connectors.state.asked import held_asked
 from gossip.flows.process.errors import Interrupted, interruptible
 from gossip.flows.process.stdio import is_terminal, say
-from gossip.flows.verify.run import Run
+from gossip.flows.verify.run import Recorder, Run
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
     from gossip.flows.verify.candidates import Candidate
-    from gossip.flows.verify.run import Memory, Verifier
+    from gossip.flows.verify.run import Verifier
 
 
-def ask_now(
+def verify_now(
     verifier: Verifier,
     candidates: Sequence[Candidate],
     state: State | None,
@@ -27,39 +29,41 @@ def ask_now(
     again: bool = False,
     quiet: bool = False,
 ) -> tuple[Run, Interrupted | None]:
-    """The run, and the signal that has ended it early. Raises errors of the lake and of the topic."""
+    """Return the finished run, and the signal that ended it early, if any. Raises lake and Kafka errors."""
 
     def waiting() -> None:
-        say("" if quiet else "gossip: waiting for another run that asks with this state\n")
+        say("" if quiet else "gossip: waiting for another verification that uses this state\n")
 
-    with nullcontext() if state is None else memory_of(state, verifier.tenant, to, waiting) as memory:
-        run = Run(verifier, {}) if memory is None else Run.on(memory.table, verifier, again=again)
+    with nullcontext() if state is None else open_recorder(state, verifier.tenant, to, waiting) as recorder:
+        run = Run(verifier, {}) if recorder is None else Run.on(recorder.table, verifier, again=again)
         try:
             with interruptible(), _progress(shown=not quiet and is_terminal(sys.stderr)) as progress:
                 run.prepare(candidates)
-                run.ask(memory, progress)
+                run.verify(recorder, progress)
         except Interrupted as stop:
             return run, stop
     return run, None
 
 
 @contextmanager
-def memory_of(state: State, tenant: str, to: EventTopic | None, waiting: Callable[[], None]) -> Iterator[Memory]:
-    """The memory of a state, whose rows go to a topic too, if there is one."""
-    from gossip.flows.verify.run import remembering
+def open_recorder(state: State, tenant: str, to: EventTopic | None, waiting: Callable[[], None]) -> Iterator[Recorder]:
+    """Lock a state for one verification run and yield its recorder, which also sends rows to the topic `to`.
 
-    if to is None:
-        with remembering(state, tenant, lambda _rows: None, waiting) as memory:
-            yield memory
-        return
-    from gossip.connectors.kafka.events import EventReporter
+    Calls `waiting` if another run holds the lock. Raises GossipError.
+    """
+    with ExitStack() as stack:
+        sender = None
+        if to is not None:
+            from gossip.connectors.kafka.events import EventReporter
 
-    sender = EventReporter(to)
-    try:
-        with remembering(state, tenant, sender.answers, waiting) as memory:
-            yield memory
-    finally:
-        sender.abort()
+            sender = EventReporter(to)
+            stack.callback(sender.abort)
+        journal = stack.enter_context(held_asked(state.folder, waiting))
+        publish = (lambda _rows: None) if sender is None else sender.answers
+        recorder = Recorder(LivenessTable(state.lake, tenant), journal, publish)
+        recorder.recover()
+        yield recorder
+        recorder.recover()
 
 
 @contextmanager
@@ -68,7 +72,7 @@ def _progress(*, shown: bool) -> Iterator[Callable[[int, int], None]]:
 
     def show(done: int, total: int) -> None:
         nonlocal line
-        if shown and line != (now := f"Asking providers: {done:,} of {total:,} secrets; Ctrl-C stops"):
+        if shown and line != (now := f"Verifying: {done:,} of {total:,} secrets; Ctrl-C stops"):
             line = now
             say(f"\r{line}")
 

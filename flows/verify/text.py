@@ -1,7 +1,4 @@
-"""What a run of asking says in the end: a line or a record a secret, the totals, and what can be done.
-
-What `--dry-run` says: whom a run would ask, and about how many secrets.
-"""
+"""Output of verification: a row or record per secret, the summary with advice, and the plan shown by `--dry-run`."""
 
 from __future__ import annotations
 
@@ -31,11 +28,11 @@ _NAMED_MAX = 3
 _LEFT_OUT = MappingProxyType(
     {
         NO_CHECK: "whose rule has no check",
-        BELOW_LEVEL: "less sure than --level",
+        BELOW_LEVEL: "below --level",
         NOT_VALID: "invalid or expired on its face",
     }
 )
-_HELP = MappingProxyType(
+_ADVICE = MappingProxyType(
     {
         "unreadable": "scan again what has changed",
         "incomplete": "for one whose server you know: `--finding {id} --endpoint {name}=URL`",
@@ -45,16 +42,16 @@ _HELP = MappingProxyType(
         "not reached": "run it again later",
         "offline": "if it takes a proxy, set https_proxy",
         "certificate": "`--ca FILE` names its authority",
-        "other server": "`--endpoint {name}=URL` names the servers to ask",
+        "other server": "`--endpoint {name}=URL` names the servers to use",
     }
 )
-"""What can be done about a reason."""
+"""Advice for each `unclear` reason that the user can fix."""
 
 
 def outcome_pieces(
     outcomes: Sequence[Outcome], left_out: Counter[str], fmt: str, out: Output, *, everything: bool
 ) -> Iterator[bytes]:
-    """The secrets for standard output, those that work first."""
+    """Yield the table or JSON lines for stdout, working secrets first."""
     ordered = sorted(outcomes, key=_urgency)
     if fmt == "jsonl":
         yield from (json_utf8(record) + b"\n" for record in (*map(_record, ordered), _summary(outcomes, left_out)))
@@ -76,7 +73,7 @@ def _record(outcome: Outcome) -> dict[str, object]:
     return {
         "type": "verdict",
         "secret_hash": candidate.secret_hash,
-        "rule_id": candidate.by.rule_id,
+        "rule_id": candidate.rule.rule_id,
         "preview": place.preview,
         **outcome.liveness.to_record(),
         "endpoint": outcome.endpoint,
@@ -106,7 +103,7 @@ def _row(outcome: Outcome) -> Row:
     place = outcome.candidate.places[0]
     return Row(
         level=level_of(place.confidence),
-        rule=outcome.candidate.by.rule_id,
+        rule=outcome.candidate.rule.rule_id,
         preview=place.preview,
         file=from_here(file_of(place.target, place.path, place.container_path)),
         line=place.line,
@@ -119,23 +116,23 @@ def _row(outcome: Outcome) -> Row:
 
 
 def summary_lines(
-    outcomes: Sequence[Outcome], left_out: Mapping[str, int], rests: Mapping[str, datetime]
+    outcomes: Sequence[Outcome], left_out: Mapping[str, int], paused_until: Mapping[str, datetime]
 ) -> Iterator[str]:
-    """Totals, and each reason with what it means and what can be done."""
+    """Yield the totals, then each `unclear` reason with its meaning and advice."""
     verdicts = Counter(one.liveness.live for one in outcomes)
     counts = ", ".join(f"{verdicts[status]:,} {status}" for status in LIVE_STATUSES if verdicts[status])
     asked = sum(one.asked for one in outcomes)
     earlier = sum(not one.asked and one.said.reason not in UNSENT for one in outcomes)
-    yield f"Providers on {counted(len(outcomes), 'secret')}: {counts}" if outcomes else "No secret to ask about"
+    yield f"Providers on {counted(len(outcomes), 'secret')}: {counts}" if outcomes else "No secret to verify"
     if earlier:
-        yield f"{asked:,} asked about now, {earlier:,} known from before; --again asks anew"
+        yield f"{asked:,} verified now, {earlier:,} known from before; --again verifies those too"
     yield from reason_lines([(one.candidate, one.said.reason, one.endpoint) for one in outcomes if one.said.reason])
-    yield from rest_lines(rests)
+    yield from pause_lines(paused_until)
     yield from left_out_lines(left_out)
 
 
 def reason_lines(unclear: Sequence[tuple[Candidate, str, str]]) -> Iterator[str]:
-    """A line for each reason of some (candidate, reason, endpoint)."""
+    """Yield one line per reason, from (candidate, reason, endpoint) triples."""
     by_reason: defaultdict[str, list[tuple[Candidate, str]]] = defaultdict(list)
     for candidate, reason, endpoint in unclear:
         by_reason[reason].append((candidate, endpoint))
@@ -143,14 +140,14 @@ def reason_lines(unclear: Sequence[tuple[Candidate, str, str]]) -> Iterator[str]
         hosts = Counter(endpoint for _, endpoint in by_reason[reason])
         named = sorted(hosts, key=lambda host: (-hosts[host], host))
         where = ", ".join(named[:_NAMED_MAX]) + (f" and {len(named) - _NAMED_MAX:,} more" if named[_NAMED_MAX:] else "")
-        said = "; ".join(filter(None, (REASONS[reason], _help(reason, by_reason[reason], named[0]))))
+        said = "; ".join(filter(None, (REASONS[reason], _advice(reason, by_reason[reason], named[0]))))
         yield visible(f"- {hosts.total():,} {reason} ({where}): {said}")
 
 
-def _help(reason: str, unclear: Sequence[tuple[Candidate, str]], host: str) -> str:
-    """What can be done about a reason, for the secrets of one host."""
+def _advice(reason: str, unclear: Sequence[tuple[Candidate, str]], host: str) -> str:
+    """Return the advice for `reason`, filled in for the secrets of `host`; empty if none applies."""
     candidate = next(candidate for candidate, endpoint in unclear if endpoint == host)
-    check, text = candidate.check, _HELP.get(reason, "")
+    check, text = candidate.check, _ADVICE.get(reason, "")
     lacks_no_host = reason == "incomplete" and not any(one.use == "host" for one in check.companions)
     if lacks_no_host or ("{name}" in text and not check.endpoint):
         return ""
@@ -158,96 +155,98 @@ def _help(reason: str, unclear: Sequence[tuple[Candidate, str]], host: str) -> s
     return text.format(host=host, name=check.endpoint, effects=effects, id=candidate.places[0].finding_id[:12])
 
 
-def rest_lines(rests: Mapping[str, datetime]) -> Iterator[str]:
-    """Which endpoints are left alone, and until when."""
-    for name, until in sorted(rests.items()):
-        yield f"{visible(name)} is left alone until {until.astimezone(UTC):%Y-%m-%d %H:%M} UTC, unless with --again"
+def pause_lines(paused_until: Mapping[str, datetime]) -> Iterator[str]:
+    """Yield a line for each paused endpoint."""
+    for name, until in sorted(paused_until.items()):
+        yield f"{visible(name)} is not contacted until {until.astimezone(UTC):%Y-%m-%d %H:%M} UTC, unless with --again"
 
 
-def for_people(lines: Iterable[str]) -> str:
-    """Lines for stderr: on a terminal broken between words, but for commands, which are indented."""
+def stderr_text(lines: Iterable[str]) -> str:
+    """Join lines for stderr, wrapping them on a terminal. Indented lines are commands and are not wrapped."""
     columns = columns_of(sys.stderr)
     broken = (line if line.startswith(" ") else wrapped(line, columns, 2 * line.startswith("- ")) for line in lines)
     return "".join(f"{line}\n" for line in broken)
 
 
 def left_out_lines(left_out: Mapping[str, int]) -> Iterator[str]:
-    """How many secrets no provider is asked about, and why."""
+    """Yield a line that counts the secrets that were not verified, by reason."""
     causes = [f"{left_out[cause]:,} {words}" for cause, words in _LEFT_OUT.items() if left_out.get(cause)]
     if causes:
-        yield f"Not asked about: {', '.join(causes)}"
+        yield f"Not verified: {', '.join(causes)}"
 
 
 def next_step(outcomes: Sequence[Outcome], state: str) -> Iterator[str]:
-    """The command that says how to revoke the first secret that works."""
+    """Yield the command that shows how to revoke the first working secret, if there is one."""
     first = min(outcomes, key=_urgency, default=None)
     if first is not None and first.liveness.live in WORKING:
         yield "Next: revoke what works. This says how, for the first:"
         yield f"  {command('findings', 'show', first.candidate.places[0].finding_id[:12], *lake_words(state))}"
 
 
-class _Way(NamedTuple):
-    """What some secrets have in common."""
+class _Destination(NamedTuple):
+    """Where and how a secret would be sent; one row of `--dry-run`."""
 
     endpoint: str
     hosts: tuple[str, ...]
-    """In the order in which they are asked; none where only a document on a server would tell."""
+    """Hosts in the order in which they are tried. Empty if the host is in a document that a dry run does not read."""
     effect: str
     control: bool
 
 
-def _way(run: Run, request_plan: RequestPlan) -> _Way | None:
-    """None for a secret that is not sent."""
-    check = request_plan.candidate.check
-    hosts = [route.server.name for attempt in request_plan.attempts for route in attempt.routes]
-    if request_plan.endpoint in run.rests:
+def _destination(run: Run, plan: RequestPlan) -> _Destination | None:
+    """Return the destination of a plan, or None if its secret would not be sent."""
+    check = plan.candidate.check
+    hosts = [route.server.name for attempt in plan.attempts for route in attempt.routes]
+    if plan.endpoint in run.paused_until:
         return None
     if not hosts:
-        unread = any(map(run.verifier.reader.targets.is_elsewhere, request_plan.candidate.places))
-        if not unread or request_plan.held_back not in {"unreadable", "incomplete"}:
+        unread = any(map(run.verifier.reader.targets.is_elsewhere, plan.candidate.places))
+        if not unread or plan.held_back not in {"unreadable", "incomplete"}:
             return None
         own = [server.name for server in run.verifier.routes.own(check)]
         hosts = own or ([check.fixed_host, *check.regions] if check.fixed_host else [])
-    name = check.endpoint or request_plan.candidate.by.rule_id
-    return _Way(name, tuple(dict.fromkeys(hosts)), check.effect, check.needs_control)
+    name = check.endpoint or plan.candidate.rule.rule_id
+    return _Destination(name, tuple(dict.fromkeys(hosts)), check.effect, check.needs_control)
 
 
 def plan_pieces(run: Run, fmt: str, columns: int | None) -> Iterator[bytes]:
-    """For standard output: a line for the secrets that go one way."""
-    ways = Counter(way for request_plan in run.request_plans if (way := _way(run, request_plan)) is not None)
+    """Yield the `--dry-run` listing for stdout: one line per destination, with its number of secrets."""
+    destinations = Counter(
+        destination for plan in run.request_plans if (destination := _destination(run, plan)) is not None
+    )
     detour = run.verifier.routes.detour
-    if ways and fmt == "table":
+    if destinations and fmt == "table":
         yield b"secrets  host\n"
-    for way, count in sorted(ways.items(), key=lambda pair: (-pair[1], pair[0])):
+    for destination, count in sorted(destinations.items(), key=lambda pair: (-pair[1], pair[0])):
         if fmt == "jsonl":
-            record = {"type": "endpoint", **way._asdict(), "secrets": count, "instead": detour and detour.name}
+            record = {"type": "endpoint", **destination._asdict(), "secrets": count, "instead": detour and detour.name}
             yield json_utf8(record) + b"\n"
             continue
-        first, *others = way.hosts or ("a host near the secret",)
+        first, *others = destination.hosts or ("a host near the secret",)
         notes = [
-            f"endpoint {way.endpoint}" if way.endpoint != first else "",
+            f"endpoint {destination.endpoint}" if destination.endpoint != first else "",
             f"if refused: {', '.join(others)}" if others else "",
-            f"effect: {way.effect}" if way.effect != "none" else "",
-            "a made-up secret first" if way.control else "",
+            f"effect: {destination.effect}" if destination.effect != "none" else "",
+            "a made-up secret first" if destination.control else "",
         ]
         line = f"{first} ({'; '.join(filter(None, notes))})" if any(notes) else first
         yield utf8(f"{count:>7,}  {wrapped(visible(line), columns, 11, 9)}\n")
 
 
 def plan_lines(run: Run, left_out: Mapping[str, int]) -> Iterator[str]:
-    """For people: the totals, and what would not be asked."""
-    unsent = [request_plan for request_plan in run.request_plans if _way(run, request_plan) is None]
+    """Yield the `--dry-run` summary for stderr: the totals, and what would not be sent."""
+    unsent = [plan for plan in run.request_plans if _destination(run, plan) is None]
     detour = run.verifier.routes.detour
     whom = f"{visible(detour.name)}, in the place of these hosts," if detour else "these hosts"
     sent = len(run.request_plans) - len(unsent)
-    would = f"{whom} would get {counted(sent, 'secret')}" if sent else "nobody would be asked either"
+    would = f"{whom} would get {counted(sent, 'secret')}" if sent else "nothing would be sent either"
     yield f"Nothing was sent; without --dry-run {would}"
     if run.outcomes:
-        yield f"The last answer still holds for {counted(len(run.outcomes), 'secret')}; --again asks anew"
+        yield f"The last answer still holds for {counted(len(run.outcomes), 'secret')}; --again ignores it"
     if unsent:
         yield f"{counted(len(unsent), 'secret')} would stay unclear:"
     yield from reason_lines(
         [(one.candidate, "not reached" if one.attempts else one.held_back, one.endpoint) for one in unsent]
     )
-    yield from rest_lines(run.rests)
+    yield from pause_lines(run.paused_until)
     yield from left_out_lines(left_out)

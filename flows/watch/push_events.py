@@ -1,11 +1,7 @@
-"""Push events on a topic: a repository that was pushed to is looked at at once, not when its interval is over.
+"""Reads push events from a Kafka topic, so that a repository is polled right after a push.
 
-They are read in a process of their own, forked with the workers and ended with them: a client has threads, which a
-process that forks must not have. What is told to the planners lies in the memory that all of them share.
-
-One name for the URLs that a server has for the same repository.
-
-Only to match push events with targets: two repositories that come to one name here cost a look, and nothing else.
+The reader is a separate process that starts and ends with the workers, because a Kafka client has threads and a process
+that forks must have none. It signals the planners through shared memory.
 """
 
 from __future__ import annotations
@@ -31,23 +27,27 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 _RESPELLINGS = (
-    # Whichever server: SSH and HTTP have ports of their own.
+    # Any server: SSH and HTTP use different ports.
     (re.compile(r"^([^/]*):\d+/"), r"\1/"),
-    # Azure DevOps. The former hosts name the organisation; a repository that is called as its project may omit that.
+    # Azure DevOps. Legacy hosts include the organisation; a repository named after its project may omit the project.
     (re.compile(r"^(?:ssh\.dev\.azure|vs-ssh\.visualstudio)\.com/v3/"), "dev.azure.com/"),
     (re.compile(r"^([^./]+)\.visualstudio\.com/"), r"dev.azure.com/\1/"),
     (re.compile(r"/defaultcollection/"), "/"),
     (re.compile(r"/_(?:git|ssh)/(?:_full/|_optimized/)?"), "/"),
     (re.compile(r"^(dev\.azure\.com/[^/]+)/([^/]+)$"), r"\1/\2/\2"),
-    # Bitbucket Data Center: the pages of a repository, and HTTP, which may lie below a context path as SSH does not.
+    # Bitbucket Data Center: web pages, and HTTP URLs, which unlike SSH URLs may have a context path.
     (re.compile(r"/(?:[^/]+/)?projects/([^/]+)/repos/([^/]+)(?:/browse)?$"), r"/\1/\2"),
     (re.compile(r"/(?:[^/]+/)?users/([^/]+)/repos/([^/]+)(?:/browse)?$"), r"/~\1/\2"),
     (re.compile(r"/(?:[^/]+/)?scm/([^/]+/[^/]+)$"), r"/\1"),
 )
+RETRY_SECONDS = 10.0
+UNKNOWN_LOG_SECONDS = 300.0
 
 
 def one_spelling(identity: str) -> str:
-    """host/owner/name, of a URL as `normal_url` gives it.
+    """Reduce a URL from `normal_url` to host/owner/name, which is the same for all URLs of a repository.
+
+    It only matches events to targets, so a collision costs no more than an extra poll.
 
     >>> one_spelling("ada.visualstudio.com/DefaultCollection/My%20Project/_git/App")
     'dev.azure.com/ada/my project/app'
@@ -60,12 +60,8 @@ def one_spelling(identity: str) -> str:
     return text
 
 
-RETRY_SECONDS = 10.0
-UNKNOWN_SAID_SECONDS = 300.0
-
-
 class Directory:
-    """Which targets a repository is: by its URL, as clones name their origin, or by the end of that or of a path."""
+    """Maps repositories to targets: by URL (a clone's origin), or by the last parts of a URL or path."""
 
     def __init__(self, targets: tuple[Target, ...], remotes: Mapping[int, Remote]) -> None:
         self._by_url: dict[str, set[int]] = {}
@@ -76,7 +72,7 @@ class Directory:
             if target.index in remotes:
                 self._add(remotes[target.index].identity, target.index)
                 continue
-            with suppress(GossipError, OSError):  # looking at it will say why
+            with suppress(GossipError, OSError):  # polling it will report the error
                 self._add(os.fsdecode(open_source(target).instance), target.index)
             path = os.path.realpath(target.location).removesuffix("/.git").removesuffix(".git")
             self._paths.append((path.lower(), target.index))
@@ -84,11 +80,11 @@ class Directory:
     def _add(self, identity: str, index: int) -> None:
         spelled = one_spelling(identity)
         self._by_url.setdefault(spelled, set()).add(index)
-        # As it is too: on another server a group may be called as one of the parts that are left out.
+        # Keep the original spelling too: on another server, a group may have the name of a part that was removed.
         self._paths += [("/" + path, index) for path in {spelled, identity.lower()}]
 
     def find(self, urls: tuple[str, ...], names: tuple[str, ...]) -> set[int]:
-        """Indices of targets. URLs decide; names only where no URL is known."""
+        """Return the indices of the matching targets. `names` are used only if no URL matches."""
         from gossip.connectors.git.remote.urls import normal_url
 
         found = {index for url in urls for index in self._by_url.get(one_spelling(normal_url(url)), ())}
@@ -99,16 +95,16 @@ class Directory:
 
 
 def follow_pushes(settings: WatchSettings, targets: tuple[Target, ...], rounds: Rounds) -> None:
-    """Call the targets that the settings' topic of events names, for ever. For a child: a client has threads."""
+    """Request a poll of each target that an event names, forever. Run it in a child: the client has threads."""
     assert settings.events is not None, "else nobody reads"
     directory, last_error = Directory(targets, settings.remotes), ""
     while True:
         try:
             _follow(settings.events, dict(settings.kafka), rounds, directory)
-        except Exception as err:  # looks go on without it
+        except Exception as err:  # polling continues without events
             if describe(err) != last_error:
                 last_error = describe(err)
-                log(f"events: {last_error}; targets are looked at in their intervals; trying again")
+                log(f"events: {last_error}; targets are polled at their intervals; trying again")
             time.sleep(RETRY_SECONDS)
 
 
@@ -128,5 +124,5 @@ def _follow(url: str, kafka: dict[str, str], rounds: Rounds, directory: Director
             rounds.call(index)
         unknown += not found
         if unknown and time.monotonic() >= say_at:
-            say_at = time.monotonic() + UNKNOWN_SAID_SECONDS
+            say_at = time.monotonic() + UNKNOWN_LOG_SECONDS
             log(f"events: {unknown:,} about no repository of this watch so far")

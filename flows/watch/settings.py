@@ -1,7 +1,4 @@
-"""The settings of a watch: its file, with the targets looked up on this machine.
-
-The file that `gossip watch` follows: what to watch, how often, and how to scan it.
-"""
+"""Parses the configuration file of `gossip watch`, and resolves its targets on this machine."""
 
 from __future__ import annotations
 
@@ -40,10 +37,11 @@ if TYPE_CHECKING:
 CONFIG_BYTES_MAX = 1 << 20
 INTERVAL_SECONDS_MIN = 0.1
 Duration = Annotated[float, BeforeValidator(seconds_of), Field(ge=INTERVAL_SECONDS_MIN, allow_inf_nan=False)]
+_GLOB = re.compile(r"[*?\[]")
 
 
-def _spelled(value: object) -> object:
-    return "off" if value is False else value  # YAML takes a bare `off` for a truth value
+def _false_as_off(value: object) -> object:
+    return "off" if value is False else value  # YAML parses a bare `off` as a boolean
 
 
 class _Strict(BaseModel):
@@ -51,7 +49,7 @@ class _Strict(BaseModel):
 
 
 class Entry(_Strict):
-    """One item of `targets`: a path, which may be a glob, a URL, or a file with one of these a line."""
+    """One item of `targets`: a path, glob or URL, or a file that lists one of these per line."""
 
     path: str | None = None
     file: str | None = None
@@ -74,9 +72,9 @@ class Entry(_Strict):
 
 
 def _key(name: str, one: Option) -> Any:
-    """The type and the default of a field of `Detection`, as pydantic takes them."""
+    """Return the pydantic type and default for a field of `Detection`."""
     kind, (low, high) = get_type_hints(Detection)[name], one.bounds or (None, None)
-    return Annotated[kind, BeforeValidator(_spelled)] if one.choices else kind, Field(one.default, ge=low, le=high)
+    return Annotated[kind, BeforeValidator(_false_as_off)] if one.choices else kind, Field(one.default, ge=low, le=high)
 
 
 _KEYS = {name: _key(name, one) for name, one in options_of(Detection, "watch").items()}
@@ -84,7 +82,7 @@ _DetectionKeys: Any = create_model("Detection", __base__=_Strict, **_KEYS)
 
 
 class WatchFile(_DetectionKeys):
-    """The whole file."""
+    """The schema of the configuration file."""
 
     targets: list[Entry] = Field(min_length=1)
     interval: Duration = INTERVAL_SECONDS
@@ -98,12 +96,12 @@ class WatchFile(_DetectionKeys):
     same_paths: bool = False
 
     def detection(self, **changed: Any) -> dict[str, Any]:
-        """The values of the keys that say how to detect."""
+        """Return the detection settings, with `changed` overriding them."""
         return {name: getattr(self, name) for name in _KEYS} | changed
 
 
 def read_watch_file(path: str) -> WatchFile:
-    """What a file says. Raises MisuseError, which names the place in the file."""
+    """Read and validate the file. Raises MisuseError, which names the location in the file."""
     text = read_text(path, most=CONFIG_BYTES_MAX)
     try:
         found = read_yaml(text)
@@ -119,55 +117,52 @@ def read_watch_file(path: str) -> WatchFile:
         raise MisuseError(f"{path}: {where}: {first['msg'].removeprefix('Value error, ')}") from err
 
 
-_GLOB = re.compile(r"[*?\[]")
-
-
 @dataclass(frozen=True, slots=True)
 class WatchSettings:
-    """What a file says, once looked up on this machine."""
+    """The configuration of a watch, with its targets resolved on this machine."""
 
     config: ScanConfig
     files: tuple[str, ...]
-    """Files that decided it: a change in one of them may change it."""
+    """The files that the settings were read from. A change to any of them requires a reload."""
     absent: tuple[str, ...]
-    """Targets that are not there (yet)."""
+    """Targets that do not exist yet."""
     remotes: Mapping[int, Remote] = field(default_factory=dict, repr=False)
-    """By index: the targets that are fetched, with the logins that their URLs carried."""
+    """The targets that are fetched, by index, with the credentials from their URLs."""
     events: str | None = None
     """Address of a topic with push events."""
     kafka: tuple[tuple[str, str], ...] = ()
-    """How to reach the topics."""
+    """Kafka client options for both topics."""
     to: str | None = None
     """Address of a topic that findings are sent to."""
     known: KnownSecrets | None = field(default=None, repr=False)
-    """What is not reported: the baseline."""
+    """The baseline: secrets that are not reported."""
     lake: str | None = None
     share: ShareSettings | None = None
-    """These two hold from the start of a watch to its end."""
+    """`lake` and `share` cannot change while the watch runs."""
 
     def plan(self) -> tuple[object, ...]:
-        """Differs when a cluster that runs by it has to end for another one."""
+        """Return a value that changes whenever the running cluster must be restarted."""
         known = None if self.known is None else self.known.baseline
         return self.config, self.remotes, self.events, self.kafka, self.to, known
 
     def signature(self) -> tuple[object, ...]:
-        """Differs when one of the files was changed."""
+        """Return a value that changes whenever one of `files` does."""
         return tuple(_stat(path) for path in self.files)
 
 
 def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSettings:
-    """Read the file, and look up what its targets are. Raises MisuseError, which names the place in the file."""
-    said = read_watch_file(path)
+    """Read the file and resolve its targets. Raises MisuseError, which names the location in the file."""
+    file = read_watch_file(path)
     base = os.path.dirname(os.path.abspath(path))
     files = [path]
     rules = None
-    if said.rules is not None:
-        rules = os.path.join(base, os.path.expanduser(said.rules))
+    if file.rules is not None:
+        rules = os.path.join(base, os.path.expanduser(file.rules))
         files.append(rules)
-    known = _known(said, base, files, tenant_key)
+    known = _known(file, base, files, tenant_key)
     options: dict[str, Entry] = {}
     absent: list[str] = []
-    for entry in said.targets:
+    for entry in file.targets:
         for name in _names(entry, base, files):
             if "://" in name or is_remote(name) or os.path.lexists(name):
                 options.setdefault(name, entry)
@@ -178,7 +173,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
         raise MisuseError(
             f"{path}: none of its targets is there: {', '.join(absent[:3]) or 'no glob matches anything'}"
         )
-    config = scan_config(names, tenant_key=tenant_key, **said.detection(rules=rules))
+    config = scan_config(names, tenant_key=tenant_key, **file.detection(rules=rules))
     typed, targets = list(names), []
     remotes: dict[int, Remote] = {}
     for target in config.targets:
@@ -189,44 +184,44 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
             raise MisuseError(f"{path}: {target.name}: not a Git repository, and so without refs to choose")
         if is_waiting(target):
             remotes[target.index] = parse_remote(typed[target.index])
-        more = {"interval": repr(entry.interval or said.interval), **selection.options()}
+        more = {"interval": repr(entry.interval or file.interval), **selection.options()}
         more |= {"gitignore": "yes"} if entry.gitignore else {}
         more |= {"ignored": "yes"} if entry.ignored else {}
         targets.append(replace(target, options=tuple(sorted({**dict(target.options), **more}.items()))))
-    for name, address in (("events", said.events), ("to", said.to)):
+    for name, address in (("events", file.events), ("to", file.to)):
         if address is not None:
-            _check_topic(f"{path}: {name}", address, said.kafka)
+            _check_topic(f"{path}: {name}", address, file.kafka)
     return WatchSettings(
         replace(config, targets=tuple(targets)),
         tuple(files),
         tuple(absent),
         remotes,
-        said.events,
-        tuple(sorted(said.kafka.items())),
-        said.to,
+        file.events,
+        tuple(sorted(file.kafka.items())),
+        file.to,
         known,
-        said.lake if said.lake is None or "://" in said.lake else os.path.join(base, os.path.expanduser(said.lake)),
-        _share(path, said, targets),
+        file.lake if file.lake is None or "://" in file.lake else os.path.join(base, os.path.expanduser(file.lake)),
+        _share(path, file, targets),
     )
 
 
-def _share(path: str, said: WatchFile, targets: list[Target]) -> ShareSettings | None:
-    if said.share is None:
-        if said.lease is not None or said.same_paths:
+def _share(path: str, file: WatchFile, targets: list[Target]) -> ShareSettings | None:
+    if file.share is None:
+        if file.lease is not None or file.same_paths:
             raise MisuseError(f"{path}: lease and same_paths are for a watch on several machines: give share too")
         return None
     try:
-        share = ShareSettings(said.share, said.lease or LEASE_SECONDS, said.same_paths)
+        share = ShareSettings(file.share, file.lease or LEASE_SECONDS, file.same_paths)
         share.check(targets, "same_paths: true")
     except MisuseError as err:
         raise MisuseError(f"{path}: {err}") from err
     return share
 
 
-def _known(said: WatchFile, base: str, files: list[str], tenant_key: bytes | None) -> KnownSecrets | None:
-    if said.baseline is None:
+def _known(file: WatchFile, base: str, files: list[str], tenant_key: bytes | None) -> KnownSecrets | None:
+    if file.baseline is None:
         return None
-    files.append(os.path.join(base, os.path.expanduser(said.baseline)))
+    files.append(os.path.join(base, os.path.expanduser(file.baseline)))
     known = known_secrets(files[-1])
     if tenant_key is not None:
         known.check_key(tenant_key)
@@ -234,7 +229,7 @@ def _known(said: WatchFile, base: str, files: list[str], tenant_key: bytes | Non
 
 
 def _check_topic(where: str, address: str, kafka: dict[str, str]) -> None:
-    """Raise MisuseError unless the address and its options can be used; nobody is asked."""
+    """Raise MisuseError if the address or its options are invalid. No broker is contacted."""
     from gossip.connectors.kafka.address import parse_address
     from gossip.connectors.kafka.security import security_of
 
@@ -256,7 +251,7 @@ def _names(entry: Entry, base: str, files: list[str]) -> Iterator[str]:
 
 
 def _expanded(name: str, base: str) -> Iterator[str]:
-    """What a name stands for, relative to the file's folder. A glob is one unless it exists."""
+    """Expand a name relative to the folder `base`. It is treated as a glob unless such a path exists."""
     if name == STDIN:
         raise MisuseError("targets: standard input cannot be watched; use `gossip scan -`")
     if is_remote(name) or "://" in name:

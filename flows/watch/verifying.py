@@ -1,4 +1,4 @@
-"""`verify` of a watch: a process beside asks about what is new, and about what is due again."""
+"""`gossip watch --verify`: a background process verifies new secrets, and those whose result has expired."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from gossip.flows.service.log import log
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.flows.verify.reading import Targets
 from gossip.flows.verify.run import Run, Verifier
-from gossip.flows.verify.session import memory_of
+from gossip.flows.verify.session import open_recorder
 from gossip.flows.verify.text import summary_lines
 from gossip.schemas.live import WORKING
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
@@ -26,18 +26,18 @@ if TYPE_CHECKING:
     from gossip.schemas.config import ScanConfig
 
 Topic = Callable[[], "EventTopic | None"]
-"""Is called in the process that asks."""
+"""Opens the topic for results, if any. It is called in the background process."""
 
 EVERY_SECONDS = 600.0
 GATHER_SECONDS = 10.0
-"""Between two rounds for new findings, each of which reads the lake."""
+"""Shortest time between two rounds for new findings. Each round reads the lake."""
 
 
 class BackgroundVerifier:
-    """Starts a round when there are new findings, and on a timer."""
+    """Starts a round of verification when there are new findings, and at regular intervals."""
 
     def __init__(self, options: WatchOptions, config: ScanConfig) -> None:
-        """Raises MisuseError for options that are wrong."""
+        """Validate the options. Raises MisuseError."""
         Verifier(config, options, Targets.of_run(()))
         self._options = options
         every = options.verify_every
@@ -47,24 +47,24 @@ class BackgroundVerifier:
         self._was_running = False
 
     def tick(self, now: float, found: int, config: ScanConfig, state: State, to: Topic) -> bool:
-        """`found`: findings so far. Returns whether a round has ended since the last call."""
+        """Start a round if one is due, given `found` findings so far. Returns whether one ended since the last call."""
         ended, age, new = self._was_running and not self._round.running, now - self._began, found != self._found
         if new and age >= max(self._every, EVERY_SECONDS):
-            self.end()  # a long row of dead keys does not keep a new one waiting; no answer is lost by that
+            self.end()  # a backlog of revoked keys must not delay a new one; stopping loses no answer
         if age >= (min(self._every, GATHER_SECONDS) if new else self._every) and not self._round.running:
-            self._round.start("ask the providers", partial(_round, config, self._options, state, to))
+            self._round.start("verify secrets", partial(_round, config, self._options, state, to))
             self._began, self._found, self._was_running = now, found, True
         elif ended:
             self._was_running = False
         return ended
 
     def end(self) -> None:
-        """End the round that is under way."""
+        """Stop the round in progress."""
         self._round.wait(0)
 
 
 def _round(config: ScanConfig, options: WatchOptions, state: State, to: Topic) -> None:
-    """One round over the targets that are on this machine; those of a share's others are theirs. Raises our errors."""
+    """Verify the targets available on this machine; other machines of a share verify theirs. Raises GossipError."""
     from gossip.connectors.lake.found import Wanted
     from gossip.connectors.lake.storage import LakeMissingError
 
@@ -74,22 +74,22 @@ def _round(config: ScanConfig, options: WatchOptions, state: State, to: Topic) -
         candidates, _ = verifier.candidates_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
     except LakeMissingError:
         return  # nothing was committed yet
-    with memory_of(state, verifier.tenant, to(), lambda: None) as memory:
-        run = Run.on(memory.table, verifier, patient=True)
+    with open_recorder(state, verifier.tenant, to(), lambda: None) as recorder:
+        run = Run.on(recorder.table, verifier, patient=True)
         run.prepare(candidates)
-        run.ask(memory, lambda _done, _total: None)
+        run.verify(recorder, lambda _done, _total: None)
     _log(run, quiet=options.quiet)
 
 
 def _log(run: Run, *, quiet: bool) -> None:
-    """Each secret that is newly known to work, and the totals of what was due."""
-    outcomes = [run.outcomes[request_plan.candidate.secret_hash] for request_plan in run.request_plans]
+    """Log each secret that is newly known to work, and the totals of the round."""
+    outcomes = [run.outcomes[plan.candidate.secret_hash] for plan in run.request_plans]
     for outcome in outcomes:
         candidate, known = outcome.candidate, run.known.get(outcome.candidate.secret_hash)
         if outcome.said.status in WORKING and not (known and known.liveness and known.liveness.live in WORKING):
-            place, live, rule = candidate.places[0], outcome.said.status, candidate.by.rule_id
+            place, live, rule = candidate.places[0], outcome.said.status, candidate.rule.rule_id
             text = f"{live}: {rule} in {place.target}, {place.path}:{place.line}, finding {place.finding_id[:12]}"
             log(text, "warning", live=live, rule_id=rule, finding_id=place.finding_id)
     failed = any(outcome.said.failed for outcome in outcomes)
-    for line in summary_lines(outcomes, {}, run.rests) if failed or (outcomes and not quiet) else ():
+    for line in summary_lines(outcomes, {}, run.paused_until) if failed or (outcomes and not quiet) else ():
         log(line, "warning" if failed else "info")

@@ -131,7 +131,7 @@ def test_on_a_terminal(folder: Path) -> None:
         "Next: look at the first, and how to revoke it:",
     ]
     assert on_terminal("gossip findings --lake lake --live --level medium", folder).lines == [
-        "No secrets to list. Only those have a verdict that this has asked about:",
+        "No secrets to list. Only verified secrets have a verdict; to verify, run:",
         "  gossip verify --state DIR",
     ]
 
@@ -173,7 +173,7 @@ def test_show_what_is_unclear_or_revoked(folder: Path) -> None:
 def test_show_what_nobody_has_asked_about(folder: Path) -> None:
     """The command that would, where the rule has a check."""
     said, command = between(show(folder, 4), "verdict", "to do")
-    assert said == "  verdict    nobody has asked its provider whether it works; this does:"
+    assert said == "  verdict    not verified; to check with its provider, run:"
     assert command.endswith(f" verify --state DIR --finding {digest('finding', 4)[:12]}")
     without = findings(folder, "show", digest("finding", 4))
     assert (without.code, b"verdict" in without.out) == (0, False)

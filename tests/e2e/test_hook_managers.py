@@ -139,7 +139,7 @@ def test_programs_that_drop_other_hooks(tmp_path: Path, rules: str) -> None:
     hook.parent.mkdir(exist_ok=True)
     hook.write_text('#!/bin/sh\ncall_lefthook()\n{\n  :\n}\ncall_lefthook run "pre-commit" "$@"\n')
     hook.chmod(0o755)
-    hint = "lefthook makes its hooks anew, and drops others: let it run `gossip hook pre-commit`, by lefthook.yml"
+    hint = "lefthook regenerates its hooks, and drops others: let it run `gossip hook pre-commit`, by lefthook.yml"
     ran = gossip("install-hook", str(local), "--rules", rules)
     assert (ran.code, ran.error_lines) == (
         2,

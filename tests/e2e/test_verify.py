@@ -69,7 +69,7 @@ def test_verdicts_are_reported_kept_and_not_asked_for_twice(desk: Desk, provider
     assert ran.error_lines == [
         "Providers on 4 secrets: 1 live, 1 limited, 1 unclear, 1 revoked",
         "- 1 forbidden (api.github.com): the provider answers 403, which may be about this address or a right",
-        "Not asked about: 1 whose rule has no check",
+        "Not verified: 1 whose rule has no check",
     ]
     again = desk.verify(*provider.all, "--exit-zero")
     assert (again.code, len(provider.heard)) == (0, 4)
@@ -243,7 +243,7 @@ def test_a_row_of_refusals_then_403_rests_the_endpoint(desk: Desk, provider: Pro
     assert (ran.code, ran.summary["revoked"], ran.summary["reasons"]) == (3, 6, {"barred": 1, "not reached": 13})
     assert (desk.verify(*provider.all).code, len(provider.heard)) == (3, 7)
     planned = desk.verify(*provider.all, "--dry-run")
-    assert (planned.out, planned.error_lines[-1].startswith("api.github.com is left alone until 20")) == (b"", True)
+    assert (planned.out, planned.error_lines[-1].startswith("api.github.com is not contacted until 20")) == (b"", True)
     assert desk.rows("SELECT count(*), count(rests_until) FROM liveness") == [(7, 1)]
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gossip.flows.findings.server import LOOK_SECONDS, REST, LivePage
+from gossip.flows.findings.server import POLL_SECONDS, REUSE_FACTOR, LivePage
 
 
 def test_a_page_rests_after_it_was_made() -> None:
@@ -24,9 +24,9 @@ def test_a_page_rests_after_it_was_made() -> None:
     page = LivePage(look, make, lambda: now, lambda: spent)
     assert [page.state(), page.page(), page.page()] == ["a", b"a", b"a"]
     lake = "b"
-    now = 3 * REST - 0.1
+    now = 3 * REUSE_FACTOR - 0.1
     assert [page.state(), page.page(), looks] == ["a", b"a", ["a"]]
     now += 0.2
     assert [page.state(), page.page(), spent] == ["b", b"b", 6]
-    now += 3 * REST + LOOK_SECONDS
+    now += 3 * REUSE_FACTOR + POLL_SECONDS
     assert [page.page(), looks, spent] == [b"b", ["a", "b", "b"], 6]

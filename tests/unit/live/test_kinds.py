@@ -94,7 +94,7 @@ class World:
         self.provider.reply = lambda one: refusal if check.needs_control and _is_first(one.host, heard) else plain
         run = Run(self.verifier, {})
         run.prepare([candidate])
-        run.ask(None, lambda _done, _total: None)
+        run.verify(None, lambda _done, _total: None)
         return spelled(run.outcomes[candidate.secret_hash].said)
 
 
