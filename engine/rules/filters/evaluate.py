@@ -8,7 +8,7 @@ from functools import cache
 from typing import Any
 
 from gossip.engine.entropy import shannon_bits
-from gossip.engine.rules.filters.syntax import Node
+from gossip.engine.rules.filters.expr import Node
 from gossip.engine.rules.patterns import Pattern, byte_form, compile_bytes
 from gossip.engine.scorer.tokens import token_ratio
 

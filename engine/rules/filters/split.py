@@ -9,8 +9,8 @@ from __future__ import annotations
 from functools import cache
 from itertools import product
 
-from gossip.engine.rules.filters.syntax import Node, parse_filter
-from gossip.engine.rules.filters.tokens import FilterError
+from gossip.engine.rules.filters.expr import FilterError, Node
+from gossip.engine.rules.filters.syntax import parse_filter
 from gossip.engine.rules.model import Allowlist
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes
 

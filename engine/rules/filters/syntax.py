@@ -1,20 +1,16 @@
-"""A parser for filter expressions, a subset of Expr (https://expr-lang.org): nested tuples out of text.
+"""The dialect of Expr in which filters are written: only constructs that Gossip can evaluate.
 
-Nodes: ("const", value), ("list", items), ("finding", key), ("attribute", key), ("call", name, arguments),
-("not", x), ("and" or "or", x, y), ("if", condition, x, y), ("slice", text or list, start, end), ("item", list, number),
-and (operator, x, y).
-They are plain data, so that they can be hashed and written as JSON.
+It adds the nodes ("finding", key), ("attribute", key) and ("call", name, arguments); `&&` is "and", `||` is "or".
 """
 
 from __future__ import annotations
 
-from typing import Any
+import re
 
-from gossip.engine.rules.filters.tokens import NUMBER_MAX, FilterError, tokens, value_of
+from gossip.engine.rules.filters.expr import END, FilterError, Node, Parser
 from gossip.engine.scorer.model import scorer_version
 from gossip.engine.scorer.tokens import WORDS_RATIO
-
-Node = tuple[Any, ...]
+from gossip.schemas import lazy
 
 FINDING_KEYS = frozenset(
     {
@@ -30,7 +26,7 @@ FINDING_KEYS = frozenset(
     }
 )
 ATTRIBUTES = frozenset({"path", "git.sha"})
-"""What is known of a place when a finding at it is judged."""
+"""The attributes of an occurrence that a filter can test."""
 FUNCTIONS = {
     "matchesAny": 2,
     "containsAny": 2,
@@ -52,284 +48,202 @@ FUNCTIONS = {
     "min": 2,
     "max": 2,
 }
-"""Functions and how many arguments they take. Also known as `filter.NAME`."""
-_GROUPS = ("captures",)
-"""What `finding.captures` is before a group is named."""
-_ALIKE = {"hasPrefix": "startsWith", "hasSuffix": "endsWith", "intersects": "in"}
-"""Functions that are operators as well."""
+"""The number of arguments of each function. A function can also be called as `filter.NAME`."""
+_TOKEN = lazy.regex(
+    r"""(?P<space>\s+|//[^\n]*|/\*.*?\*/)
+      | `[^`]*`|r\"\"\".*?\"\"\"|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'
+      | \d+(?:\.\d+)?|[A-Za-z_]\w*|\?\?|\?\.|\|\||&&|[<>=!]=|[-+<>!?:()\[\],.;=]
+      | (?P<unknown>.)""",
+    re.VERBOSE | re.DOTALL,
+)
+_CAPTURES = ("captures",)
+"""A placeholder for `finding.captures`, until the name of the group has been read."""
+_AS_OPERATORS = {"hasPrefix": "startsWith", "hasSuffix": "endsWith", "intersects": "in"}
+_NUMBER_MAX = 1e15
 _DEPTH_MAX = 64
 _PARTS_MAX = 5000
-"""Operators, calls and lists of one expression, those of a name each time that it is used."""
+"""Most operators, calls and lists in one expression. Those of a bound name count each time that it is used."""
 _PLAIN_PARTS_MAX = 250
-"""With more than that, chains of `&&` and `||` are made balanced trees, which are not high."""
+"""With more parts than this, chains of `&&` and `||` become balanced trees, to keep the tree low."""
 _HEIGHT_MAX = 250
-_BINARY = {
-    "??": 7,
-    "||": 2,
-    "or": 2,
-    "&&": 3,
-    "and": 3,
-    "==": 4,
-    "!=": 4,
-    "<": 5,
-    "<=": 5,
-    ">": 5,
-    ">=": 5,
-    "in": 5,
-    "contains": 5,
-    "startsWith": 5,
-    "endsWith": 5,
-    "matches": 5,
-    "+": 6,
-    "-": 6,
-}
-_SPELLED = {"||": "or", "&&": "and"}
 
 
 def parse_filter(text: str, regex: str = "") -> Node:
-    """The tree of an expression; `regex` is that of the rule whose groups it may name. Raises FilterError."""
-    return _Parser(text, regex).whole()
+    """Return the tree of a filter; `regex` is that of the rule whose groups it may name. Raises FilterError."""
+    return _FilterParser(text, regex).parse()
 
 
-class _Parser:
+class _FilterParser(Parser):
+    PRECEDENCE = (
+        {"||": 2, "or": 2, "&&": 3, "and": 3, "==": 4, "!=": 4}
+        | dict.fromkeys(("<", "<=", ">", ">=", "in", "not", "contains", "startsWith", "endsWith", "matches"), 5)
+        | {"+": 6, "-": 6, "??": 7}
+    )
+    SLICE_END = _NUMBER_MAX
+
     def __init__(self, text: str, regex: str) -> None:
+        tokens = []
+        for token in _TOKEN.finditer(text):
+            if token.lastgroup == "unknown":
+                raise FilterError(f"unknown operator {token[0]!r} at {token.start()}")
+            if token.lastgroup != "space":
+                tokens.append(token)
+        super().__init__([token[0] for token in tokens])
+        self.offsets = [*(token.start() for token in tokens), len(text)]
         self.regex = regex
-        self.tokens = tokens(text)
-        self.pos = 0
-        self.depth = 0
-        self.parts = 0
-        self.bound: dict[str, tuple[Node, int]] = {}
-        """Names, and how many parts what they stand for has."""
+        self.depth = self.parts = 0
 
-    def error(self, what: str) -> FilterError:
-        return FilterError(f"{what} at {self.tokens[self.pos][2]}")
-
-    def count(self, parts: int = 1) -> None:
-        self.parts += parts
-        if self.parts > _PARTS_MAX:
-            raise self.error(f"more than {_PARTS_MAX} operators, calls and lists; write more filters;")
-
-    def peek(self, *marks: str) -> bool:
-        kind, text, _ = self.tokens[self.pos]
-        return kind in ("mark", "name") and text in marks
-
-    def take(self) -> str:
-        self.pos += 1
-        return self.tokens[self.pos - 1][1]
-
-    def expect(self, mark: str) -> None:
-        if not self.peek(mark):
-            raise self.error(f"{mark!r} expected, not {self.tokens[self.pos][1]!r},")
-        self.pos += 1
-
-    def name(self) -> str:
-        if self.tokens[self.pos][0] != "name":
-            raise self.error(f"a name expected, not {self.tokens[self.pos][1]!r},")
-        return self.take()
-
-    def whole(self) -> Node:
-        node = self.sequence()
-        if self.tokens[self.pos][0] != "end":
-            raise self.error(f"unknown operator {self.tokens[self.pos][1]!r}")
+    def parse(self) -> Node:
+        node = self._sequence()
+        if self.rest[-1] != END:
+            raise self._error(f"unknown operator {self.rest[-1]!r}")
         if self.parts > _PLAIN_PARTS_MAX:
             _check_height(node)
             return _balanced(node)
         return node
 
-    def sequence(self) -> Node:
-        """Names and what they stand for, then an expression; the names are known in it and nowhere else."""
-        outer = dict(self.bound)
-        while self.peek("let"):
-            self.pos += 1
-            name = self.name()
-            self.expect("=")
-            before = self.parts
-            node = self.ternary()
-            self.bound[name] = node, self.parts - before + 1
-            self.expect(";")
-        node = self.ternary()
-        self.bound = outer
-        return node
+    def _error(self, what: str) -> FilterError:
+        return FilterError(f"{what} at {self.offsets[-len(self.rest)]}")
 
-    def ternary(self) -> Node:
+    def _unexpected(self, wanted: str) -> FilterError:
+        return self._error(f"{wanted} expected, not {self.rest[-1] or 'the end'!r},")
+
+    def _size(self) -> int:
+        return self.parts
+
+    def _count(self, parts: int = 1) -> None:
+        self.parts += parts
+        if self.parts > _PARTS_MAX:
+            raise self._error(f"more than {_PARTS_MAX} operators, calls and lists; write more filters;")
+
+    def _descend(self) -> None:
         self.depth += 1
         if self.depth > _DEPTH_MAX:
-            raise self.error(f"nested deeper than {_DEPTH_MAX}")
-        node = self.binary(0)
-        if self.peek("?"):
-            self.pos += 1
-            self.count()
-            first = self.ternary()
-            self.expect(":")
-            node = ("if", node, first, self.ternary())
+            raise self._error(f"nested deeper than {_DEPTH_MAX}")
+
+    def _at_name(self) -> bool:
+        return self.rest[-1][:1].isidentifier() and not self._at_string()
+
+    def _precedence(self) -> int:
+        return 0 if self.rest[-1] == "not" and self.rest[-2] != "in" else super()._precedence()
+
+    def _ternary(self) -> Node:
+        self._descend()
+        node = super()._ternary()
         self.depth -= 1
         return node
 
-    def binary(self, least: int) -> Node:
-        left = self.unary()
-        while True:
-            negated = self.peek("not") and self.tokens[self.pos + 1][1] == "in"
-            mark = "in" if negated else self.tokens[self.pos][1]
-            if not (negated or self.peek(*_BINARY)) or _BINARY[mark] <= least:
-                return left
-            self.pos += 1 + negated
-            self.count(1 + negated)
-            right = self.binary(_BINARY[mark])
-            if mark == "matches":
-                left = ("call", "matchesAny", (left, ("list", (right,))))
-            elif mark != "??":  # what stands before it is always there
-                left = (_SPELLED.get(mark, mark), left, right)
-            left = ("not", left) if negated else left
+    def _operation(self, mark: str, left: Node, right: Node) -> Node:
+        if mark == "matches":
+            return ("call", "matchesAny", (left, ("list", (right,))))
+        if mark == "??":
+            return left  # no value of a filter is ever nil
+        return ({"||": "or", "&&": "and"}.get(mark, mark), left, right)
 
-    def unary(self) -> Node:
-        if not self.peek("!", "not", "-"):
-            return self.postfix(self.primary())
-        sign = self.take()
-        self.count()
-        self.depth += 1
-        if self.depth > _DEPTH_MAX:
-            raise self.error(f"nested deeper than {_DEPTH_MAX}")
-        inner = self.binary(3) if sign == "not" else self.unary()
+    def _atom(self) -> Node:
+        word = self.rest[-1]
+        if word[:1].isdecimal():
+            if float(word) > _NUMBER_MAX:
+                raise FilterError(f"a number over {_NUMBER_MAX:g}")
+            return ("const", float(self.rest.pop()))
+        if word not in ("!", "not", "-"):
+            raise self._error(f"unknown operator {word or 'the end'!r}")
+        self.rest.pop()
+        self._count()
+        self._descend()
+        inner = self._binary(self.PRECEDENCE["and" if word == "not" else "??"])
         self.depth -= 1
-        return ("-", ("const", 0), inner) if sign == "-" else ("not", inner)
+        return ("-", ("const", 0), inner) if word == "-" else ("not", inner)
 
-    def postfix(self, node: Node) -> Node:
-        while True:
-            if self.peek("[", "."):
-                self.count()
-            if self.peek("["):
-                self.pos += 1
-                start: Node = ("const", 0) if self.peek(":") else self.ternary()
-                if self.peek("]"):
-                    self.pos += 1
-                    node = ("item", node, start)
-                    continue
-                self.expect(":")
-                end: Node = ("const", NUMBER_MAX) if self.peek("]") else self.ternary()
-                self.expect("]")
-                node = ("slice", node, start, end)
-            elif self.peek("."):
-                self.pos += 1
-                method = self.name()
-                if method not in ("contains", "startsWith", "endsWith"):
-                    raise self.error(f"unknown function {method!r}")
-                self.expect("(")
-                node = (method, node, self.ternary())
-                self.expect(")")
-            else:
-                return node
+    def _postfix(self, node: Node) -> Node:
+        while self.rest[-1] in ("[", "."):
+            self._count()
+            if self.rest.pop() == "[":
+                node = self._subscript(node)
+                continue
+            method = self._name()
+            if method not in ("contains", "startsWith", "endsWith"):
+                raise self._error(f"unknown function {method!r}")
+            self._expect("(")
+            node = (method, node, self._ternary())
+            self._expect(")")
+        return node
 
-    def primary(self) -> Node:
-        kind, text, _ = self.tokens[self.pos]
-        if kind in ("text", "raw", "number"):
-            self.pos += 1
-            return ("const", value_of(kind, text))
-        if kind == "name":
-            return self.named()
-        if self.peek("("):
-            self.pos += 1
-            node = self.sequence()
-            self.expect(")")
-            return node
-        if self.peek("["):
-            self.pos += 1
-            return ("list", self.arguments("]"))
-        raise self.error(f"unknown operator {text!r}")
-
-    def named(self) -> Node:
-        name = self.take()
-        if name in ("true", "false"):
-            return ("const", name == "true")
+    def _named(self, name: str) -> Node:
         if name in self.bound:
             node, parts = self.bound[name]
-            self.count(parts)
+            self._count(parts + 1)
             return node
         if name in ("finding", "attributes"):
-            return self.field(name)
-        while self.peek("."):
-            self.pos += 1
-            name += "." + self.name()
-        if not self.peek("("):
-            raise self.error(f"unknown name {name!r}")
-        self.pos += 1
-        if name == "get":
-            return self.get()
-        arguments = self.arguments(")")
-        name = name.removeprefix("filter.")
+            return self._field(name)
+        while self._skip("."):
+            name += "." + self._name()
+        if not self._skip("("):
+            raise self._error(f"unknown name {name!r}")
+        return self._get() if name == "get" else self._call(name.removeprefix("filter."), self._items(")"))
+
+    def _call(self, name: str, arguments: tuple[Node, ...]) -> Node:
         if name not in FUNCTIONS:
             known = ", ".join(sorted([*FUNCTIONS, "get"]))
-            raise self.error(f"unknown function {name!r}; known are {known};")
+            raise self._error(f"unknown function {name!r}; known are {known};")
         if len(arguments) != FUNCTIONS[name]:
-            raise self.error(f"function {name!r} takes {FUNCTIONS[name]} arguments, not {len(arguments)},")
-        if name in _ALIKE:
-            return (_ALIKE[name], *arguments)
+            raise self._error(f"function {name!r} takes {FUNCTIONS[name]} arguments, not {len(arguments)},")
+        if name in _AS_OPERATORS:
+            return (_AS_OPERATORS[name], *arguments)
         if name == "setConfidence":
-            return arguments[0]  # it gives what it was given; that it does more is for whoever reads the rule
+            return arguments[0]  # it returns its argument; its side effect is left to the reader of the rule file
         if name in ("tokenRatio", "failsTokenEfficiency"):
-            # What the estimate rests on is a part of the filter, so that a change of it changes the rule.
+            # The scorer's version is part of the tree, so that a new scorer changes the rule's fingerprint.
             ratio = ("call", "tokenRatio", (*arguments, ("const", scorer_version())))
             return ratio if name == "tokenRatio" else (">=", ratio, ("const", WORDS_RATIO))
         return ("call", name, arguments)
 
-    def arguments(self, end: str) -> tuple[Node, ...]:
-        self.count()
-        found: list[Node] = []
-        while not self.peek(end):
-            found.append(self.ternary())
-            if not self.peek(end):
-                self.expect(",")
-        self.pos += 1
-        return tuple(found)
-
-    def get(self) -> Node:
-        """`get(attributes, "path", "")`: the default is what an unknown attribute has anyway."""
-        table = self.name()
-        self.expect(",")
-        node = self.known(table, self.quoted())
-        if self.peek(","):
-            self.pos += 1
-            self.ternary()
-        self.expect(")")
+    def _get(self) -> Node:
+        """Parse the rest of `get(attributes, "path", "")`. The default is dropped: a missing attribute is empty."""
+        table = self._name()
+        self._expect(",")
+        node = self._lookup(table, self._quoted())
+        if self._skip(","):
+            self._ternary()
+        self._expect(")")
         return node
 
-    def field(self, table: str) -> Node:
-        node = self.known(table, self.key())
-        if node != _GROUPS:
+    def _field(self, table: str) -> Node:
+        node = self._lookup(table, self._key())
+        if node != _CAPTURES:
             return node
-        name = self.key()
+        name = self._key()
         if f"<{name}>" not in self.regex:
-            raise self.error(f"the regex of the rule has no group {name!r}")
+            raise self._error(f"the regex of the rule has no group {name!r}")
         return ("call", "capture", (("finding", "match"), ("const", self.regex), ("const", name)))
 
-    def key(self) -> str:
-        """One of `["key"]`, `.key` and `?.key`."""
-        if self.peek("["):
-            self.pos += 1
-            key = self.quoted()
-            self.expect("]")
+    def _key(self) -> str:
+        """Parse `["key"]`, `.key` or `?.key`, and return the key."""
+        if self._skip("["):
+            key = self._quoted()
+            self._expect("]")
             return key
-        self.expect("?." if self.peek("?.") else ".")
-        return self.name()
+        if not self._skip("?."):
+            self._expect(".")
+        return self._name()
 
-    def quoted(self) -> str:
-        kind, text, _ = self.tokens[self.pos]
-        if kind not in ("text", "raw"):
-            raise self.error("a key in quotes expected")
-        self.pos += 1
-        return str(value_of(kind, text))
+    def _quoted(self) -> str:
+        if not self._at_string():
+            raise self._error("a key in quotes expected")
+        return self._string()
 
-    def known(self, table: str, key: str) -> Node:
+    def _lookup(self, table: str, key: str) -> Node:
         if (table, key) == ("finding", "captures"):
-            return _GROUPS
+            return _CAPTURES
         keys = {"finding": FINDING_KEYS, "attributes": ATTRIBUTES}.get(table)
         if keys is None or key not in keys:
             known = f"; known are {', '.join(sorted(keys))};" if keys else ""
-            raise self.error(f"unknown key {key!r} of {table!r}{known}")
+            raise self._error(f"unknown key {key!r} of {table!r}{known}")
         return ("finding" if table == "finding" else "attribute", key)
 
 
 def _check_height(node: Node) -> None:
-    """Raise FilterError for what nobody could walk through, chains of `&&` and `||` aside."""
+    """Raise FilterError if the tree is too high to be walked recursively. Chains of `&&` and `||` do not count."""
     waiting = [(node, 0)]
     while waiting:
         inner, height = waiting.pop()
@@ -342,7 +256,7 @@ def _check_height(node: Node) -> None:
 
 
 def _balanced(node: Node) -> Node:
-    """The same expression with its chains of `&&` and `||` as balanced trees."""
+    """Return the expression with its chains of `&&` and `||` as balanced trees."""
     if node[0] not in ("and", "or"):
         return tuple(_balanced(part) if isinstance(part, tuple) and part else part for part in node)
     links, rest = [], [node]

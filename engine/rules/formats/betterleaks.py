@@ -6,8 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from gossip.engine.rules.filters.expr import FilterError
 from gossip.engine.rules.filters.split import filter_allowlists
-from gossip.engine.rules.filters.tokens import FilterError
 from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import GENERIC_TAG, Allowlist
 from gossip.engine.rules.table import Reader

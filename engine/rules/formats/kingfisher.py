@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from gossip.engine.rules.filters.tokens import FilterError
+from gossip.engine.rules.filters.expr import FilterError
 from gossip.engine.rules.formats.betterleaks import Validation
 from gossip.engine.rules.formats.translate import translated
 from gossip.engine.rules.formats.yaml import common, entry_reader, finite

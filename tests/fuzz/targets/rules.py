@@ -12,9 +12,9 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.detect.gates.allowlist import CompiledAllowlist, Parts, Verdict
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.filters.evaluate import compiled
+from gossip.engine.rules.filters.expr import FilterError
 from gossip.engine.rules.filters.split import filter_allowlists
 from gossip.engine.rules.filters.syntax import parse_filter
-from gossip.engine.rules.filters.tokens import FilterError
 from gossip.engine.rules.loader import load_file
 from gossip.schemas.errors import MisuseError
 from tests.fuzz.harness import target

@@ -8,8 +8,8 @@ import pytest
 
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
+from gossip.engine.rules.filters.expr import FilterError
 from gossip.engine.rules.filters.split import filter_allowlists
-from gossip.engine.rules.filters.tokens import FilterError
 from gossip.engine.rules.loader import load_file, load_selected
 from gossip.engine.rules.loading import Loading
 from gossip.schemas.errors import MisuseError

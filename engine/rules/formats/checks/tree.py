@@ -1,25 +1,20 @@
-"""A parser for Betterleaks' `validate`: Expr, or the CEL of its first versions. Nested tuples out of text.
+"""The dialect of Expr in which Betterleaks' `validate` is written, including the CEL of its first versions.
 
-That of filters knows only what can be evaluated. This one reads tables and any call, and leaves it to its reader what
-they mean. Names of `let` are replaced by what they stand for.
-
-Nodes: ("const", value), ("path", root, keys...), ("item", x, key), ("slice", x, start, end), ("list", items...),
-("table", {key: x}), ("call", name, arguments...), ("not", x), ("if", condition, x, y), (operator, x, y), and OTHER.
+Unlike filters, it has tables and arbitrary calls; the caller decides what they mean. It adds the nodes
+("path", root, keys...), ("table", {key: x}), ("call", name, arguments...) and OTHER.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Any
 
-from gossip.engine.rules.filters.tokens import value_of
+from gossip.engine.rules.filters.expr import END, Node, Parser
 from gossip.engine.rules.formats.checks.values import Untranslated, bounded
 
-Node = tuple[Any, ...]
 ANSWER = "the answer"
-"""The root of paths into what a request gives."""
+"""The root of paths into the response to a request."""
 OTHER: Node = ("other",)
-"""What is read, but of no use."""
+"""A construct that is parsed but cannot be translated."""
 _TOKEN = re.compile(
     r'''\s*+(?://[^\n]*+|/\*.*?\*/|(
         r""".*?"""|\w++|"[^"\\]*+(?:\\.[^"\\]*+)*"|'[^'\\]*+(?:\\.[^'\\]*+)*'|`[^`]*+`
@@ -28,149 +23,99 @@ _TOKEN = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 _TOKENS_MAX = 20_000
-"""Those of a name count each time that it is used."""
-_END = ""
+"""Most tokens that the uses of bound names may expand to."""
 _REQUESTS = ("http.", "aws.", "gcp.", "azure.")
-_CONSTANTS = {"true": True, "false": False, "nil": None, "null": None}
-_BINARY = (
-    dict.fromkeys(("||", "or"), 1)
-    | dict.fromkeys(("&&", "and"), 2)
-    | dict.fromkeys(("==", "!=", "<", "<=", ">", ">=", "in", "not", "contains", "startsWith", "endsWith", "matches"), 3)
-    | {"+": 4, "-": 4, "*": 5, "/": 5, "%": 5, "??": 6}
-)
 _SPELLED = {"or": "||", "and": "&&", "orValue": "??"}
-_POSTFIX = frozenset({".", "?.", ".?", "[", "("})
 
 
 def parsed(text: str) -> tuple[Node, list[Node]]:
-    """The tree of an expression, and its calls that send a request. Raises Untranslated and FilterError."""
-    parser = _Parser(bounded(text))
-    node = parser.sequence()
-    parser.expect(_END)
-    return node, parser.requests
+    """Return the tree of an expression, and its calls that send a request. Raises Untranslated and FilterError."""
+    return _ValidateParser(bounded(text)).parse()
 
 
-class _Parser:
+class _ValidateParser(Parser):
+    PRECEDENCE = (
+        {"||": 1, "or": 1, "&&": 2, "and": 2, "==": 3, "!=": 3}
+        | dict.fromkeys(("<", "<=", ">", ">=", "in", "not", "contains", "startsWith", "endsWith", "matches"), 3)
+        | {"+": 4, "-": 4, "*": 5, "/": 5, "%": 5, "??": 6}
+    )
+    CONSTANTS = Parser.CONSTANTS | {"nil": None, "null": None}
+
     def __init__(self, text: str) -> None:
-        self.rest = [_END, *filter(None, reversed(_TOKEN.findall(text.strip())))]
-        """The tokens, the next one last."""
-        self.bound: dict[str, tuple[Node, int]] = {}
-        self.repeated = 0
+        super().__init__([token for token in _TOKEN.findall(text.strip()) if token])
+        self.expanded = 0
         self.requests: list[Node] = []
 
-    def skip(self, mark: str) -> bool:
-        found = self.rest[-1] == mark
-        if found:
-            self.rest.pop()
-        return found
+    def parse(self) -> tuple[Node, list[Node]]:
+        node = self._sequence()
+        self._expect(END)
+        return node, self.requests
 
-    def expect(self, mark: str) -> None:
-        if not self.skip(mark):
-            raise self.error()
-
-    def error(self) -> Untranslated:
+    def _unexpected(self, wanted: str) -> Untranslated:
         return Untranslated(f"not understood at {repr(self.rest[-1][:20]) if self.rest[-1] else 'its end'}")
 
-    def name(self) -> str:
-        if not self.rest[-1].isidentifier():
-            raise self.error()
-        return self.rest.pop()
+    def _size(self) -> int:
+        return self.expanded - len(self.rest)
 
-    def sequence(self) -> Node:
-        return self.binding("=", ";") if self.skip("let") else self.ternary()
+    def _string(self) -> str:
+        plain = self.rest[-1][0] != "r" and "\\" not in self.rest[-1]
+        return self.rest.pop()[1:-1] if plain else super()._string()
 
-    def binding(self, middle: str, end: str) -> Node:
-        """A name, what it stands for, and the expression in which it does."""
-        name, outer = self.name(), self.bound
-        self.expect(middle)
-        before = len(self.rest) - self.repeated
-        node = self.ternary()
-        self.bound = outer | {name: (node, before - len(self.rest) + self.repeated)}
-        self.expect(end)
-        node = self.sequence()
+    def _sequence(self) -> Node:
+        return self._scope("=", ";") if self._skip("let") else self._ternary()
+
+    def _scope(self, middle: str, end: str) -> Node:
+        """Parse one binding of `let` or `cel.bind` and its scope. The recursion limit bounds their number."""
+        outer = self.bound
+        self._bind(middle, end)
+        node = self._sequence()
         self.bound = outer
         return node
 
-    def ternary(self) -> Node:
-        node = self.binary(0)
-        if not self.skip("?"):
-            return node
-        first = self.ternary()
-        self.expect(":")
-        return ("if", node, first, self.ternary())
+    def _operation(self, mark: str, left: Node, right: Node) -> Node:
+        return (_SPELLED.get(mark, mark), left, right)
 
-    def binary(self, least: int) -> Node:
-        left = self.primary()
-        while self.rest[-1] in _POSTFIX:
-            left = self.postfix(left)
-        while _BINARY.get(self.rest[-1], 0) > least:
-            negated = self.skip("not")
-            if self.rest[-1] not in _BINARY:
-                raise self.error()
-            mark = self.rest.pop()
-            left = (_SPELLED.get(mark, mark), left, self.binary(_BINARY[mark]))
-            left = ("not", left) if negated else left
-        return left
-
-    def primary(self) -> Node:
-        word = self.rest[-1]
-        if len(word) > 1 and word[-1] in "\"'`":
-            self.rest.pop()
-            plain = word[0] != "r" and "\\" not in word
-            return ("const", word[1:-1] if plain else value_of("raw" if word[0] in "r`" else "text", word))
-        if word in ("!", "not", "-"):
-            self.rest.pop()
-            inner = self.binary(_BINARY["*"])
-            if word != "-":
-                return ("not", inner)
-            return ("const", -inner[1]) if inner[0] == "const" and type(inner[1]) is int else OTHER
-        if word.isidentifier():
-            return self.named(self.rest.pop())
-        if word.isdecimal():
+    def _atom(self) -> Node:
+        if self.rest[-1].isdecimal():
             return ("const", int(self.rest.pop()))
-        if self.skip("("):
-            node = self.sequence()
-            self.expect(")")
-            return node
-        if self.skip("["):
-            return ("list", *self.items("]"))
-        if self.skip("{"):
-            return self.table()
-        self.expect("#")
+        if self._skip("!") or self._skip("not"):
+            return ("not", self._binary(self.PRECEDENCE["*"]))
+        if self._skip("-"):
+            inner = self._binary(self.PRECEDENCE["*"])
+            return ("const", -inner[1]) if inner[0] == "const" and type(inner[1]) is int else OTHER
+        if self._skip("{"):
+            return self._table()
+        self._expect("#")
         return OTHER
 
-    def named(self, name: str) -> Node:
-        if name in _CONSTANTS:
-            return ("const", _CONSTANTS[name])
+    def _named(self, name: str) -> Node:
         if name not in self.bound:
             return ("path", name)
         node, size = self.bound[name]
-        self.repeated += 1 if node[0] == "path" else size
-        if self.repeated > _TOKENS_MAX:
+        self.expanded += 1 if node[0] == "path" else size
+        if self.expanded > _TOKENS_MAX:
             raise Untranslated("its names stand for too much")
         return node
 
-    def postfix(self, node: Node) -> Node:
-        mark = self.rest.pop()
-        if mark == "(":
-            return self.call(node)
-        if mark != "[" and not self.skip("["):
-            return _member(node, ("const", self.name()))
-        self.skip("?")
-        start = ("const", 0) if self.rest[-1] == ":" else self.ternary()
-        if self.skip("]"):
-            return _member(node, start)
-        self.expect(":")
-        end = ("const", None) if self.rest[-1] == "]" else self.ternary()
-        self.expect("]")
-        return ("slice", node, start, end)
+    def _postfix(self, node: Node) -> Node:
+        while self.rest[-1] in (".", "?.", ".?", "[", "("):
+            mark = self.rest.pop()
+            if mark == "(":
+                node = self._call(node)
+            elif mark == "[" or self._skip("["):
+                self._skip("?")
+                node = self._subscript(node)
+                node = _member(*node[1:]) if node[0] == "item" else node
+            else:
+                node = _member(node, ("const", self._name()))
+        return node
 
-    def call(self, callee: Node) -> Node:
+    def _call(self, callee: Node) -> Node:
         if callee == ("path", "cel", "bind"):
-            node = self.binding(",", ",")
-            self.expect(")")
+            node = self._scope(",", ",")
+            self._expect(")")
             return node
-        arguments = self.items(")")
+        arguments = self._items(")")
         if callee[0] == "path" and callee[1] not in (ANSWER, "finding", "captures", "secret"):
             node = ("call", ".".join(callee[1:]), *arguments)
             if not node[1].startswith(_REQUESTS):
@@ -183,40 +128,29 @@ class _Parser:
         if callee[0] != "item" or callee[2][0] != "const":
             return OTHER
         name = _SPELLED.get(callee[2][1], str(callee[2][1]))
-        return (
-            (name, callee[1], *arguments)
-            if name in _BINARY and len(arguments) == 1
-            else ("call", name, callee[1], *arguments)
-        )
+        head = (name,) if name in self.PRECEDENCE and len(arguments) == 1 else ("call", name)
+        return (*head, callee[1], *arguments)
 
-    def items(self, end: str) -> list[Node]:
-        found = []
-        while not self.skip(end):
-            found.append(self.ternary())
-            if self.rest[-1] != end:
-                self.expect(",")
-        return found
-
-    def table(self) -> Node:
-        """A table; or a predicate, which has the same braces."""
+    def _table(self) -> Node:
+        """Parse a table, or a predicate, which is also written in braces."""
         if self.rest[-1] != "}" and self.rest[-2:-1] != [":"]:
-            self.ternary()
-            self.expect("}")
+            self._ternary()
+            self._expect("}")
             return OTHER
         found = {}
-        while not self.skip("}"):
-            key = ("const", self.name()) if self.rest[-1].isidentifier() else self.primary()
+        while not self._skip("}"):
+            key = ("const", self._name()) if self._at_name() else self._primary()
             if key[0] != "const":
-                raise self.error()
-            self.expect(":")
-            found[str(key[1])] = self.ternary()
+                raise self._unexpected("a key")
+            self._expect(":")
+            found[str(key[1])] = self._ternary()
             if self.rest[-1] != "}":
-                self.expect(",")
+                self._expect(",")
         return ("table", found)
 
 
 def _member(node: Node, key: Node) -> Node:
     if node[0] == "??" and node[2] == ("table", {}):
-        node = node[1]  # an empty table has the member no more than nothing has
+        node = node[1]  # an empty table lacks the member just as nil does
     is_key = key[0] == "const" and isinstance(key[1], str)
     return (*node, key[1]) if node[0] == "path" and is_key else ("item", node, key)

@@ -13,8 +13,9 @@ from typing import Any
 from gossip.engine.live.form import FACTS_MAX, is_personal
 from gossip.engine.live.model import ANY, HEADER
 from gossip.engine.live.templates import NAME
+from gossip.engine.rules.filters.expr import Node
 from gossip.engine.rules.formats.checks.request import WHOLE_FILE, kind_keys, request_keys
-from gossip.engine.rules.formats.checks.tree import ANSWER, OTHER, Node, parsed
+from gossip.engine.rules.formats.checks.tree import ANSWER, OTHER, parsed
 from gossip.engine.rules.formats.checks.values import SECRET_SLOT, Untranslated, Values, bounded, cut, encoded, escaped
 from gossip.engine.rules.formats.checks.verdicts import ALWAYS, Clause, Either, Test, both, conditions, either, neither
 
@@ -76,7 +77,7 @@ def _holds(node: Node) -> Either:
     if kind in ("path", "??"):
         return _among(node, (True,))
     if kind == "in" and node[2][0] == "list":
-        return _among(node[1], tuple(map(_constant, node[2][1:])))
+        return _among(node[1], tuple(map(_constant, node[2][1])))
     if kind in ("==", "!="):
         left, right = node[:0:-1] if node[1][0] == "const" else node[1:]
         equal = _among(left, (_constant(right),))
@@ -129,7 +130,7 @@ def _measured(function: str, node: Node, values: tuple[Any, ...]) -> Either:
         return [ALWAYS if values == ("map",) else Clause(tests=(Test("list"),))]
     if function == "type" and "nil" not in values:
         return [_field(node, (ANY,))]
-    if function == "len" and values == (0,) and node[0] == "??" and node[2] == ("list",):
+    if function == "len" and values == (0,) and node[0] == "??" and node[2] == ("list", ()):
         test = _field(node[1], (ANY,)).tests[0]
         return neither([Clause(tests=(test._replace(path=f"{test.path}.{ANY}"),))])
     raise _unknown()
