@@ -1,1 +1,1 @@
-"""Checks: how a provider is asked whether a secret works, and what its answer means. Nothing here opens a socket."""
+"""Checks: the request that verifies a secret, and the meaning of the response. Nothing here opens a socket."""

@@ -1,6 +1,6 @@
-"""What an answer means. Only a provider's own words make a verdict; all else is `unclear`.
+"""Interprets the response to a check, and tests a check against example responses.
 
-A check's own proof: its made-up answers, and those that no check may take for a verdict.
+Only a response that comes from the provider itself gives a verdict; anything else is `unclear`.
 """
 
 from __future__ import annotations
@@ -17,13 +17,15 @@ from gossip.schemas.live import WORKING, Facts, Said, unclear
 
 FACT_CHARS_MAX = 200
 SHARED_CHARS = 8
-"""A fact with so many characters in a row of the secret, or of a value near it, is dropped."""
+"""A fact that shares this many consecutive characters with the secret or a companion is dropped."""
 _NO_JSON = object()
 _HTML_CHARS = 1024
+EMPTY = (Answer(200, b"{}"), Answer(200), Answer(200, b"OK"), Answer(403), Answer(404))
+"""Responses that say nothing about a secret, so no check may take them for a verdict."""
 
 
-class _Read(NamedTuple):
-    """An answer, with its body as text and as JSON."""
+class _ParsedAnswer(NamedTuple):
+    """A response, with its body as text and as JSON."""
 
     answer: Answer
     text: str
@@ -31,7 +33,7 @@ class _Read(NamedTuple):
 
 
 def judge(check: Check, answer: Answer, withheld: Iterable[str] = ()) -> Said:
-    """The verdict of an answer. `withheld`: the secret and what stood near it, of which no fact may hold a part."""
+    """Return the verdict for a response. `withheld`: the secret and its companions, which no fact may reveal."""
     status = answer.status
     text = answer.body.decode("utf-8", "replace").removeprefix("\ufeff").strip()
     if 300 <= status < 400:
@@ -40,36 +42,36 @@ def judge(check: Check, answer: Answer, withheld: Iterable[str] = ()) -> Said:
         return unclear("server error", status)
     if _is_page(text):
         return unclear("throttled" if status == 429 else "html", status)
-    read = _Read(answer, text, _document(answer))
+    read = _ParsedAnswer(answer, text, _document(answer))
     for condition in check.conditions:
-        if _in_place(condition, status) and _holds(condition, read):
+        if _applies_to(condition, status) and _holds(condition, read):
             facts = _facts(check, read, tuple(withheld)) if condition.gives in WORKING else ()
             return Said(condition.gives, condition.reason, facts, status)
     return _by_default(check, read)
 
 
 def _is_page(text: str) -> bool:
-    """Whether a body is HTML. By what it is: there are providers that call `no_service` text/html."""
+    """Whether a body is HTML, judged by its content: some providers send `no_service` as text/html."""
     head = text[:_HTML_CHARS].lower()
     return "<html" in head if head.startswith("<?xml") else head.startswith("<")
 
 
 def _document(answer: Answer) -> Any:
-    """The body as JSON. Of a list of a thousand models, the beginning says as much as all of it."""
+    """Parse the body as JSON, even if truncated: the start of a list of a thousand models is proof enough."""
     try:
         return from_json(answer.body.removeprefix(b"\xef\xbb\xbf"), allow_partial=not answer.whole)
     except ValueError:
         return _NO_JSON
 
 
-def _in_place(condition: Condition, status: int) -> bool:
-    """Whether a condition is for an answer of this status. Who is throttled was told nothing, unless it says so."""
+def _applies_to(condition: Condition, status: int) -> bool:
+    """Whether a condition applies to this status. Unless it names statuses, `live` needs 2xx and 429 never counts."""
     if condition.statuses:
         return True
     return 200 <= status < 300 if condition.gives == "live" else status != 429
 
 
-def _holds(condition: Condition, read: _Read) -> bool:
+def _holds(condition: Condition, read: _ParsedAnswer) -> bool:
     headers = read.answer.headers
     return (
         (not condition.statuses or read.answer.status in condition.statuses)
@@ -78,17 +80,17 @@ def _holds(condition: Condition, read: _Read) -> bool:
         and all(name in headers and _among([headers[name]], wanted) for name, wanted in condition.headers)
         and all(_among(_at(read.document, path), wanted) for path, wanted in condition.json)
         and not any(_holds(other, read) for other in condition.unless)
-        # A 401 of a proxy, in its own words, is no refusal of the provider.
-        and (condition.proves or condition.gives != "revoked" or _speaks_json(read))
+        # A 401 with a proxy's own body is not a rejection by the provider.
+        and (condition.proves or condition.gives != "revoked" or _is_json_or_empty(read))
     )
 
 
-def _speaks_json(read: _Read) -> bool:
+def _is_json_or_empty(read: _ParsedAnswer) -> bool:
     return not read.text or read.document is not _NO_JSON
 
 
 def _among(found: Sequence[Any], wanted: Sequence[object]) -> bool:
-    # By type, too: Python takes 1 for true.
+    # Compare types too, because 1 == True in Python.
     return any(
         one is not None if value == ANY else type(one) is type(value) and one == value
         for one in found
@@ -107,15 +109,15 @@ def _at(document: Any, path: str) -> list[Any]:
     return found
 
 
-def _by_default(check: Check, read: _Read) -> Said:
+def _by_default(check: Check, read: _ParsedAnswer) -> Said:
     status = read.answer.status
-    if status == 401 and _speaks_json(read) and not any(one.gives == "revoked" for one in check.conditions):
+    if status == 401 and _is_json_or_empty(read) and not any(one.gives == "revoked" for one in check.conditions):
         return Said("revoked", code=status)
     reason = {403: "forbidden", 407: "proxy", 429: "throttled"}.get(status, "odd answer")
     return unclear(reason if read.answer.whole else "too long", status)
 
 
-def _facts(check: Check, read: _Read, withheld: tuple[str, ...]) -> Facts:
+def _facts(check: Check, read: _ParsedAnswer, withheld: tuple[str, ...]) -> Facts:
     found = []
     for name, path in check.facts.items():
         header = path.removeprefix(HEADER).lower()
@@ -143,17 +145,13 @@ def _shares(text: str, secret: str) -> bool:
     return size > 0 and any(low[at : at + size] in other for at in range(len(low) - size + 1))
 
 
-EMPTY = (Answer(200, b"{}"), Answer(200), Answer(200, b"OK"), Answer(403), Answer(404))
-"""Answers that say nothing of a secret."""
-
-
 def spelled(said: Said) -> str:
-    """A verdict as `gives` has it."""
+    """Return a verdict in the notation of `gives`."""
     return f"{said.status}: {said.reason}" if said.reason else said.status
 
 
 def example_problems(check: Check, *, strict: bool = False) -> Iterator[str]:
-    """What is wrong with the answers of a check. `strict`: and what a built-in one lacks."""
+    """Yield a message for each example with the wrong verdict; if `strict`, also for what a built-in check lacks."""
     for number, example in enumerate(check.answers, 1):
         said = judge(check, example.answer)
         if example.gives not in (said.status, spelled(said)):

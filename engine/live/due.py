@@ -1,4 +1,4 @@
-"""When a secret is asked about again, and what is known of it meanwhile."""
+"""Decides when a secret is due to be verified again, and what its liveness is until then."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ DAY = timedelta(days=1)
 
 
 def due_after(check: Check, said: Said, last: CheckRow | None) -> timedelta:
-    """How long an answer holds. What stays unclear is asked about ever more seldom; what counts, once a day at most."""
+    """Return how long a verdict is valid. `unclear` backs off exponentially; a counted request waits at least a day."""
     ttl = timedelta(days=check.ttl_days)
     if said.status in WORKING:
         time = ttl
@@ -27,8 +27,8 @@ def due_after(check: Check, said: Said, last: CheckRow | None) -> timedelta:
 
 
 def holds(last: CheckRow | None, check_key: str, now: datetime, *, patient: bool) -> bool:
-    """Whether the last row about a secret spares asking. Where nothing was sent it does so only for the `patient`:
-    somebody who runs a command again may have mended the cause.
+    """Whether the last row about a secret is still valid. A row for which nothing was sent only counts if `patient`: a
+    user who reruns a command may have fixed the cause.
     """
     if last is None or last.check_key != check_key or last.due_at <= now:
         return False
@@ -36,7 +36,7 @@ def holds(last: CheckRow | None, check_key: str, now: datetime, *, patient: bool
 
 
 def liveness_after(known: Known | None, check: Check, said: Said, at: datetime) -> Liveness:
-    """What the view `live_secrets` makes of one more answer: an `unclear` covers no older verdict."""
+    """Return the liveness after one more verdict, as the view `live_secrets` does: `unclear` hides no older verdict."""
     before = known.liveness if known is not None and known.last.check_digest == check.digest else None
     if said.status == "unclear" and before is not None and before.live != "unclear":
         return before._replace(live_reason=said.reason)

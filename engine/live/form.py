@@ -1,4 +1,4 @@
-"""Reading the table `[rules.live]`. Strict: a check that is misread would send a secret to the wrong place."""
+"""Parses the table `[rules.live]` strictly: a misread check would send a secret to the wrong server."""
 
 from __future__ import annotations
 
@@ -40,18 +40,18 @@ _METHOD_HEADERS = frozenset({"x-http-method-override", "x-http-method", "x-metho
 _ADDRESS = re.compile(r"((?:\{[^{}]*\}|[^/?#{}])*)([/?][!-~]*)?")
 _PERSONAL = re.compile(r"(?i)mail|address|phone|balance|^(?:first|last|full|real|display)?_?name$")
 _ENDPOINT = re.compile(r"[a-z0-9][a-z0-9._:-]{0,99}")
-_NOT_SAID = ("throttled", "forbidden", "wrong pair", "clock", "other server", "odd answer", "server error")
+_UNCLEAR_REASONS = ("throttled", "forbidden", "wrong pair", "clock", "other server", "odd answer", "server error")
 """The reasons that a condition may give."""
 
 
 @lru_cache(maxsize=4096)
 def check_of(live: str) -> Check:
-    """The check of `Rule.live`, which was found sound when its rule was read."""
+    """Parse `Rule.live`, which was validated when its rule was loaded."""
     return read_check("live", json.loads(live))
 
 
 def read_check(where: str, data: dict[str, Any]) -> Check:
-    """The check of a table whose `with` has its regexes. Raises MisuseError that starts with `where`."""
+    """Parse a table whose `with` entries have their regexes. Raises MisuseError that starts with `where`."""
     kind = Table(where, data, KEYS).choice("kind", tuple(KINDS), "") if "kind" in data else ""
     signed = import_module(KINDS[kind]) if kind else None
     table = Table(where, (signed.TABLE if signed else {}) | data, KEYS)
@@ -92,7 +92,7 @@ def read_check(where: str, data: dict[str, Any]) -> Check:
 
 
 def _request(table: Table) -> tuple[str, str, str]:
-    """Method, host and path."""
+    """Read the key `request`, and return method, host and path."""
     method, _, address = table.text("request").partition(" ")
     if method not in _METHODS:
         raise table.unfit("request", "must be GET, HEAD or POST, a space and an address")
@@ -109,7 +109,7 @@ def _request(table: Table) -> tuple[str, str, str]:
 
 
 def _check_slots(table: Table, names: set[str], *, sends_itself: bool) -> None:
-    """A name that is misspelt would be sent as it stands, and the provider's refusal be taken for a verdict."""
+    """Reject unknown slots: a misspelt one would be sent literally, and the rejection be taken for a verdict."""
     used = set()
     for key in ("request", *_TEMPLATES):
         for name, side in slots(table.data.get(key)):
@@ -203,7 +203,7 @@ def _conditions(table: Table, key: str, gives: LiveStatus) -> Iterator[Condition
         inner = Table(f"{table.where}: {key}", entry, _CONDITION_KEYS | ({"reason"} if key == "unclear" else set()))
         condition = Condition(
             gives=gives,
-            reason=inner.choice("reason", _NOT_SAID, "") if key == "unclear" else "",
+            reason=inner.choice("reason", _UNCLEAR_REASONS, "") if key == "unclear" else "",
             statuses=_values(inner, "status", inner.data.get("status"), (int,)),
             json=_wanted(inner, "json"),
             headers=tuple((name.lower(), values) for name, values in _wanted(inner, "header")),
@@ -217,7 +217,7 @@ def _conditions(table: Table, key: str, gives: LiveStatus) -> Iterator[Condition
 
 
 def _values(table: Table, key: str, said: Any, kinds: tuple[type, ...]) -> tuple[Any, ...]:
-    """One value or a list of them."""
+    """Return one value or a list of values as a tuple, checking their types."""
     values = said if isinstance(said, list) else [] if said is None else [said]
     if said in ([], "") or not all(type(value) in kinds and value != "" for value in values):
         raise table.error(key, f"must be {' or '.join(kind.__name__ for kind in kinds)}, or a list of these; not empty")
@@ -242,7 +242,7 @@ def _facts(table: Table) -> dict[str, str]:
 
 
 def is_personal(name: str) -> bool:
-    """Whether a fact of this name is about a person, and never kept."""
+    """Whether a fact of this name is personal data, which is never stored."""
     return _PERSONAL.search(name) is not None
 
 

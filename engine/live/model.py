@@ -1,6 +1,6 @@
-"""What a check is: the table `[rules.live]`, read. `docs/rules/live.md` says what every key means.
+"""Checks, requests and responses as plain values. `docs/rules/live.md` describes the keys of `[rules.live]`.
 
-A request to a provider and its answer, as plain values. Both may hold a secret: neither is ever shown.
+Requests and responses may contain a secret, so neither is ever shown.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from gossip.schemas.live import LiveStatus
 
 
 class Unasked(Exception):
-    """No answer is to be had. `reason` is one of `schemas.live.REASONS`, and all that is said."""
+    """No response can be obtained. `reason` is one of `schemas.live.REASONS`; no other detail is reported."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -22,32 +22,32 @@ class Unasked(Exception):
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Request:
-    """What is sent, over https unless the user has named another server."""
+    """An HTTP request, sent over https unless the user has named another server."""
 
     method: str
     host: str
-    """In lower case; with `:port` where that is not 443."""
+    """The host in lower case, with `:port` unless that is 443."""
     path: str
-    """With its query."""
+    """The path, including the query."""
     headers: Mapping[str, str]
     body: bytes = b""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Answer:
-    """What came back."""
+    """An HTTP response."""
 
     status: int
     body: bytes = b""
     headers: Mapping[str, str] = field(default_factory=dict)
-    """By their names in lower case."""
+    """The headers, by their names in lower case."""
     whole: bool = True
-    """False where the body is only the beginning of a longer one."""
+    """False if the body was truncated."""
 
 
 SECRET = "secret"  # noqa: S105 - the name in braces
 ANY = "*"
-"""In a path: every item of a list. As a value: whatever is there and not null."""
+"""In a path: every item of a list. As a value: any value except null."""
 HEADER = "header:"
 Effect = Literal["none", "issues", "prolongs", "counts"]
 Basis = Literal["read", "partly read", "inferred"]
@@ -55,7 +55,7 @@ Basis = Literal["read", "partly read", "inferred"]
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """One way in which an answer gives a verdict. All its parts must hold; of the values of a part, one."""
+    """A test of a response that gives a verdict. All its parts must hold; a part holds if one of its values does."""
 
     gives: LiveStatus
     reason: str = ""
@@ -68,12 +68,12 @@ class Condition:
 
     @property
     def proves(self) -> bool:
-        """Whether it looks for something that the provider says, and not at the status alone."""
+        """Whether the condition tests the provider's body or headers, and not only the status."""
         return bool(self.json or self.headers or self.texts or self.is_list)
 
 
 class Companion(NamedTuple):
-    """A value that must stand near the secret: an entry of `with`."""
+    """A value that must be found near the secret: an entry of `with`."""
 
     name: str
     regex: str
@@ -84,15 +84,15 @@ class Companion(NamedTuple):
     rule: str
     """The rule that `regex` was taken from, if any."""
     example: str
-    """A made-up line in which it finds the value; with placeholders, as the examples of rules."""
+    """A made-up line in which the regex finds the value. It may have placeholders, like the examples of rules."""
     pair: bool
-    """The secret is none without it, as the id of a key: where it is missing, a run is still complete."""
+    """The match is no secret without this value, like the id of a key: if it is missing, a run is still complete."""
     use: Literal["sent", "host", "guard"]
-    """In the request; in its host alone; or nowhere: then it only says that the secret is of the check's kind."""
+    """Used in the request, in its host alone, or only as evidence that the secret is of the check's kind."""
 
 
 class Example(NamedTuple):
-    """A made-up answer, and what the check must make of it."""
+    """A made-up response, and the verdict that the check must give for it."""
 
     gives: str
     """A status, or `unclear: REASON`."""
@@ -100,7 +100,7 @@ class Example(NamedTuple):
 
 
 class Revoking(NamedTuple):
-    """What a person does with a secret that works."""
+    """Instructions for revoking a working secret."""
 
     how: str
     page: str
@@ -108,7 +108,7 @@ class Revoking(NamedTuple):
 
 @dataclass(frozen=True)
 class Check:
-    """How one kind of secret is asked about. Texts with `{name}` in them are templates."""
+    """The request and conditions that verify one kind of secret. Strings that contain `{name}` are templates."""
 
     method: str
     host: str
@@ -124,16 +124,16 @@ class Check:
     regions: tuple[str, ...]
     self_hosted: bool
     conditions: tuple[Condition, ...]
-    """In the order in which they are tried."""
+    """The conditions, in the order in which they are tried."""
     facts: Mapping[str, str]
     control: bool
     effect: Effect
     endpoint: str
-    """Its name for `--endpoint`; empty where the host is no fixed one and the rule gives none."""
+    """The check's name for `--endpoint`; empty if the host is not fixed and the rule gives no name."""
     rate: float
     ttl_days: float
     digest: str
-    """Changes with whatever decides request and verdict, and with nothing else: 64 hex digits."""
+    """64 hex digits that change if and only if something changes that affects the request or the verdict."""
     answers: tuple[Example, ...]
     revoking: Revoking | None
     source: str
@@ -141,10 +141,10 @@ class Check:
 
     @property
     def fixed_host(self) -> str:
-        """The host, where no value is in it; else empty."""
+        """The host if it has no slot, else an empty string."""
         return "" if "{" in self.host else self.host
 
     @property
     def needs_control(self) -> bool:
-        """Whether a made-up secret must be refused before an answer is believed."""
+        """Whether the provider must reject a made-up secret before a response is trusted."""
         return self.control or any(one.gives == "live" and not one.proves for one in self.conditions)

@@ -1,4 +1,4 @@
-"""The text around a secret, and what its form says of belonging together: braces, lines, indentation, paragraphs."""
+"""The text around a secret, and the scopes that its layout implies: braces, lines, indentation and paragraphs."""
 
 from __future__ import annotations
 
@@ -7,19 +7,19 @@ import re
 from collections.abc import Iterator
 
 REACH_BYTES = 16 * 1024
-"""So far before and after a secret are values looked for, however long the lines."""
+"""Companions are searched at most this far before and after a secret, however long the lines are."""
 
 _BREAK = re.compile(rb"\n[ \t]*(?=\n|\[[^\n]{0,200}\][ \t]*\n|---|\}[^\n]{0,4}\n)")
-"""Where a paragraph ends: at an empty line, the title of a section, a new document of YAML, the end of a block."""
+"""The end of a paragraph: an empty line, a section title, a new YAML document or the end of a block."""
 _INDENT = re.compile(rb"[ \t]*(- +)?")
 _COMMENT = re.compile(rb"(?:\xef\xbb\xbf)?[ \t]*(?:#|//|;|-- )")
 _FIRST_WORD = re.compile(rb"\W{0,80}(?:(?:export|set|const|let|var|ENV) +)?([A-Za-z0-9]{1,80})")
 _LONG_CHARS = 60
-_GOES_ON = re.compile(
+_CONTINUATION = re.compile(
     rb"""(?:["'][ +\\]*\n[ \t+]*["']|[ \\]*\n[ \t]*)[A-Za-z0-9+/_-]{8,}={0,2}["',;) \\+]*(?:\n|\Z)"""
     rb"|\\+(?:/|u002[BbFf])|%2[BbFf]|[A-Za-z0-9+/]"
 )
-"""A next line that has nothing but more of a token; or one more of its characters, perhaps as an escape."""
+"""The continuation of a token: a next line that holds nothing else, or one more character, perhaps escaped."""
 _BASE64 = re.compile(rb"(?:[A-Za-z0-9+/]{60,76} ?\n[ \t]*){0,400}[A-Za-z0-9+/]{4,}={0,2}")
 _BASE64_CHARS_MIN = 12
 _READABLE = re.compile(rb"[\t\n\r -~]+")
@@ -28,14 +28,14 @@ _LAYERS_MAX = 3
 
 
 class Near:
-    """A piece of a text, and where in it the secret stands. All its lines end with a line feed."""
+    """An excerpt of a text and the span of the secret in it. Line ends are normalised to line feeds."""
 
     def __init__(self, text: bytes, start: int, end: int) -> None:
         self.text = text.replace(b"\r\n", b" \n").replace(b"\r", b"\n")  # offsets stay
         self.start, self.end = start, end
 
     def decoded(self, secret: bytes) -> Near:
-        """The same with base64 and the escapes of JSON undone, in the secret and in its neighbours."""
+        """Return the excerpt with base64 and JSON escapes decoded, or unchanged if `secret` is not in the result."""
         text = self.text
         for _ in range(_LAYERS_MAX):
             text = _BASE64.sub(_readable, _ESCAPE.sub(lambda found: bytes.fromhex((found[1] or b"2f").decode()), text))
@@ -43,7 +43,7 @@ class Near:
         return self if at < 0 else Near(text, at, at + len(secret))
 
     def lines(self, count: int) -> tuple[int, int]:
-        """The span of the secret's lines and so many before and after them."""
+        """Return the span of the secret's lines and of `count` lines before and after them."""
         low, high = self.start, self.end - 1
         for _ in range(count + 1):
             low = self.text.rfind(b"\n", 0, max(low, 0))
@@ -51,7 +51,7 @@ class Near:
         return low + 1, high
 
     def scopes(self, low: int, high: int) -> Iterator[tuple[int, int]]:
-        """The spans that hold the secret, within one of whole lines, the narrowest first."""
+        """Yield the scopes around the secret, narrowest first. `low` and `high` bound them and span whole lines."""
         text, (first, last) = self.text, self.lines(0)
         closing = text.find(b"}", self.end, last)
         yield max(text.rfind(b"{", first, self.start), first), last if closing < 0 else closing
@@ -63,7 +63,7 @@ class Near:
         yield low, high
 
     def _block(self, first: int, last: int, low: int, high: int) -> tuple[int, int]:
-        """The lines that are indented as far as the secret's, and in a list are of the same item."""
+        """Return the span of the lines that are indented at least as far as the secret's, within its list item."""
         own, begins = self._indent(first)
         while first > low and not begins:
             above = self.text.rfind(b"\n", 0, first - 1) + 1
@@ -79,7 +79,7 @@ class Near:
         return first, last
 
     def _indent(self, line: int) -> tuple[int, bool]:
-        """Of the line that begins at an offset: its depth, and whether it begins an item of a list."""
+        """Return the indentation of the line that starts at offset `line`, and whether it starts a list item."""
         found = _INDENT.match(self.text, line)
         assert found is not None, "it may be empty"
         return len(found[0]), found[1] is not None
@@ -89,17 +89,17 @@ class Near:
         return _COMMENT.match(self.text, self.text.rfind(b"\n", 0, at) + 1) is not None
 
     def first_word(self, at: int) -> bytes:
-        """Of the line in which an offset lies: `PROD` of `export PROD_KEY=`."""
+        """Return the first word of the line at an offset, in lower case: `prod` for `export PROD_KEY=`."""
         found = _FIRST_WORD.match(self.text, self.text.rfind(b"\n", 0, at) + 1)
         return found[1].lower() if found else b""
 
     def goes_on(self, start: int, end: int) -> bool:
         """Whether a span looks like the beginning of a longer token."""
-        return end - start >= _LONG_CHARS and _GOES_ON.match(self.text, end) is not None
+        return end - start >= _LONG_CHARS and _CONTINUATION.match(self.text, end) is not None
 
 
 def _readable(found: re.Match[bytes]) -> bytes:
-    """What a run of base64 says, if that is text; else the run."""
+    """Return a run of base64 decoded if it encodes text, else unchanged."""
     run = b"".join(found[0].split())
     if len(run) < _BASE64_CHARS_MIN or len(run) % 4:
         return found[0]

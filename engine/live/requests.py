@@ -1,4 +1,4 @@
-"""The request of a check for one secret. Every value is escaped for its place."""
+"""Builds the request of a check for one secret, escaping every value for its position."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from gossip.engine.live.templates import filled, is_host
 HTTPS = "https://"
 _PREFIX_CHARS_MAX = 10
 _CLASSES = (string.digits, "abcdef", "ABCDEF", string.ascii_lowercase[6:], string.ascii_uppercase[6:])
-"""Hex digits stay hex digits."""
+"""A made-up secret keeps each character in its class, so hex digits stay hex digits."""
 
 
 def host_of(check: Check, values: Mapping[str, str]) -> str:
-    """The host that a check asks first. Raises Unasked."""
+    """Return the first host that a check contacts. Raises Unasked."""
     host: str = filled(check.host, values) if check.host else _address(values[SECRET])[0]
     host = host.lower().removesuffix(":443")
     if not is_host(host):
@@ -32,10 +32,7 @@ def host_of(check: Check, values: Mapping[str, str]) -> str:
 
 
 def request_of(check: Check, values: Mapping[str, str], host: str, now: datetime, prefix: str = "") -> Request:
-    """The request to one host, whose paths may have a prefix. `values`: the secret and its companions, by name.
-
-    Raises Unasked.
-    """
+    """Build the request to a host, below the path `prefix`. `values`: the secret and its companions. Raises Unasked."""
     path = filled(check.path, values, partial(quote, safe=":")) if check.host else _address(values[SECRET])[1]
     headers: dict[str, str] = filled(check.headers, values)
     if not all(map(str.isascii, headers.values())) or {".", ".."} & set(path.partition("?")[0].split("/")):
@@ -54,7 +51,7 @@ def request_of(check: Check, values: Mapping[str, str], host: str, now: datetime
 
 
 def _address(secret: str) -> tuple[str, str]:
-    """Host and path of a secret that is an address. Rules find some without their scheme, and some with http."""
+    """Return the host and path of a secret that is a URL. Rules find some without a scheme, and some with http."""
     rest = secret.removeprefix(HTTPS).removeprefix("http://").partition("#")[0]
     host, _, path = rest.partition("/")
     if not rest.isascii() or not rest.isprintable() or " " in rest:

@@ -1,4 +1,4 @@
-"""Where the request of a check may go. Whatever a rule file or scanned content names has to be allowed by the user."""
+"""Decides where a check's request may go. The user must allow any host that a rule file or scanned content names."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from gossip.schemas.permits import Permits
 ALL = "*"
 RATE_MAX = 10_000
 _EFFECTS = ("prolongs", "counts")
-"""Those that need the user's word."""
+"""The effects that the user must allow with `--effect`."""
 _PORTS = {"http": 80, "https": 443}
 
 Reach = Literal["public", "private", "any"]
-"""The addresses that a server may have: also private ones if `--host` spells it out; any if `--endpoint` names it."""
+"""The addresses that a server may have: private ones too if `--host` names it exactly; any with `--endpoint`."""
 
 
 class Server(NamedTuple):
-    """What is connected to."""
+    """A server that requests are sent to."""
 
     scheme: str
     host: str
     port: int
     prefix: str = ""
-    """What every path begins with."""
+    """The prefix of every path."""
     reach: Reach = "any"
 
     @property
@@ -42,16 +42,16 @@ class Server(NamedTuple):
 
 
 class Route(NamedTuple):
-    """One server to ask."""
+    """One destination of a request."""
 
     server: Server
-    """Whom the request is for, and is signed for. Its name is the endpoint, whose permits hold."""
+    """The server that the request is addressed to and signed for. Its name is the endpoint whose permits apply."""
     detour: Server | None
-    """Who gets it instead, with `--endpoint '*=URL'`."""
+    """The server that receives the request instead, with `--endpoint '*=URL'`."""
 
 
 class Refused(Unasked):
-    """A host that nobody has allowed."""
+    """The user has not allowed the host."""
 
     def __init__(self, host: str) -> None:
         super().__init__("host not allowed")
@@ -59,10 +59,10 @@ class Refused(Unasked):
 
 
 class Routes:
-    """The permits of a run, checked."""
+    """The validated permits of a run: allowed hosts, effects, endpoints and rate."""
 
     def __init__(self, permits: Permits, checks: Collection[Check]) -> None:
-        """Raises MisuseError. `checks`: all of the run's rules."""
+        """`checks`: those of all rules of the run. Raises MisuseError."""
         self.rate = _rate(permits.rate)
         self._hosts = tuple(host.strip().lower() for host in permits.hosts)
         for host in self._hosts:
@@ -90,20 +90,20 @@ class Routes:
         ]
 
     def spelled(self, check: Check) -> str:
-        """Differs where the user sends the requests of a check elsewhere."""
+        """Return a string that changes when the user sends the requests of a check to other servers."""
         return repr([tuple(server) for server in (*self.own(check), self.detour) if server is not None])
 
     def allows(self, check: Check) -> bool:
-        """Whether what asking does at the provider may be done."""
+        """Whether the user has allowed the side effect that the check has at the provider."""
         return check.effect not in _EFFECTS or check.effect in self._effects
 
     def of(self, check: Check, values: Mapping[str, str], *, built_in: bool) -> tuple[Route, ...]:
-        """The servers to ask in turn. Raises Unasked."""
+        """Return the routes to try, in order. Raises Unasked."""
         servers = self.own(check)
         if not servers:
             first = host_of(check, values)
             fitting = built_in or not check.hosts or fits(first, check.hosts)
-            # Of a built-in check, the hosts that the provider alone serves.
+            # The hosts of a built-in check are trusted, because only the provider serves them.
             trusted = built_in and (bool(check.fixed_host) or fits(first, check.hosts))
             servers = [self._server(first, trusted=trusted, by_glob=fitting)]
             servers += [self._server(host, trusted=built_in, by_glob=True) for host in check.regions if host != first]
@@ -117,7 +117,7 @@ class Routes:
         return Server("https", bare(host), port, reach="private" if named else "public")
 
     def proves_revoked(self, check: Check, routes: tuple[Route, ...], homes: Collection[str]) -> bool:
-        """Whether a refusal of all these servers says that a secret is dead. `homes`: the hosts of its targets."""
+        """Whether a rejection on all routes proves that a secret is revoked. `homes`: the hosts of its targets."""
         asked = routes[0].server.name
         public = bool(check.fixed_host) or fits(asked, check.hosts)
         if not check.self_hosted or not public or self.own(check) or self.detour is not None:
@@ -138,13 +138,13 @@ def _rate(given: str | None) -> float | None:
 
 
 def _endpoint(given: str, names: Collection[str]) -> tuple[str, Server]:
-    """Name and server of one `--endpoint`. No message repeats the address, which may hold a login."""
+    """Parse one `--endpoint` into name and server. No message repeats the address, which may hold a login."""
     name, equals, address = given.partition("=")
     name = name.strip().lower()
     if not equals or "/" in name:
         raise MisuseError("--endpoint: write NAME=URL, such as gitlab=https://git.example.com")
     if name != ALL and name not in names:
-        # Taken for nothing, a slip of the pen would send the secrets of an own server to the public one.
+        # If a typo were ignored, the secrets of a self-hosted server would be sent to the public one.
         near = "".join(f"; is it {one}?" for one in get_close_matches(name, names, 1))
         raise MisuseError(f"--endpoint {name}: no check has an endpoint of that name (docs/rules/checks.md){near}")
     wrong = f"--endpoint {name}: give an address such as https://host/path, without login, query or spaces"

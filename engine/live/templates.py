@@ -1,6 +1,6 @@
-"""Texts with `{secret}` and other names in them. Braces around anything else stay, as in GraphQL.
+"""The strings in a check: templates with slots such as `{secret}`, and host names and their globs.
 
-Names of hosts, and the patterns that they may fit.
+Braces around anything that is not a slot are kept, as GraphQL needs.
 """
 
 from __future__ import annotations
@@ -16,10 +16,13 @@ NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,39}")
 _SLOT = re.compile(r"\{([A-Za-z][A-Za-z0-9_]{0,39})(?:\|([a-z]{1,20}):([^{}]{1,20}))?\}")
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 FILTERS = frozenset({"after", "before"})
+_HOST = re.compile(r"(?:[a-z0-9_][a-z0-9_-]{0,62}\.){0,20}[a-z0-9_][a-z0-9_-]{0,62}(?::([0-9]{1,5}))?")
+_HOST_GLOB = re.compile(r"[a-z0-9_.:*?\[\]-]{1,253}")
+_PORT_MAX = 65535
 
 
 def slots(template: Any) -> Iterator[tuple[str, str]]:
-    """Name and filter (or nothing) of all that looks like a slot in a text, or in the texts of tables and lists."""
+    """Yield name and filter (or an empty string) of each slot in a string, or in nested tables and lists."""
     if isinstance(template, str):
         yield from ((found[1], found[2] or "") for found in _SLOT.finditer(template))
     elif isinstance(template, Mapping | list):
@@ -28,12 +31,12 @@ def slots(template: Any) -> Iterator[tuple[str, str]]:
 
 
 def has_control(text: str) -> bool:
-    """Whether a text has a character that could end a header, or a byte that is no text."""
+    """Whether a text has a control character, which could end a header, or an undecodable byte."""
     return _CONTROL.search(text) is not None
 
 
 def filled(template: Any, values: Mapping[str, str], escape: Callable[[str], str] = str) -> Any:
-    """A text, or tables and lists of texts, with the values in their slots. Raises Unasked for one that is unfit."""
+    """Fill the slots of a string, or of nested tables and lists. Raises Unasked for a value that is unfit."""
     if isinstance(template, Mapping):
         return {key: filled(inner, values, escape) for key, inner in template.items()}
     if isinstance(template, list):
@@ -55,11 +58,6 @@ def filled(template: Any, values: Mapping[str, str], escape: Callable[[str], str
     return _SLOT.sub(value_of, template)
 
 
-_HOST = re.compile(r"(?:[a-z0-9_][a-z0-9_-]{0,62}\.){0,20}[a-z0-9_][a-z0-9_-]{0,62}(?::([0-9]{1,5}))?")
-_PATTERN = re.compile(r"[a-z0-9_.:*?\[\]-]{1,253}")
-_PORT_MAX = 65535
-
-
 def is_host(text: str) -> bool:
     """Whether a text is a host in lower case, perhaps with a port, and nothing that could make it mean another one."""
     found = _HOST.fullmatch(text)
@@ -67,8 +65,8 @@ def is_host(text: str) -> bool:
 
 
 def is_pattern(text: str) -> bool:
-    """Whether a text is a host or a glob for some."""
-    return _PATTERN.fullmatch(text) is not None
+    """Whether a text is a host or a glob of hosts."""
+    return _HOST_GLOB.fullmatch(text) is not None
 
 
 def fits(host: str, patterns: Iterable[str]) -> bool:

@@ -1,8 +1,8 @@
-"""Literals that every match of a pattern must hold, derived from its tree.
+"""Derives a pattern's anchors from its tree: literals of which every match must contain one.
 
-Sound by structural induction: each node is summed up by what its matches are, begin with, end with and contain. A fact
-that would grow too large is weakened (a shorter beginning, or nothing at all), never narrowed. Case is a flag of a
-whole set rather than two spellings of every letter: otherwise six letters alone would fill the greatest set.
+Sound by structural induction: each node is summarised by what its matches are, begin with, end with and contain. A fact
+that would grow too large is weakened (a shorter prefix, or nothing at all), never narrowed. Case is a flag of a whole
+set rather than two spellings of every letter: otherwise six letters alone would fill the largest set.
 """
 
 from __future__ import annotations
@@ -16,22 +16,22 @@ from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Group, Loo
 
 LITERAL_BYTES_MIN = 3
 SET_MAX = 64
-"""No set of whole matches, beginnings or endings has more members."""
+"""Most members in a set of whole matches, prefixes or suffixes."""
 ALTERNATIVES_MAX = 512
-"""No set of anchors, which alternatives add up to, has more members."""
+"""Most members in a set of anchors, which grows with each alternative."""
 LITERAL_BYTES_MAX = 256
 CLASS_MEMBERS_MAX = 16
-"""A class with more members, counted without case where it has both cases of its letters, is taken as any byte."""
+"""A larger class is treated as any byte. If it has both cases of its letters, each letter counts once."""
 COPIES_MAX = 16
-"""So many copies of a repeated item are written out at either end of the repetition."""
+"""Most copies of a repeated item that are written out at either end of the repetition."""
 _CHOICE_WEIGHT = 3
 
 
 @dataclass(frozen=True, slots=True)
 class Anchors:
-    """A text that a pattern matches holds at least one of `literals`: a non-empty, sorted tuple without repeats.
+    """Every match of a pattern contains at least one of `literals`, a non-empty, sorted tuple without repeats.
 
-    None of them holds another one. With `caseless` they are lower case and stand for every ASCII case of themselves.
+    No literal contains another. With `caseless` they are lower case and match in any ASCII case.
     """
 
     literals: tuple[bytes, ...]
@@ -39,19 +39,18 @@ class Anchors:
 
 
 def derive(node: Node, *, least: int = LITERAL_BYTES_MIN) -> Anchors | None:
-    """The best anchors of a pattern, each of at least `least` bytes; None where it has no such set.
+    """Return the best anchors of a pattern, each of at least `least` bytes (1 or more).
 
-    So it is for a pattern that matches the empty string, and for one of whose alternatives nothing long enough is
-    known. `least` is 1 or more.
+    Returns None if the pattern matches the empty string, or one of its alternatives has no literal that long.
     """
     found = mandatory(node, least=least)
     return found[0] if found else None
 
 
 def mandatory(node: Node, *, least: int = LITERAL_BYTES_MIN) -> tuple[Anchors, ...]:
-    """Sets of anchors of which a match must satisfy every one, out of parts of the pattern that do not overlap.
+    """Return sets of anchors that a match must all satisfy, taken from disjoint parts of the pattern.
 
-    The first is the best of all; the others are what is left and right of it, better ones first.
+    The sets are sorted best first: the best of the whole pattern, then those to the left and right of it.
     """
     islands: list[_Words] = []
     parts = [_joined([_facts(item, least) for item in _sequence(node)], least)]
@@ -67,7 +66,7 @@ def mandatory(node: Node, *, least: int = LITERAL_BYTES_MIN) -> tuple[Anchors, .
 
 @dataclass(frozen=True, slots=True)
 class _Words:
-    """A set of texts; with `caseless` all are lower case and stand for every case of themselves."""
+    """A set of strings. With `caseless` they are lower case and match in any case."""
 
     texts: frozenset[bytes]
     caseless: bool = False
@@ -84,9 +83,8 @@ _NOTHING = _Words(frozenset((b"",)))
 
 @dataclass(frozen=True, slots=True)
 class _Facts:
-    """What holds for every match of a node. `whole` None: not known; `head` and `tail` always hold a member.
-
-    `inside`: at least one of its members is in the match; None: not known.
+    """Facts about every match of a node: it equals a member of `whole`, begins with one of `head`, ends with one of
+    `tail` and contains one of `inside`. None means unknown; `head` and `tail` are never empty.
     """
 
     whole: _Words | None
@@ -101,7 +99,7 @@ _EMPTY = _Facts(_NOTHING, _NOTHING, _NOTHING, None)
 
 @dataclass(frozen=True, slots=True)
 class _Run:
-    """Anchors out of the items from `start` to before `stop`."""
+    """Anchors taken from `items[start:stop]`."""
 
     words: _Words
     start: int
@@ -121,7 +119,7 @@ def _facts(node: Node, least: int) -> _Facts:
 
 
 def _sequence(node: Node) -> list[Node]:
-    """The node as items in a row, without groups around parts of the row."""
+    """Return the node as a flat sequence of items, without the groups around them."""
     if isinstance(node, Group):
         return _sequence(node.item)
     if isinstance(node, Concat):
@@ -130,7 +128,7 @@ def _sequence(node: Node) -> list[Node]:
 
 
 def _joined(items: Iterable[_Facts], least: int) -> list[_Facts]:
-    """The items with neighbouring characters made one: a pattern's plain text is then one item, however long."""
+    """Merge adjacent characters, so that a pattern's literal text is one item, however long."""
     joined: list[_Facts] = []
     for item in items:
         before = joined[-1].whole if joined else None
@@ -143,7 +141,7 @@ def _joined(items: Iterable[_Facts], least: int) -> list[_Facts]:
 
 
 def _alike(left: _Words, right: _Words | None) -> bool:
-    """Whether both are single texts that go together without one of them losing its case."""
+    """Whether both sets are single strings that can be concatenated without one becoming caseless."""
     if right is None or len(left.texts) > 1 or len(right.texts) > 1:
         return False
     return left.caseless == right.caseless or not all(_letters(*words.texts) for words in (left, right))
@@ -187,12 +185,12 @@ def _of_repeat(node: Repeat, least: int) -> _Facts:
     copies = [item] * min(node.least, COPIES_MAX)
     if node.least == node.most and node.most <= COPIES_MAX:
         return _of_sequence(copies, least)
-    # The copies at the two ends may be the same ones: then each fact still holds, only not both side by side.
+    # The copies at the two ends may overlap. Each fact still holds; `_UNKNOWN` keeps them from being concatenated.
     return _of_sequence([*copies, _UNKNOWN, *copies], least)
 
 
 def _powers(words: _Words, least: int, most: int) -> _Words | None:
-    """`least` to `most` members one after the other."""
+    """Return all concatenations of `least` to `most` members, or None if there are too many."""
     power: _Words | None = _NOTHING
     seen: list[_Words] = []
     for count in range(most + 1):
@@ -227,7 +225,7 @@ def _of_sequence(items: Sequence[_Facts], least: int) -> _Facts:
 
 
 def _best_run(items: Sequence[_Facts], least: int) -> _Run | None:
-    """The best anchors out of neighbouring items: an ending, whole items, and a beginning; or what is in one item."""
+    """Return the best anchors within one item, or across adjacent ones: a suffix, whole items and a prefix."""
     best: _Run | None = None
     for run in _runs(items):
         words = _anchors(run.words, least)
@@ -257,7 +255,7 @@ def _runs(items: Sequence[_Facts]) -> Iterable[_Run]:
 
 
 def _anchors(words: _Words | None, least: int) -> _Words | None:
-    """The set as anchors: without members that hold another one; None if one is too short."""
+    """Return the set without members that contain another one, or None if a member is too short."""
     if words is None or words.least() < least:
         return None
     return _minimal(words)
@@ -274,7 +272,7 @@ def _minimal(words: _Words | None) -> _Words | None:
 
 
 def _cross(left: _Words | None, right: _Words | None) -> _Words | None:
-    """Every member of the left followed by every one of the right; None if that is too much."""
+    """Concatenate every member of `left` with every one of `right`; None if the result would be too large."""
     if left is None or right is None or len(left.texts) * len(right.texts) > SET_MAX:
         return None
     if left.caseless != right.caseless:
@@ -285,14 +283,14 @@ def _cross(left: _Words | None, right: _Words | None) -> _Words | None:
 
 
 def _union(sets: Sequence[_Words], most: int) -> _Words | None:
-    """The members of all; None if there are too many, or no sets."""
+    """Return the union of the sets, or None if it is empty or has more than `most` members."""
     caseless = any(words.caseless for words in sets)
     texts = frozenset[bytes]().union(*((words.caseless_form() if caseless else words).texts for words in sets))
     return _Words(texts, caseless) if 0 < len(texts) <= most else None
 
 
 def _rank(words: _Words) -> tuple[int, int, int, int]:
-    """Greater is better: bits that the shortest member pins down, less the bits of choice; then length and number.
+    """Return a sort key, greater for better anchors: bits fixed by the shortest member less bits of choice, then size.
 
     The choice among members weighs more than that among the cases of one, because each member is an expression of its
     own: ten digits after a prefix are not worth ten expressions.

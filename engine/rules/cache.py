@@ -1,12 +1,9 @@
-"""The built-in rules and compiled programs on disk, so that a warm start takes milliseconds. Whatever is wrong with a
-file is a miss.
+"""The on-disk cache of the built-in rules and of compiled programs, with which a warm start takes milliseconds.
 
-A file holds a magic, the digest of the rest, the header's length, the header and, of a program, the database. Its name
-is the digest of everything that it depends on. It is written to a temporary name and renamed, so readers never see half
-of one. A database is code for Vectorscan, which believes it: a file that another user wrote, or could have changed, is
-a miss.
-
-A rule set as JSON, with its fingerprints: quick to read, for nothing in it is checked again.
+A file holds a magic number, the digest of the rest, the header's length, the header and, for a program, the database.
+Its name is the digest of everything that it depends on. It is written under a temporary name and renamed, so readers
+never see half of one. Any defect is a cache miss. So is a file that another user wrote or could have changed, because
+Vectorscan trusts a database as code.
 """
 
 from __future__ import annotations
@@ -38,18 +35,26 @@ _KINDS: dict[str, type] = {
 _KIND = ""
 """The key under which an object names its class."""
 _TREES = frozenset({"content", "place"})
-"""Fields that have tuples in tuples."""
+"""Fields that hold nested tuples."""
+T = TypeVar("T")
+Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]
+"""Called before rules are compiled, which takes seconds. A returned context manager is entered for that time."""
+_MAGIC = b"GOSSIPDB"
+_OTHERS_WRITE = stat.S_IWGRP | stat.S_IWOTH
+_PACKAGE = Path(__file__).parent
+_RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py")
+"""The built-in rules and the code that interprets them."""
 
 
 def stored_rules(rule_set: RuleSet) -> bytes:
-    """What `restored_rules` reads."""
+    """Serialize a rule set and its fingerprints as JSON, which is read back quickly because nothing is validated."""
     fingerprints = [rule.fingerprint.hex() for rule in rule_set.rules]
-    return json.dumps([rule_set, fingerprints], default=_plain, separators=(",", ":")).encode()
+    return json.dumps([rule_set, fingerprints], default=_to_json, separators=(",", ":")).encode()
 
 
 def restored_rules(stored: bytes) -> RuleSet:
-    """The inverse of `stored_rules`. Raises ValueError, LookupError or TypeError for what that has not written."""
-    rule_set, fingerprints = json.loads(stored, object_hook=_made)
+    """The inverse of `stored_rules`. Raises ValueError, LookupError or TypeError for any other data."""
+    rule_set, fingerprints = json.loads(stored, object_hook=_from_json)
     if not isinstance(rule_set, RuleSet):
         raise TypeError("no rule set")
     for rule, fingerprint in zip(rule_set.rules, fingerprints, strict=True):
@@ -57,21 +62,21 @@ def restored_rules(stored: bytes) -> RuleSet:
     return rule_set
 
 
-def _plain(value: Any) -> dict[str, Any]:
-    said = {one.name: getattr(value, one.name) for one in fields(value) if getattr(value, one.name) != one.default}
-    return {_KIND: type(value).__name__, **said}
+def _to_json(value: Any) -> dict[str, Any]:
+    values = {one.name: getattr(value, one.name) for one in fields(value) if getattr(value, one.name) != one.default}
+    return {_KIND: type(value).__name__, **values}
 
 
-def _made(said: dict[str, Any]) -> object:
-    kind = _KINDS[said.pop(_KIND)]
-    for name, value in said.items():
+def _from_json(values: dict[str, Any]) -> object:
+    kind = _KINDS[values.pop(_KIND)]
+    for name, value in values.items():
         if type(value) is list:
-            said[name] = _tuples(value) if name in _TREES else tuple(value)
+            values[name] = _tuples(value) if name in _TREES else tuple(value)
     if kind is not Rule:
-        return kind(**said)
-    # Its constructor would set thirty fields one by one, most of them to what the class has anyway.
+        return kind(**values)
+    # Skip the constructor: it would set thirty fields one by one, most of them to the class's defaults.
     rule = object.__new__(Rule)
-    vars(rule).update(said)
+    vars(rule).update(values)
     return rule
 
 
@@ -79,19 +84,8 @@ def _tuples(values: list[Any]) -> tuple[Any, ...]:
     return tuple([_tuples(value) if type(value) is list else value for value in values])
 
 
-T = TypeVar("T")
-Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]
-"""Called before rules are compiled, which takes seconds. What it returns is entered for that time."""
-
-_MAGIC = b"GOSSIPDB"
-_OTHERS_WRITE = stat.S_IWGRP | stat.S_IWOTH
-_PACKAGE = Path(__file__).parent
-_RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py")
-"""The built-in rules, and the code that says what they mean."""
-
-
 def cached_builtin(folder: Path | None) -> RuleSet:
-    """The built-in rules with their fingerprints, from `folder` where it has them, else read and stored there."""
+    """Return the built-in rules with their fingerprints from the cache `folder`; on a miss, load and store them."""
     key = _builtin_key()
     path = None if folder is None else folder / f"{key.hex()}.rules"
     rules = None if path is None else _read(path, key, lambda header, _: restored_rules(header))
@@ -112,7 +106,7 @@ def cached_program(
     beside: RuleSet | None = None,
     compiling: Compiling = contextlib.nullcontext,
 ) -> Program:
-    """The program of a rule set, from `folder` where it has it, else compiled and stored there. None: never stored.
+    """Return the program of a rule set from the cache `folder` (None: no cache); on a miss, compile and store it.
 
     Raises MisuseError as `compile_rules` does. A folder that cannot be written is no error: the next start is slow.
     """
@@ -137,7 +131,7 @@ def _program(header: bytes, database: bytes) -> Program:
 
 
 def _builtin_key() -> bytes:
-    # A rule knows its file by the whole path.
+    # The package's location is part of the key because each rule records the full path of its file.
     digest = blake3(var(os.fsencode(_PACKAGE)) + scorer_version().encode(), derive_key_context=TAG_CACHE)
     for pattern in _RULE_SOURCES:
         for path in sorted(_PACKAGE.glob(pattern), key=str):
@@ -155,19 +149,19 @@ def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -
 
 
 def _digest(key: bytes, header: bytes, database: bytes) -> bytes:
-    # With the key, so that a file under another one's name is a miss.
+    # The key is included so that a file that was renamed to another entry's name is a miss.
     return blake3(key + u64(len(header)), derive_key_context=TAG_CACHE).update(header).update(database).digest()
 
 
 def _read(path: Path, key: bytes, make: Callable[[bytes, bytes], T]) -> T | None:
-    """What is made of the header and the database of a file; None for a miss."""
+    """Return `make(header, database)` for a cache file, or None for a miss."""
     try:
         with path.open("rb") as file:
             status = os.fstat(file.fileno())
-            if not _own(status) or file.read(len(_MAGIC)) != _MAGIC:
+            if not _is_trusted(status) or file.read(len(_MAGIC)) != _MAGIC:
                 return None
             digest, length = file.read(HASH_BYTES), int.from_bytes(file.read(8), "little")
-            # With its size, the database is read to where it stays; else it would be copied once more.
+            # Passing the size reads the database into its final buffer and saves a copy.
             header, database = file.read(min(length, status.st_size)), file.read(status.st_size)
     except OSError:
         return None
@@ -179,8 +173,8 @@ def _read(path: Path, key: bytes, make: Callable[[bytes, bytes], T]) -> T | None
         return None  # another version's layout, or another processor's code
 
 
-def _own(file: os.stat_result) -> bool:
-    """Whether nobody but this user and the system's can have written a file."""
+def _is_trusted(file: os.stat_result) -> bool:
+    """Whether only the current user or root can have written the file."""
     return not hasattr(os, "geteuid") or (file.st_uid in {0, os.geteuid()} and not file.st_mode & _OTHERS_WRITE)
 
 

@@ -1,7 +1,7 @@
-"""Values that stand near a secret and are sent with it: the id of a key, the host of a shop.
+"""Finds companions: values near a secret that are sent with it, such as the id of a key or the host of a shop.
 
-A wrong one makes a provider refuse a secret that works. So of several none is chosen, unless the form of the text says
-which belongs to the secret; and where it does not say so of a single one, a refusal proves nothing.
+A wrong companion makes a provider reject a working secret. So one of several values is chosen only if the layout of the
+text ties it to the secret; and if the layout does not confirm even a single value, a rejection proves nothing.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ from gossip.engine.rules.examples import expand
 from gossip.engine.rules.patterns import Pattern, byte_form
 
 _RIVAL_LINES = 50
-"""So far beyond a companion's own lines, other values still cast doubt on the one within them."""
+"""Other values up to this many lines beyond a companion's range still cast doubt on the value within it."""
 _PLACEHOLDER = re.compile(rb"(?i)\byour|xxx|placeholder|changeme")
 
 
 class Value(NamedTuple):
-    """What was found for a companion."""
+    """The value that was found for a companion."""
 
     text: str
     sure: bool = True
-    """It is the secret's own, as far as a text can say that."""
+    """Whether the layout of the text shows that the value belongs to the secret."""
 
 
 class _Found(NamedTuple):
@@ -36,7 +36,7 @@ class _Found(NamedTuple):
 
 
 def value_near(companion: Companion, near: Near) -> Value:
-    """The value of a companion. Raises Unasked where there is none, or no telling which."""
+    """Return the value of a companion. Raises Unasked if it is missing or ambiguous."""
     low, high = near.lines(companion.within_lines)
     around = near.lines(companion.within_lines + _RIVAL_LINES)
     found = list(_values(companion, near, *around))
@@ -45,7 +45,7 @@ def value_near(companion: Companion, near: Near) -> Value:
         if not close:
             raise Unasked("other kind")
         return Value("")
-    # What is commented out belongs to what is commented out.
+    # A secret that is commented out goes with values that are commented out, and the reverse.
     alike = [one for one in found if near.is_comment(one.start) == near.is_comment(near.start)]
     for start, end in near.scopes(*around):
         inside = [one for one in alike if start <= one.start < end]
@@ -59,7 +59,7 @@ def value_near(companion: Companion, near: Near) -> Value:
 
 
 def _chosen(companion: Companion, near: Near, close: list[_Found], scope: list[_Found], found: list[_Found]) -> Value:
-    """The value among those that are `close`, in the narrowest `scope` that has any; of all that were `found`."""
+    """Choose among the `close` values. `scope`: all values of the narrowest scope with one; `found`: all values."""
     if len({one.text for one in scope}) == 1:
         first, last = near.lines(0)
         # One host is often written above the secrets of several paragraphs.
@@ -75,7 +75,7 @@ def _only(found: list[_Found], near: Near, *, sure: bool) -> Value:
     first = found[0]
     if any(other.text != first.text for other in found):
         raise Unasked("ambiguous")
-    # A companion may be the rest of a secret that is longer than its rule takes.
+    # A companion may be the rest of a secret that is longer than its rule matches.
     whole = not near.goes_on(first.start, first.end) and (
         first.start == near.end or not near.goes_on(near.start, near.end)
     )
@@ -83,7 +83,7 @@ def _only(found: list[_Found], near: Near, *, sure: bool) -> Value:
 
 
 def _values(companion: Companion, near: Near, low: int, high: int) -> Iterator[_Found]:
-    """Every value between two offsets, but not the secret itself."""
+    """Yield every value between two offsets, except the secret itself."""
     pattern = _pattern(companion.regex)
     while low <= high and (found := pattern.search(near.text, low, min(high + 1, len(near.text)))) is not None:
         groups = found.spans[companion.group : companion.group + 1] if companion.group else found.spans[1:]
@@ -99,7 +99,7 @@ def _pattern(regex: str) -> Pattern:
 
 
 def companion_problems(check: Check, *, strict: bool = False) -> Iterator[str]:
-    """The companions of a check that find nothing in their example. `strict`: or have none."""
+    """Yield a message for each companion that finds no value in its example, or, if `strict`, has no example."""
     for companion in check.companions:
         if companion.example or strict:
             try:

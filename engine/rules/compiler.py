@@ -1,8 +1,8 @@
-"""From a rule set to a program: one Vectorscan database for all rules, and what a hit of it means.
+"""Compiles a rule set into a program: one Vectorscan database for all rules, and the meaning of each hit.
 
-Vectorscan only says where to look; RE2 decides. So a rule's expression may match too much but never too little. What
-Vectorscan cannot compile is tried in its prefilter mode, then replaced by the rule's keywords, and at the very last the
-rule is confirmed over whole documents.
+Vectorscan only finds candidates; RE2 confirms them. So a rule's expression may match too much but never too little. An
+expression that Vectorscan cannot compile is tried in its prefilter mode, then replaced by the rule's keywords; as a
+last resort, the rule is run over whole documents.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from gossip.engine.limits import (
 )
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, Probe, encoded_expressions
+from gossip.engine.rules.syntax.classes import fold
 from gossip.engine.rules.syntax.forms import (
     Trigger,
     beginning,
@@ -44,35 +45,33 @@ if TYPE_CHECKING:
     from gossip.schemas.detection import DecodeMode
 
 PROGRAM_FORMAT = 12
-"""Part of the cache key: raise it when a program's fields change their meaning, or the same rules compile to others."""
-_TELLING_BYTES_MIN = 4
-"""A shorter beginning of a pattern would be found everywhere."""
+"""Part of the cache key: raise it when a program's fields change meaning, or the same rules compile differently."""
+_PREFIX_BYTES_MIN = 4
+"""A shorter prefix of a pattern would be found everywhere."""
 _PRELOADED: list[tuple[bytes, Any]] = []
-"""At most one database that nobody uses yet, and what it was made of."""
+"""At most one loaded database that is not yet in use, with the bytes that it was loaded from."""
 
 
 @dataclass(frozen=True, slots=True)
 class RulePlan:
-    """How one rule is confirmed."""
+    """The data that RE2 needs to confirm the hits of one rule."""
 
     pattern: str
-    """For RE2 over bytes; empty for a rule that only looks at paths."""
+    """The pattern for RE2 over bytes; empty for a rule that only matches paths."""
     width: int
-    """No match of it that counts is longer, in bytes."""
+    """Length in bytes of the longest match that counts."""
     everywhere: bool
-    """No expression finds it: RE2 reads every document whole."""
+    """The rule has no Vectorscan expression, so RE2 searches every document in full."""
     worded: bool = True
-    """It has literals that give it away in encoded text, or looks at no text."""
+    """The rule has literals by which it is found in encoded text, or only matches paths."""
     loose: str = ""
-    """The pattern without the bounds of its long repetitions, if it has such."""
+    """The pattern without the bounds of its long repetitions; empty if it has none."""
     most: tuple[int | None, ...] = ()
-    """Its groups, see `unbounded`."""
+    """Most bytes for each group of `loose`; see `unbounded`."""
     breaks: tuple[int, int] | None = None
-    """Of a rule that the scorer judges: the most line breaks that a match has before the end of a hit, and after it,
-    if that is known.
-    """
+    """For a scored rule, if known: most line breaks in a match before the end of a hit, and after it."""
     ahead: int = 0
-    """How far past a match its reader looks."""
+    """Bytes after a match that the rule's reader may read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,15 +82,15 @@ class Program:
     probes: tuple[Probe, ...]
     """Indexed by expression id."""
     database: bytes
-    """Serialized Vectorscan database of the expressions whose hits lie in few lines; empty where there is none."""
+    """Serialized Vectorscan database of the expressions whose hits span few lines; empty if there are none."""
     near: bool = True
-    """No hit that counts is over NEAR_BYTES_MAX long: what a change brings is found in its neighbourhood."""
+    """No hit that counts exceeds NEAR_BYTES_MAX, so the new matches of a change are found by scanning around it."""
     other: bytes = b""
     """The database of the other expressions, which are few."""
 
     def header(self) -> bytes:
-        """All but the database, as JSON."""
-        # Nearly all forms of encoded literals mean one of a few things.
+        """Return every field except `database` as JSON."""
+        # Most expressions for encoded literals share a few distinct probes, so each is stored once.
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
         numbers = array("I", map(kinds.__getitem__, self.probes)).tobytes().hex()
         plans = [astuple(plan) for plan in self.plans]
@@ -99,7 +98,7 @@ class Program:
 
     @classmethod
     def from_parts(cls, header: bytes, database: bytes) -> Program:
-        """The inverse of `header`. Raises ValueError, LookupError or TypeError for what is no header and database."""
+        """The inverse of `header`. Raises ValueError, LookupError or TypeError for malformed data."""
         rows, kinds, numbers, near, other = json.loads(header)
         plans = tuple(RulePlan(*[tuple(x) if type(x) is list else x for x in row]) for row in rows)  # type: ignore[arg-type]
         probes = [Probe(*kind) for kind in kinds]
@@ -110,9 +109,9 @@ class Program:
 def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None) -> Program:
     """Compile every rule. Raises MisuseError that names source, rule and key of a bad pattern.
 
-    `beside`: rules whose literals give encoded text away too, although they are not compiled.
+    `beside`: rules that are not compiled, but whose literals also trigger the decoding of encoded text.
     """
-    from gossip.engine.rules.anchors import derive  # a start that finds its program on disk needs none of it
+    from gossip.engine.rules.anchors import derive  # a start that finds its program on disk does not need it
 
     for allowlist in rule_set.allowlists:
         _check_allowlist(allowlist, rule_set.source)
@@ -129,7 +128,7 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
         if node is not None
         for expression in (
             [_expression(index, node, plans[index].width, scored=rule_set.rules[index].scorer)]
-            if anchors[index] or not _worded(rule_set.rules[index])
+            if anchors[index] or not _keywords_suffice(rule_set.rules[index])
             else _by_keywords(index, rule_set.rules[index], plans[index].width)
         )
     ]
@@ -137,26 +136,26 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
     more = [None if node is None else derive(node, least=ANCHOR_BYTES_MIN) for node in others]
     # Names such as `key` are too short to say that encoded text is worth decoding.
     named = rule_set.rules + (() if beside is None else beside.rules)
-    telling = [None if rule.scorer else one for rule, one in zip(named, [*anchors, *more], strict=True)]
-    encoded = encoded_expressions(telling, decode)
+    decode_anchors = [None if rule.scorer else one for rule, one in zip(named, [*anchors, *more], strict=True)]
+    encoded = encoded_expressions(decode_anchors, decode)
     databases = _databases(found + encoded)
     if databases is None:
-        found = [part for one in found for part in _workable(one, rule_set.rules[one.probe.rule])]
+        found = [part for one in found for part in _compilable(one, rule_set.rules[one.probe.rule])]
         databases = _databases(found + encoded)
         if databases is None:
             msg = "Vectorscan refuses the rules together although it accepts each of them"
             raise MisuseError(f"{rule_set.source}: {msg}; give fewer rules")
     seen = {one.probe.rule for one in found}
     plans = [
-        replace(p, everywhere=bool(p.pattern) and i not in seen, worded=node is None or bool(told))
-        for i, (p, node, told) in enumerate(zip(plans, nodes, telling, strict=False))
+        replace(p, everywhere=bool(p.pattern) and i not in seen, worded=node is None or bool(own))
+        for i, (p, node, own) in enumerate(zip(plans, nodes, decode_anchors, strict=False))
     ]
     probes = tuple(one.probe for one in found + encoded)
     return Program(tuple(plans), probes, databases[0], all(map(_is_near, found)), databases[1])
 
 
 def _is_near(one: Expression) -> bool:
-    # What Vectorscan makes of an expression in its prefilter form has no bound that we know.
+    # The width of an expression in prefilter mode has no known bound.
     return one.width is not None and one.width <= NEAR_BYTES_MAX and not one.flags & hyperscan.HS_FLAG_PREFILTER
 
 
@@ -165,12 +164,12 @@ def _expression(rule: int, node: Node, width: int, *, scored: bool) -> Expressio
     if not scored and (cut.back is None or cut.back > NEAR_BYTES_MAX):
         head = within(cut.node, NEAR_BYTES_MAX)
         least, most = widths(head)
-        if least >= _TELLING_BYTES_MIN:
+        if least >= _PREFIX_BYTES_MIN:
             cut = Trigger(head, most, width - least)
     limit = width if scored else MATCH_BYTES_MAX
     back = limit if cut.back is None else min(cut.back, limit)
     ahead = limit if cut.ahead is None else min(cut.ahead, limit)
-    # No longer match of a scored rule counts, so no longer hit does.
+    # Longer matches of a scored rule do not count, so longer hits do not either.
     longest = back if scored else cut.back
     text = render(cut.node, "vectorscan").encode("ascii")
     return Expression(text, Probe(rule, back, ahead), longest, breaks=breaks(cut.node))
@@ -208,7 +207,7 @@ def _plan(rule: Rule, source: str) -> tuple[Node | None, RulePlan]:
 
 
 def rule_problem(rule: Rule, source: str) -> str | None:
-    """Why a rule cannot be compiled, None if it can."""
+    """Return the reason why a rule cannot be compiled, or None if it can."""
     try:
         _plan(rule, source)
     except MisuseError as err:
@@ -231,7 +230,7 @@ def check_pattern(pattern: str, where: str) -> None:
 
 
 def _databases(expressions: list[Expression]) -> tuple[bytes, bytes] | None:
-    """Those of a program; None where Vectorscan refuses an expression. The id of one is its place in the list."""
+    """Return a program's two databases, or None if Vectorscan refuses an expression. Ids are indexes in the list."""
     lined: dict[int, Expression] = {}
     other: dict[int, Expression] = {}
     for number, one in enumerate(expressions):
@@ -242,7 +241,7 @@ def _databases(expressions: list[Expression]) -> tuple[bytes, bytes] | None:
 
 
 def _compile(expressions: dict[int, Expression]) -> bytes | None:
-    """The serialized database of expressions by their ids, or None where Vectorscan refuses one."""
+    """Return the serialized database of expressions keyed by id, or None if Vectorscan refuses one."""
     if not expressions:
         return b""
     database = hyperscan.Database(mode=hyperscan.HS_MODE_BLOCK)
@@ -259,8 +258,8 @@ def _compile(expressions: dict[int, Expression]) -> bytes | None:
     return dumped
 
 
-def _workable(one: Expression, rule: Rule) -> list[Expression]:
-    """What stands in for an expression: itself, its prefilter form, its rule's keywords, or nothing."""
+def _compilable(one: Expression, rule: Rule) -> list[Expression]:
+    """Return the first that compiles: the expression, its prefilter form, or its rule's keywords (if any)."""
     if _compile({0: one}) is not None:
         return [one]
     relaxed = Expression(one.text, one.probe, one.width, hyperscan.HS_FLAG_PREFILTER)
@@ -270,51 +269,42 @@ def _workable(one: Expression, rule: Rule) -> list[Expression]:
 
 
 def _by_keywords(number: int, rule: Rule, width: int) -> list[Expression]:
-    """A rule's keywords, one of which must stand near its matches, in the place of its regex.
+    """Return expressions that find a rule by its keywords, one of which must be near each match.
 
-    The windows are wide enough for a match that another one overlaps, too.
+    The windows are also wide enough for a match that another one overlaps.
     """
     reach = 2 * width + KEYWORD_RADIUS_BYTES
     literals = []
     for keyword in rule.keywords:
         raw = keyword.lower().encode()
-        node = Concat(tuple(_caseless(byte) for byte in raw))
+        node = Concat(tuple(Atom(fold(1 << byte)) for byte in raw))
         probe = Probe(number, reach + len(raw), reach)
         literals.append(Expression(render(node, "vectorscan").encode("ascii"), probe, len(raw), 0, raw.count(b"\n")))
     return literals
 
 
-def _worded(rule: Rule) -> bool:
-    """Whether a rule's keywords can find it in the place of a regex that holds no literal.
+def _keywords_suffice(rule: Rule) -> bool:
+    """Whether a rule's keywords can replace its regex in the database, if that has no literal.
 
-    Seven such regexes cost a quarter of the scan of all 614 (tests/bench/engine.py): each of them is run over every
-    byte.
+    Such a regex runs over every byte: seven of them took a quarter of a scan with 614 rules (tests/bench/engine.py).
     """
     return not rule.scorer and bool(rule.keywords) and min(map(len, rule.keywords)) >= ANCHOR_BYTES_MIN
 
 
-def _caseless(byte: int) -> Node:
-    both = {byte, ord(chr(byte).upper())} if byte < 0x80 else {byte}
-    mask = 0
-    for value in both:
-        mask |= 1 << value
-    return Atom(mask)
-
-
 def preload_database(serialized: bytes) -> None:
-    """Load a database now, for the first who asks for it. Raises hyperscan.error where this machine cannot run it."""
+    """Load a database for the next `load_database`. Raises hyperscan.error if this machine cannot run it."""
     if serialized:
         _PRELOADED[:] = [(serialized, load_database(serialized))]
 
 
 def load_database(serialized: bytes) -> Any:
-    """A Vectorscan database of a program with a scratch space of its own; None where it has no expression.
+    """Return a Vectorscan database with a scratch space of its own, or None if `serialized` is empty.
 
-    Raises hyperscan.error where this machine cannot run it.
+    Raises hyperscan.error if this machine cannot run it.
     """
     if not serialized:
         return None
-    with suppress(IndexError):  # one step, so that no two threads get it
+    with suppress(IndexError):  # a single pop, so that no two threads get it
         origin, ready = _PRELOADED.pop()
         if origin is serialized:
             return ready

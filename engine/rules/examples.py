@@ -12,11 +12,8 @@ Grammar, inside a template:
   padding; `<b58of:TEMPLATE>`: the base58check of the bytes that it writes in hex;
 - `<bech32:PREFIX>` and `<BECH32:PREFIX>`: a prefix, 32 random bytes and their checksum in Bech32, in either case.
 
-In the templates inside of others, brackets must balance.
-
-Anything else in angle brackets stays as it is. The same template and seed always give the same text.
-
-How texts are encoded and sealed, for the examples of rules. The validators decode, and share nothing with this.
+Brackets must balance in nested templates. Anything else in angle brackets stays as it is. The same template and seed
+always give the same text. The encoders here share no code with the validators that decode the examples.
 """
 
 from __future__ import annotations
@@ -35,6 +32,30 @@ _BASE58: Final = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz"
 _BASE62: Final = string.digits + string.ascii_uppercase + string.ascii_lowercase
 _BECH32: Final = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
 _BECH32_GENERATOR: Final = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
+_CHARACTER_KINDS: Final = (string.ascii_lowercase, string.ascii_uppercase, string.digits)
+CLASSES: Final[dict[str, str]] = {
+    "hex": "0123456789abcdef",
+    "HEX": "0123456789ABCDEF",
+    "dig": string.digits,
+    "low": string.ascii_lowercase,
+    "up": string.ascii_uppercase,
+    "an": _BASE62,
+    "lan": string.digits + string.ascii_lowercase,
+    "uan": string.digits + string.ascii_uppercase,
+    "b64": _BASE62 + "+/",
+    "b64u": _BASE62 + "-_",
+    "b32": string.ascii_uppercase + "234567",
+    "word": _BASE62 + "_",
+}
+"""The named classes and their characters."""
+_EVERY_KIND_MIN_CHARS = 16
+"""From this length on, a drawn text has at least one character of each kind that its class has."""
+_NESTED_MAX: Final = 8
+_BECH32_BYTES: Final = 32
+_UUID_GROUPS: Final = (8, 4, 4, 4, 12)
+_OUTER = re.compile(r"<([a-z0-9]+):")
+_PLACEHOLDER = re.compile(r"<(?P<name>\[[^\]\n]+\]|[A-Za-z0-9]+)(?P<tail>:[^<>\n]*)?>")
+_COUNT = re.compile(r":([1-9][0-9]{0,4})(?:-([1-9][0-9]{0,4}))?")
 
 
 def base64_padded(text: str) -> str:
@@ -63,7 +84,7 @@ def crc32_hex(text: str) -> str:
 
 
 def base58check(text: str) -> str:
-    """Base58check of the bytes that `text` writes in hex; they must not begin with a zero. ValueError if no hex."""
+    """Base58check of the bytes that `text` gives in hex, the first of them not zero. Raises ValueError if not hex."""
     payload = bytes.fromhex(text)
     checksum = hashlib.sha256(hashlib.sha256(payload).digest()).digest()[:4]
     return _digits(int.from_bytes(payload + checksum, "big"), _BASE58, 1)
@@ -99,49 +120,20 @@ def _digits(number: int, alphabet: str, width: int) -> str:
     return text.rjust(width, alphabet[0])
 
 
-_KINDS: Final = (string.ascii_lowercase, string.ascii_uppercase, string.digits)
-
-CLASSES: Final[dict[str, str]] = {
-    "hex": "0123456789abcdef",
-    "HEX": "0123456789ABCDEF",
-    "dig": string.digits,
-    "low": string.ascii_lowercase,
-    "up": string.ascii_uppercase,
-    "an": _BASE62,
-    "lan": string.digits + string.ascii_lowercase,
-    "uan": string.digits + string.ascii_uppercase,
-    "b64": _BASE62 + "+/",
-    "b64u": _BASE62 + "-_",
-    "b32": string.ascii_uppercase + "234567",
-    "word": _BASE62 + "_",
-}
-"""The named classes and their characters."""
-
-_EVERY_KIND_MIN_CHARS = 16
-"""From this length on, a drawn text has at least one character of each kind that its class has."""
-
 _NESTED: Final[dict[str, Callable[[str], str]]] = {
     "b58of": base58check,
     "b64of": base64_padded,
     "b64uof": base64_url,
     "text": str,
 }
-"""What is done to the template inside a placeholder, once it is expanded."""
+"""Functions that encode the expanded template inside a placeholder."""
 
 _CHECKSUMS: Final[dict[str, Callable[[str], str]]] = {
     "crc32b36": crc32_base36,
     "crc32b62": crc32_base62,
     "crc32hex": crc32_hex,
 }
-"""What is made of the text before a placeholder."""
-
-_NESTED_MAX: Final = 8
-_BECH32_BYTES: Final = 32
-_UUID_GROUPS: Final = (8, 4, 4, 4, 12)
-
-_OUTER = re.compile(r"<([a-z0-9]+):")
-_PLACEHOLDER = re.compile(r"<(?P<name>\[[^\]\n]+\]|[A-Za-z0-9]+)(?P<tail>:[^<>\n]*)?>")
-_COUNT = re.compile(r":([1-9][0-9]{0,4})(?:-([1-9][0-9]{0,4}))?")
+"""Functions that compute a checksum of the previous placeholder's text."""
 
 
 def expand(template: str, seed: str) -> str:
@@ -172,7 +164,7 @@ def _expand(template: str, rng: Random) -> str:
 
 
 def _fill(template: str, start: int, last: str | None, rng: Random) -> tuple[str | None, int]:
-    """The text for what begins with the bracket at `start`, None if it is literal, and where to go on."""
+    """Return the text for the placeholder at `start` (None if the bracket is literal), and the next offset."""
     outer = _OUTER.match(template, start)
     if outer is not None and outer[1] in _NESTED:
         end = _closing_bracket(template, start)
@@ -248,7 +240,7 @@ def _range(first: str, final: str) -> list[str]:
 
 
 def _length(name: str, tail: str | None, rng: Random) -> int:
-    """How many characters to draw."""
+    """Return the number of characters to draw."""
     counts = _COUNT.fullmatch(tail or "")
     if counts is None:
         raise ValueError(f"placeholder <{name}{tail or ''}> needs a length, as in <{name}:20> or <{name}:20-40>")
@@ -268,7 +260,7 @@ def _draw(alphabet: str, length: int, rng: Random) -> str:
 
 
 def _ensure_kinds(chars: list[str], alphabet: str, rng: Random) -> None:
-    """Put one character of each kind at a place of its own, where the kind is missing."""
+    """For each kind of character that is missing, put one at a random position of its own."""
     places = list(range(len(chars)))
     for kind in _kinds_of(alphabet):
         place = places.pop(_below(len(places), rng))
@@ -278,8 +270,8 @@ def _ensure_kinds(chars: list[str], alphabet: str, rng: Random) -> None:
 
 def _kinds_of(alphabet: str) -> list[str]:
     """The alphabet split into lower-case letters, upper-case letters, digits and the rest; empty parts left out."""
-    plain = [[char for char in alphabet if char in kind] for kind in _KINDS]
-    rest = [char for char in alphabet if not any(char in kind for kind in _KINDS)]
+    plain = [[char for char in alphabet if char in kind] for kind in _CHARACTER_KINDS]
+    rest = [char for char in alphabet if not any(char in kind for kind in _CHARACTER_KINDS)]
     return ["".join(part) for part in (*plain, rest) if part]
 
 

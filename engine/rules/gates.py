@@ -1,4 +1,4 @@
-"""The keys of a rule that say how a match is judged, read from its table."""
+"""Reads the keys of a rule that decide whether a match is kept."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from gossip.engine.rules.table import Reader
 from gossip.engine.validators import make_validator
 
 _UUID_SHAPE = re.compile(r"\{8\}.{0,40}-.{0,60}\{12\}|\[(?:\^?-[^]]*|[^]]*(?:\\-[^]]*|-))\]\{36\}")
-"""Groups of 8, 4, 4, 4 and 12, or 36 characters of which some may be hyphens."""
+"""Finds regexes for UUIDs: groups of 8, 4, 4, 4 and 12, or 36 characters that may include hyphens."""
 _LINES_MAX = 10_000
 
 
 def entropy_gate(reader: Reader) -> EntropyGate:
-    """Key `entropyGate`."""
+    """Read the key `entropyGate`."""
     inner = _inner(reader, "entropyGate", {"minLength", "maxLength", "minEntropy", "digitPenalty"})
     if inner is None:
         return EntropyGate()
@@ -30,7 +30,7 @@ def entropy_gate(reader: Reader) -> EntropyGate:
 
 
 def char_class(reader: Reader) -> CharClass | None:
-    """Key `charClass`."""
+    """Read the key `charClass`."""
     inner = _inner(reader, "charClass", {"maxLowerPct", "minWindow"})
     if inner is None:
         return None
@@ -38,7 +38,7 @@ def char_class(reader: Reader) -> CharClass | None:
 
 
 def local_context(reader: Reader) -> LocalContext | None:
-    """Key `context`."""
+    """Read the key `context`."""
     known = {"lookbehind", "lookahead", "sameLineAssignment", "quoted", "keyNames"}
     inner = _inner(reader, "context", known)
     if inner is None:
@@ -53,7 +53,7 @@ def local_context(reader: Reader) -> LocalContext | None:
 
 
 def components(reader: Reader, loading: Loading) -> tuple[Component, ...]:
-    """Tables `[[rules.components]]`, or gitleaks' `[[rules.required]]`."""
+    """Read the tables `[[rules.components]]`, or gitleaks' `[[rules.required]]`."""
     found = []
     for key in ("components", "required"):
         for number, entry in enumerate(reader.tables(key)):
@@ -73,7 +73,7 @@ def _bound(inner: Reader, key: str) -> int | None:
 
 
 def validator(reader: Reader) -> str:
-    """Key `validator`: a name, or a table with `kind`."""
+    """Read the key `validator`, a name or a table with `kind`, and return it as canonical JSON."""
     spec = reader.data.get("validator")
     if spec is None:
         return ""
@@ -87,7 +87,7 @@ def validator(reader: Reader) -> str:
 
 
 def uuid_allowed(reader: Reader, regex: str) -> bool:
-    """Key `uuid`; where it is absent, a regex for something of a UUID's form allows them."""
+    """Read the key `uuid`. It defaults to true if the regex has the shape of a UUID."""
     if "uuid" in reader.data:
         return reader.flag("uuid")
     return _UUID_SHAPE.search(regex) is not None

@@ -1,4 +1,4 @@
-"""The table `[rules.live]` of a rule, from how it is written to what the rule keeps: whole, sound, and as JSON."""
+"""Reads the table `[rules.live]` of a rule, resolves its references to other rules, and keeps it as validated JSON."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _LIKE = "like"
 
 
 def live_table(reader: Reader) -> str:
-    """Key `live` as it is written; `false` takes an inherited one away. Raises MisuseError."""
+    """Return the key `live` as JSON, unresolved; `false` removes an inherited check. Raises MisuseError."""
     if reader.data.get("live", False) is False:
         return ""
     try:
@@ -26,7 +26,7 @@ def live_table(reader: Reader) -> str:
 
 
 def with_check(rule: Rule, known: Mapping[str, Rule]) -> Rule:
-    """A rule whose table has what it takes from other rules, and was found sound. Raises MisuseError."""
+    """Return the rule with its check validated and its references to `known` rules resolved. Raises MisuseError."""
     from gossip.engine.live.form import read_check  # hooks read rule files, and few of these have checks
 
     where = f"{rule.source}: rule {rule.id!r}: live"
@@ -47,7 +47,7 @@ def with_check(rule: Rule, known: Mapping[str, Rule]) -> Rule:
 
 
 def _complete(where: str, entry: dict[str, Any], known: Mapping[str, Rule]) -> None:
-    """Give a companion the regex of its rule, so that the digest covers it, and the rule may be disabled."""
+    """Copy the regex of the rule that a companion names, so that the digest covers it and that rule can be disabled."""
     if "rule" in entry and "regex" not in entry:
         other = known.get(str(entry["rule"]))
         if other is None or other.regex is None:

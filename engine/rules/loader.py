@@ -1,7 +1,4 @@
-"""Rule files: TOML, a superset of the gitleaks v8 format. Strict: what is not understood is an error, never ignored.
-
-Which rules of a set take part: by id, by tag, or by the file that they stand in.
-"""
+"""Loads rule files (TOML, a superset of the gitleaks v8 format) and selects their rules by id, tag or file."""
 
 from __future__ import annotations
 
@@ -25,53 +22,6 @@ from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.engine.live.model import Revoking
-
-
-def names(rule: Rule, selector: str) -> bool:
-    """Whether `ID`, also a former one, `tag:NAME` or `file:NAME` (with or without its ending) names the rule."""
-    kind, colon, name = selector.partition(":")
-    if colon and kind == "tag":
-        return name in rule.tags
-    if colon and kind == "file":
-        file = PurePath(rule.source)
-        return name in (file.name, file.stem)
-    return selector in (rule.id, *rule.formerly)
-
-
-def check_selectors(rules: Iterable[Rule], selectors: Iterable[str], where: str, known: Iterable[str] = ()) -> None:
-    """Raise MisuseError that starts with `where` for a selector that names no rule."""
-    rules, ids = tuple(rules), set(known)
-    unknown = [s for s in selectors if s not in ids and not any(names(rule, s) for rule in rules)]
-    if unknown:
-        raise MisuseError(f"{where}: no such rule: {', '.join(sorted(unknown))}")
-
-
-def selected(rule_set: RuleSet, enabled: Iterable[str], disabled: Iterable[str]) -> RuleSet:
-    """The enabled rules (all, if none is named) less the disabled ones. Parts of those that stay are not reported."""
-    wanted, unwanted = tuple(enabled), tuple(disabled)
-    if not wanted and not unwanted:
-        return rule_set
-    kept = {
-        rule.id
-        for rule in rule_set.rules
-        if (not wanted or any(names(rule, s) for s in wanted)) and not any(names(rule, s) for s in unwanted)
-    }
-    if not kept:
-        raise MisuseError(f"{rule_set.source}: every rule is disabled, so nothing would be found")
-    parts: set[str] = set()
-    grown = {c.rule for rule in rule_set.rules if rule.id in kept for c in rule.components} - kept
-    while grown:
-        parts |= grown
-        grown = {c.rule for rule in rule_set.rules if rule.id in grown for c in rule.components} - kept - parts
-    return replace(
-        rule_set,
-        rules=tuple(
-            rule if rule.id in kept else replace(rule, skip_report=True)
-            for rule in rule_set.rules
-            if rule.id in kept or rule.id in parts
-        ),
-    )
-
 
 BUILTIN_DIR = Path(__file__).parent / "builtin"
 EXTEND_DEPTH_MAX = 4
@@ -108,6 +58,52 @@ _REPLACED = {
 """Keys with which a rule replaces what it inherits, and the fields that they fill."""
 
 
+def names(rule: Rule, selector: str) -> bool:
+    """Whether a selector names the rule: a current or former `ID`, `tag:NAME`, or `file:NAME` (suffix optional)."""
+    kind, colon, name = selector.partition(":")
+    if colon and kind == "tag":
+        return name in rule.tags
+    if colon and kind == "file":
+        file = PurePath(rule.source)
+        return name in (file.name, file.stem)
+    return selector in (rule.id, *rule.formerly)
+
+
+def check_selectors(rules: Iterable[Rule], selectors: Iterable[str], where: str, known: Iterable[str] = ()) -> None:
+    """Raise MisuseError that starts with `where` for a selector that names no rule."""
+    rules, ids = tuple(rules), set(known)
+    unknown = [s for s in selectors if s not in ids and not any(names(rule, s) for rule in rules)]
+    if unknown:
+        raise MisuseError(f"{where}: no such rule: {', '.join(sorted(unknown))}")
+
+
+def selected(rule_set: RuleSet, enabled: Iterable[str], disabled: Iterable[str]) -> RuleSet:
+    """Return the enabled rules (default: all) less the disabled ones. Their components are kept but not reported."""
+    wanted, unwanted = tuple(enabled), tuple(disabled)
+    if not wanted and not unwanted:
+        return rule_set
+    kept = {
+        rule.id
+        for rule in rule_set.rules
+        if (not wanted or any(names(rule, s) for s in wanted)) and not any(names(rule, s) for s in unwanted)
+    }
+    if not kept:
+        raise MisuseError(f"{rule_set.source}: every rule is disabled, so nothing would be found")
+    parts: set[str] = set()
+    grown = {c.rule for rule in rule_set.rules if rule.id in kept for c in rule.components} - kept
+    while grown:
+        parts |= grown
+        grown = {c.rule for rule in rule_set.rules if rule.id in grown for c in rule.components} - kept - parts
+    return replace(
+        rule_set,
+        rules=tuple(
+            rule if rule.id in kept else replace(rule, skip_report=True)
+            for rule in rule_set.rules
+            if rule.id in kept or rule.id in parts
+        ),
+    )
+
+
 def load_builtin() -> RuleSet:
     """The rules that ship with Gossip, families in name order."""
     return _builtin(Loading())
@@ -127,17 +123,17 @@ def _builtin(loading: Loading) -> RuleSet:
 
 
 def load_file(path: Path, loading: Loading | None = None) -> RuleSet:
-    """The rules of one file, with what it extends.
+    """Return the rules of one file, including those of the files that it extends.
 
-    Raises MisuseError that names file, rule and key for anything that is not understood. A `loading` that collects
-    problems gets those of single rules, which are left out then.
+    Raises MisuseError that names file, rule and key for anything that is not understood. If `loading` collects
+    problems, a faulty rule is recorded there and left out.
     """
     loading = loading or Loading()
     found = _load(path, 0, loading)
     if not found.rules and not loading.problems:
         instead = "add [[rules]], or [extend] with useDefault = true"
         raise MisuseError(f"rule file {path}: holds no rule, so nothing would be found; {instead}")
-    # Only here are all ids known: a file that is extended may allow what rules of another one find.
+    # Only now are all ids known: an allowlist of an extended file may target the rules of another file.
     shared, unknown = [], set[str]()
     for allowlist in found.allowlists:
         ids, absent = known_ids([loading.renamed.get(name, name) for name in allowlist.target_rules], loading.known)
@@ -151,8 +147,9 @@ def load_file(path: Path, loading: Loading | None = None) -> RuleSet:
 
 
 def advice(path: Path | None = None) -> tuple[dict[str, tuple[str, ...]], dict[str, Revoking | None]]:
-    """Of the built-in rules, or those of a file, by id: the pages that say how to rotate what each finds; and of those
-    that have a check, what that says of revoking.
+    """Return, by rule id, the references on rotating each secret, and the `revoke` entry of each rule with a check.
+
+    Without `path`, the built-in rules are used.
     """
     from gossip.engine.live.form import check_of
 
@@ -182,7 +179,7 @@ def load_selected(
 
 
 def _load(path: Path, depth: int, loading: Loading) -> RuleSet:
-    """As `load_file`, for a file by itself."""
+    """Load one file and those that it extends, without the final checks of `load_file`."""
     text = read_text(path, what="rule file")
     return _rule_set(tables(text, str(path), loading), path, depth, loading)
 
@@ -224,12 +221,12 @@ def _rule_set(data: dict[str, Any], path: Path, depth: int, loading: Loading) ->
 
 
 def _with_foreign_checks(rule_set: RuleSet, entries: dict[str, dict[str, Any]], loading: Loading) -> RuleSet:
-    """The same with the checks that entries have in another tool's words, and not in ours."""
+    """Return the rule set with other tools' checks translated, for the entries that have no key `live`."""
     said = {name: entry.get("validate", "") for name, entry in entries.items() if "live" not in entry}
     foreign = {name: check for name, check in said.items() if check != ""}
     if not foreign or not loading.checks:
         return rule_set
-    from gossip.engine.rules.formats.checks.attach import with_translations  # hooks wait for every import
+    from gossip.engine.rules.formats.checks.attach import with_translations  # lazy: imports slow hooks down
 
     return with_translations(rule_set, foreign, loading)
 
@@ -237,9 +234,9 @@ def _with_foreign_checks(rule_set: RuleSet, entries: dict[str, dict[str, Any]], 
 def _for_counterparts(
     entries: list[dict[str, Any]], inherited: frozenset[str], path: Path, loading: Loading
 ) -> tuple[Allowlist, ...]:
-    """The allowlists of entries that only change a rule which is not here, for the rules that find the same secrets.
+    """Move the allowlists of entries that override an absent rule to the rules that find the same secrets.
 
-    The rest of such an entry is about another regex. The entry is emptied.
+    Returns those allowlists and empties each such entry, whose other keys apply to a different regex.
     """
     found: list[Allowlist] = []
     for number, entry in enumerate(entries):
@@ -257,9 +254,7 @@ def _for_counterparts(
 
 
 def _linked(rule_set: RuleSet, loading: Loading) -> RuleSet:
-    """The same, after every component was found to name another rule that looks at content, and every check of this
-    file to be sound.
-    """
+    """Return the rule set with components and this file's checks validated. A component is another rule's regex."""
     known = {rule.id: rule for rule in rule_set.rules}
     kept = []
     for rule in rule_set.rules:
@@ -282,7 +277,7 @@ def _linked(rule_set: RuleSet, loading: Loading) -> RuleSet:
 
 
 def _base(top: Reader, path: Path, depth: int, loading: Loading) -> RuleSet:
-    """What `[extend]` asks for, without its disabled rules."""
+    """Return the rules that `[extend]` inherits, without the disabled ones."""
     base = RuleSet(())
     if "extend" not in top.data:
         return base
@@ -310,7 +305,7 @@ def _base(top: Reader, path: Path, depth: int, loading: Loading) -> RuleSet:
 
 
 def _override(old: Rule, new: Rule, entry: dict[str, Any]) -> Rule:
-    """`old` with the keys that `new` was given; keywords, tags and allowlists are added."""
+    """Return `old` with the keys that `entry` sets taken from `new`; keywords, tags and allowlists are appended."""
     changed = {field: getattr(new, field) for key, field in _REPLACED.items() if key in entry}
     return replace(
         old,

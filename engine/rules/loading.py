@@ -1,4 +1,4 @@
-"""What is learnt while rule files are read, beside the rules."""
+"""Options, warnings and other state that is shared while rule files are loaded."""
 
 from __future__ import annotations
 
@@ -16,35 +16,35 @@ T = TypeVar("T")
 
 @dataclass
 class Loading:
-    """One reading of a rule file and of what it extends."""
+    """The state of loading one rule file and the files that it extends."""
 
     known: set[str] = field(default_factory=set)
     """Ids of all rules, disabled ones too."""
     renamed: dict[str, str] = field(default_factory=dict)
-    """Ids that rules had, and what these are called now."""
+    """Current rule ids by their former ids."""
     left_out: frozenset[str] = frozenset()
     """Ids of rules that need not be understood, because they are disabled."""
     defaults: bool = False
     """The built-in rules are among those that were read."""
     problems: list[str] | None = None
-    """Where it is a list, what is wrong with a rule is added to it and the rule is left out; else it is raised."""
+    """If a list, the errors of faulty rules are added to it and those rules are left out. If None, they are raised."""
     notes: list[str] = field(default_factory=list)
-    """What of a rule of another tool has no counterpart here and changes nothing."""
+    """Messages about parts of other tools' rules that have no counterpart here and are ignored."""
     warnings: list[str] = field(default_factory=list)
-    """What of a file has no effect although somebody wrote it for one: a scan says that too."""
+    """Messages about settings that were meant to have an effect but have none. A scan prints these too."""
     builtin: Callable[[], RuleSet] | None = None
-    """Gives the built-in rules without reading their files."""
+    """Returns the built-in rules without reading their files."""
     checks: bool = True
-    """Those of other tools are translated, which takes as long as all the rest."""
+    """Whether to translate other tools' checks, which takes as long as all the rest of loading."""
 
     def refuse(self, err: MisuseError) -> None:
-        """Raise, or remember."""
+        """Raise the error, or record it if problems are collected."""
         if self.problems is None:
             raise err
         self.problems.append(str(err))
 
     def each(self, read: Callable[..., T], items: Iterable[tuple[Any, ...]]) -> list[T]:
-        """What `read` makes of the items, each of which begins with an entry, less those that are refused."""
+        """Return `read(*item)` for each item that is not refused. The first element of an item is a rule's table."""
         found = []
         for item in items:
             try:

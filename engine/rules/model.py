@@ -1,4 +1,4 @@
-"""What a rule is. Plain values; nothing here is compiled."""
+"""Rules, allowlists and rule sets as plain values; nothing here is compiled."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gossip.engine.identity import TAG_RULE, derive, policy_hash, rules_digest, 
 from gossip.engine.scorer.model import scorer_version
 
 GENERIC_TAG = "generic"
-"""A rule with this tag gives way where another rule finds overlapping bytes."""
+"""A match of a rule with this tag is dropped if another rule finds overlapping bytes."""
 
 RegexTarget = Literal["secret", "match", "line"]
 Condition = Literal["OR", "AND"]
@@ -19,7 +19,7 @@ Condition = Literal["OR", "AND"]
 
 @dataclass(frozen=True, slots=True)
 class Allowlist:
-    """When a match is not a finding. `condition` says whether one check that holds is enough, or all must."""
+    """Checks that suppress a match. `condition` says whether one of them is enough, or all must hold."""
 
     description: str = ""
     condition: Condition = "OR"
@@ -29,14 +29,14 @@ class Allowlist:
     regex_target: RegexTarget = "secret"
     stopwords: tuple[str, ...] = ()
     target_rules: tuple[str, ...] = ()
-    """Global allowlists only: the rules it holds for; empty means every rule."""
+    """Global allowlists only: the rules that it applies to; empty means every rule."""
     content: tuple[Any, ...] | None = None
-    """A filter over the finding: a tree of `filters.syntax`. With it, the checks above are not asked."""
+    """A filter over the finding, as a tree of `filters.syntax`. If set, the checks above are ignored."""
     place: tuple[Any, ...] | None = None
-    """What must hold for the place too."""
+    """A filter over the attributes of the occurrence, which must hold as well."""
 
     def canonical(self) -> list[object]:
-        """What of it decides results, in a form that can be hashed."""
+        """Return the fields that affect results, in a form that can be hashed."""
         checks = (self.commits, self.paths, self.regexes, self.stopwords, self.target_rules)
         expressions = [] if self.content is None else [self.content, self.place]
         return [self.condition, self.regex_target, *[sorted(check) for check in checks], *expressions]
@@ -44,12 +44,12 @@ class Allowlist:
 
 @dataclass(frozen=True, slots=True)
 class EntropyGate:
-    """How the bits of a secret are judged, beside the rule's `entropy` threshold."""
+    """Options of the entropy test, beside the rule's `entropy` threshold."""
 
     min_length: int = 1
-    """A shorter secret is not judged, and earns nothing for its entropy."""
+    """A shorter secret is not tested, and gains no confidence from its entropy."""
     max_length: int = 256
-    """Of a longer secret the first bytes decide."""
+    """Only this many leading bytes of a secret are measured."""
     min_entropy: float | None = None
     """Floor of the min-entropy, log2(n / most frequent byte's count), in bits."""
     digit_penalty: bool = False
@@ -66,7 +66,7 @@ class CharClass:
 
 @dataclass(frozen=True, slots=True)
 class LocalContext:
-    """What must stand on the line of a secret. Checks that are on must all hold."""
+    """Requirements on the line of a secret. All that are enabled must hold."""
 
     lookbehind: int = 256
     lookahead: int = 256
@@ -85,12 +85,12 @@ class Component:
     within_bytes: int | None = None
     within_columns: int | None = None
     optional: bool = False
-    """Reported where it is there, not asked for."""
+    """The component is reported if present, but not required."""
 
 
 @cache
 def _plain(part: EntropyGate | CharClass | LocalContext | Component) -> dict[str, Any]:
-    """As JSON has it; most rules have the same few."""
+    """Return the part as a dict for JSON. Cached, because most rules share a few values."""
     return asdict(part)
 
 
@@ -109,9 +109,9 @@ class Rule:
     """Least Shannon entropy of the secret, bits per byte."""
     entropy_gate: EntropyGate = EntropyGate()
     must_contain: str = ""
-    """This literal stands in the window of a match."""
+    """A literal that the window around a match must contain."""
     confirm_any: tuple[str, ...] = ()
-    """Two-phase rules: one of these literals stands in the window of a match before anything dearer is asked."""
+    """Two-phase rules: the window must contain one of these literals before any costlier check is run."""
     assignment: bool = False
     """The window of a match holds an assignment of something of ten characters."""
     char_class: CharClass | None = None
@@ -119,17 +119,17 @@ class Rule:
     uuid: bool = False
     """The secret may be a UUID; elsewhere those are identifiers, not secrets."""
     scorer: bool = False
-    """A model judges each match: most are dropped, and what remains has its confidence from there."""
+    """A model scores each match: most are dropped, and the others take their confidence from the score."""
     validator: str = ""
     """Canonical JSON of the offline validator's specification; empty for none."""
     min_confidence: int | None = None
-    """Matches that earn less are dropped. None: derived, see `least_confidence`."""
+    """Matches with a lower confidence are dropped. None: derived, see `least_confidence`."""
     components: tuple[Component, ...] = ()
     keywords: tuple[str, ...] = ()
     tags: tuple[str, ...] = ()
     severity: str = "high"
     confidence: int | None = None
-    """The rule's own reliability, 0 to 10. None: what a match earns by its evidence alone."""
+    """The rule's own reliability, 0 to 10. None: the confidence of a match comes from its evidence alone."""
     references: tuple[str, ...] = ()
     examples: tuple[str, ...] = ()
     counterexamples: tuple[str, ...] = ()
@@ -138,27 +138,27 @@ class Rule:
     allowlists: tuple[Allowlist, ...] = ()
     skip_report: bool = False
     formerly: tuple[str, ...] = ()
-    """Ids that the rule had, the first one first: findings keep theirs."""
+    """Former ids of the rule, oldest first, so that findings keep their ids after a rename."""
     reader: str = "match"
-    """Of a scored rule: what reads names and values at a match, see `structure.readers`."""
+    """Scored rules only: the reader that extracts names and values at a match; see `structure.readers`."""
     source: str = field(default="", compare=False, repr=False)
     """The file that defines it, for messages."""
     live: str = field(default="", repr=False)
-    """JSON of its check, see `engine.live.form`; empty for none. No part of the fingerprint: it changes no finding."""
+    """JSON of the rule's check (see `engine.live.form`), or empty. It changes no finding, so is not fingerprinted."""
 
     @property
     def first_name(self) -> str:
-        """The id under which its findings are known, whatever it is called today."""
+        """The rule's original id, by which its findings are identified."""
         return self.formerly[0] if self.formerly else self.id
 
     @cached_property
     def lowered_keywords(self) -> tuple[bytes, ...]:
-        """The keywords as they are looked for."""
+        """The keywords as lower-case bytes, the form in which they are searched."""
         return tuple(keyword.lower().encode() for keyword in self.keywords)
 
     @cached_property
     def fingerprint(self) -> bytes:
-        """32 bytes that change with whatever decides the rule's results, and with nothing else."""
+        """32 bytes that change if and only if something changes that affects the rule's results."""
         canonical = [
             self.id,
             self.regex,
@@ -190,11 +190,11 @@ class RuleSet:
     rules: tuple[Rule, ...]
     allowlists: tuple[Allowlist, ...] = ()
     source: str = field(default="built-in", compare=False)
-    """Where the rules came from, for messages."""
+    """The origin of the rules, for messages."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
-    """What of their files has no effect, for whoever wrote them."""
+    """Messages for the author about settings in the rule files that have no effect."""
     allow_comments: bool = True
-    """Whether a comment such as `gossip:allow` lets a match pass. An option of the run: no part of the digest."""
+    """Whether a comment such as `gossip:allow` suppresses a match. An option of the run, not part of the digest."""
 
     @cached_property
     def digest(self) -> bytes:
@@ -204,5 +204,5 @@ class RuleSet:
 
     @cached_property
     def policy_hash(self) -> bytes:
-        """Identity of the policy: which earlier results still count."""
+        """The identity of the policy, which decides whether earlier results are still valid."""
         return policy_hash(self.digest)

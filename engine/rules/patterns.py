@@ -59,7 +59,7 @@ def byte_form(pattern: str, parsed: Parsed | None = None) -> bytes:
 
 
 def checked_pattern(pattern: str) -> Pattern:
-    """Of a pattern that is known to be sound. Most are plain at a glance, and to read them takes longer than a scan."""
+    """Compile a pattern that is known to be valid. Plain ones are not parsed: that takes longer than a scan."""
     plain = pattern.isascii() and not _MAYBE_WIDE.search(pattern)
     return Pattern(pattern.encode() if plain else byte_form(pattern))
 
@@ -71,24 +71,24 @@ class Found:
 
     def __init__(self, spans: list[tuple[int, int]]) -> None:
         self.spans = spans
-        """Of the whole match and of every group, half-open; (-1, -1) for a group that took no part."""
+        """Half-open spans of the whole match and of every group; (-1, -1) for a group that took no part."""
 
     def start(self) -> int:
-        """Of the whole match."""
+        """Return the start of the whole match."""
         return self.spans[0][0]
 
     def end(self) -> int:
-        """Of the whole match."""
+        """Return the end of the whole match."""
         return self.spans[0][1]
 
     def span(self) -> tuple[int, int]:
-        """Of the whole match."""
+        """Return the span of the whole match."""
         return self.spans[0]
 
 
 class Pattern:
-    """A pattern as the detector asks it, thousands of times a second: RE2's own call without the layer around it, which
-    takes longer than the search (a third of the time of a scan that confirms much).
+    """A compiled pattern for the detector's inner loop. It calls RE2 directly, because the Python wrapper takes longer
+    than the search (a third of the time of a scan that confirms many hits).
     """
 
     __slots__ = ("_at", "_call", "_from")
@@ -114,14 +114,14 @@ class Pattern:
 
 
 class LoosePattern:
-    """A pattern with long repetitions, asked without their bounds first: every count of a bounded one is a state of its
-    own, and building them takes RE2 longer than all searches of a small scan.
+    """A pattern with long repetitions that is first tried without their bounds. Every count of a bounded repetition is
+    a state of its own, and building those takes RE2 longer than all searches of a small scan.
     """
 
     __slots__ = ("_exact", "_loose", "_most", "_own", "_pattern")
 
     def __init__(self, pattern: bytes, loose: bytes, most: Sequence[int | None]) -> None:
-        """`loose` and `most`: see `forms.unbounded`."""
+        """`loose` and `most` are the results of `forms.unbounded`."""
         self._pattern, self._loose = pattern, Pattern(loose)
         self._most = [(group, size) for group, size in enumerate(most, 1) if size is not None]
         self._own = [0, *(group for group, size in enumerate(most, 1) if size is None)]
@@ -129,13 +129,13 @@ class LoosePattern:
 
     @property
     def exact(self) -> Pattern:
-        """The pattern itself, compiled when somebody needs it."""
+        """The pattern with its bounds, compiled on first use."""
         if self._exact is None:
             self._exact = Pattern(self._pattern)
         return self._exact
 
     def search(self, data: bytes, start: int, end: int) -> Found | None:
-        """As `Pattern.search`."""
+        """Return the same match as `Pattern.search`."""
         found = self._loose.search(data, start, end)
         if found is None:
             return None
@@ -147,5 +147,5 @@ class LoosePattern:
         return Found([spans[group] for group in self._own])
 
     def match(self, data: bytes, start: int, end: int) -> Found | None:
-        """As `Pattern.match`."""
+        """Return the same match as `Pattern.match`."""
         return self.exact.match(data, start, end)

@@ -1,11 +1,8 @@
-"""Expressions of the database that are no rule's: they say where encoded text is worth decoding.
+"""Expressions that find the encoded forms of the rules' literals, so that text is decoded only where a rule may match.
 
-Expressions that find the encoded forms of a literal, so that encoded text is decoded only where a rule may match.
-
-A literal is a sequence of byte sets: one member each, two where its case is free. Encoding a sequence gives sequences
-of sets again, one for each way in which the literal can lie in the groups of the encoding; so forms of forms, base64
-inside base64, are the same function applied again. Every set holds all that can stand there: forms may match too much
-and never too little.
+A literal is a sequence of byte sets: one member each, or two for a caseless letter. Encoding a sequence gives sequences
+of sets again, one for each alignment of the literal in the groups of the encoding; so base64 inside base64 is the same
+function applied twice. Every set holds all bytes that can occur there: forms may match too much but never too little.
 """
 
 from __future__ import annotations
@@ -28,13 +25,44 @@ ByteSets = tuple[frozenset[int], ...]
 _ANY = frozenset(range(256))
 _ALPHABET = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 _CHARS = [frozenset((byte,)) for byte in _ALPHABET[:62]] + [frozenset(b"+-"), frozenset(b"/_")]
-"""Value -> the characters of both alphabets."""
+"""For each six-bit value, its characters in the standard and the URL-safe alphabet."""
 _EDGE_SET_MAX = 16
-"""A set with more members at either end of a form says too little to be looked at."""
+"""A larger set at either end of a form is not selective enough, and is dropped."""
+ANCHOR_BYTES_MIN = 3
+"""A shorter literal would be found everywhere."""
+_LITERAL_BYTES_MAX = (5, 4, 4)
+_FORM_BYTES_MAX = (7, 6, 6)
+"""Lengths to which literals and their forms are cut, by layers of base64. Short ones are shared by many rules; longer
+ones took three times as long to compile and gave no fewer hits.
+"""
+_CASED_LAYERS, _CASELESS_LAYERS = 3, 2
+"""Layers of base64 whose forms are in the database. A caseless literal is searched in lower case, upper case and
+capitalised in the first layer, and in lower case in the second: allowing both cases of every letter slowed the scan by
+a third, while spelled-out literals cost nothing.
+"""
+_WIDE_BYTES_MAX = 4
+_PLAIN_BYTES_MIN = 5
+_ALWAYS = (b"\x1f\x8b\x08\x00", b"\\u00")
+"""Literals that belong to no rule but are worth finding in base64: the start of gzip, and escaped text."""
+_DIGIT, _HIGH, _OCTAL = b"0123456789", b"234567", b"01234567"
+_HEX_DIGIT = b"0123456789abcdefABCDEF"
+_ALWAYS_SETS: tuple[tuple[bytes, ...], ...] = (
+    (b"%", _HIGH, _HEX_DIGIT) * 2,
+    (b"\\", b"x", _HIGH, _HEX_DIGIT) * 2,
+    (b"\\", b"u", b"{", _HIGH, _HEX_DIGIT, b"}", b"\\"),
+    (b"\\", b"1", _OCTAL, _OCTAL) * 2,
+    (b"&", b"#", _DIGIT, _DIGIT, b";", b"&", b"#"),
+    (b"&", b"#", b"1", _DIGIT, _DIGIT, b";", b"&", b"#"),
+    (b"&", b"#", b"xX", _HIGH, _HEX_DIGIT, b";", b"&", b"#"),
+)
+"""Two escapes of printable text in a row, byte set by byte set, to be found in base64."""
+_ALWAYS_BYTES_MAX = 14
+_BASE64 = next(number for number, transform in enumerate(TRANSFORMS) if isinstance(transform, Base64))
+_HEX = next(number for number, transform in enumerate(TRANSFORMS) if isinstance(transform, Hex))
 
 
 class EncodedForm(NamedTuple):
-    """One sequence, and where in a group of four its first character lies."""
+    """An encoded sequence, and the position of its first character in a base64 group of four."""
 
     sets: ByteSets
     phase: int
@@ -48,7 +76,7 @@ def literal_sets(literal: bytes, *, caseless: bool) -> ByteSets:
 
 
 def base64_forms(sets: Sequence[frozenset[int]]) -> Iterator[EncodedForm]:
-    """Both alphabets at once, in the three positions that the bytes can have in a group."""
+    """Yield the base64 forms of a sequence, in both alphabets, for its three possible alignments."""
     for shift in range(3):
         padded = (*(_ANY for _ in range(shift)), *sets, *(_ANY for _ in range(-(shift + len(sets)) % 3)))
         chars: list[frozenset[int]] = []
@@ -70,7 +98,7 @@ def _group(one: frozenset[int], two: frozenset[int], three: frozenset[int]) -> t
     )
 
 
-# The same few sets come again and again: with these three remembered, forms are made six times faster.
+# The same few sets recur: caching these three functions builds the forms six times faster.
 
 
 @cache
@@ -89,7 +117,7 @@ def _chars(values: frozenset[int]) -> frozenset[int]:
 
 
 def hex_form(sets: Sequence[frozenset[int]]) -> ByteSets:
-    """Two digits a byte, in either case."""
+    """Return the hex form of a sequence: two digits a byte, in either case."""
     digits: list[frozenset[int]] = []
     for one in sets:
         texts = [f"{byte:02x}" for byte in one]
@@ -100,7 +128,7 @@ def hex_form(sets: Sequence[frozenset[int]]) -> ByteSets:
 
 
 def utf16_forms(sets: Sequence[frozenset[int]]) -> tuple[ByteSets, ByteSets]:
-    """Little and big endian. The outer NUL of the last or first character is left out: it may be cut off."""
+    """Return the little- and big-endian forms, without the outermost NUL, which may be cut off."""
     nul = frozenset((0,))
     little = tuple(one for byte in sets for one in (byte, nul))
     big = tuple(one for byte in sets for one in (nul, byte))
@@ -108,7 +136,7 @@ def utf16_forms(sets: Sequence[frozenset[int]]) -> tuple[ByteSets, ByteSets]:
 
 
 def expression(sets: Sequence[frozenset[int]]) -> bytes:
-    r"""For Vectorscan: every byte as `\xNN`, since expressions are C strings."""
+    r"""Return a sequence as a Vectorscan expression, every byte as `\xNN` since expressions are C strings."""
     parts = []
     for one in sets:
         written = "".join(f"\\x{byte:02x}" for byte in sorted(one))
@@ -116,39 +144,9 @@ def expression(sets: Sequence[frozenset[int]]) -> bytes:
     return "".join(parts).encode("ascii")
 
 
-ANCHOR_BYTES_MIN = 3
-"""A shorter literal is everywhere."""
-_LITERAL_BYTES_MAX = (5, 4, 4)
-_FORM_BYTES_MAX = (7, 6, 6)
-"""By how many layers of base64 are around: literals and their forms are cut to this length. Short ones are shared by
-many rules; longer ones took three times as long to compile and hit no less."""
-_CASED_LAYERS, _CASELESS_LAYERS = 3, 2
-"""Layers of base64 whose forms are in the database. A literal whose case is free is looked for in lower case, upper
-case and capitalised in the first of them, in lower case in the second: every free letter doubled would slow the scan
-by a third (measured), spelled-out literals cost nothing."""
-_WIDE_BYTES_MAX = 4
-_PLAIN_BYTES_MIN = 5
-_ALWAYS = (b"\x1f\x8b\x08\x00", b"\\u00")
-"""Not a rule's, but worth finding in base64: gzip, and escaped text."""
-
-_DIGIT, _HIGH, _OCTAL = b"0123456789", b"234567", b"01234567"
-_HEX_DIGIT = b"0123456789abcdefABCDEF"
-_ALWAYS_SETS: tuple[tuple[bytes, ...], ...] = (
-    (b"%", _HIGH, _HEX_DIGIT) * 2,
-    (b"\\", b"x", _HIGH, _HEX_DIGIT) * 2,
-    (b"\\", b"u", b"{", _HIGH, _HEX_DIGIT, b"}", b"\\"),
-    (b"\\", b"1", _OCTAL, _OCTAL) * 2,
-    (b"&", b"#", _DIGIT, _DIGIT, b";", b"&", b"#"),
-    (b"&", b"#", b"1", _DIGIT, _DIGIT, b";", b"&", b"#"),
-    (b"&", b"#", b"xX", _HIGH, _HEX_DIGIT, b";", b"&", b"#"),
-)
-"""Two escapes of printable text in a row, byte set by byte set, to be found in base64."""
-_ALWAYS_BYTES_MAX = 14
-
-
 class Probe(NamedTuple):
-    """One expression of the database. A match of rule `rule` that holds a hit ending at e lies within
-    [e - back, e + ahead]. Where there is a transform instead, encoded text lies there: [e - back, e].
+    """The meaning of a hit that ends at offset e: a match of `rule` that contains it lies within [e - back, e + ahead].
+    If the probe has a transform instead of a rule, encoded text lies at [e - back, e].
     """
 
     rule: int
@@ -162,19 +160,15 @@ class Probe(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Expression:
-    """What Vectorscan compiles."""
+    """One Vectorscan expression, with the probe that interprets its hits."""
 
     text: bytes
     probe: Probe
     width: int | None
-    """No hit is longer; None: no bound."""
+    """Length of the longest hit; None: no bound."""
     flags: int = 0
     breaks: int | None = 0
-    """No hit has more line breaks; None: no bound."""
-
-
-_BASE64 = next(number for number, transform in enumerate(TRANSFORMS) if isinstance(transform, Base64))
-_HEX = next(number for number, transform in enumerate(TRANSFORMS) if isinstance(transform, Hex))
+    """Most line breaks in a hit; None: no bound."""
 
 
 class _Forms:
@@ -184,18 +178,18 @@ class _Forms:
         self.found: dict[tuple[bytes, int, int], Expression] = {}
 
     def add(self, transform: int, text: bytes, width: int, phase: int, breaks: int = 0) -> None:
-        """One expression of at most `width` bytes."""
+        """Add one expression of at most `width` bytes."""
         probe = Probe(-1, width, 0, transform, phase)
         self.found.setdefault((text, transform, phase), Expression(text, probe, width, breaks=breaks))
 
     def add_base64(self, sets: ByteSets, layers: int = 1, longest: int = _FORM_BYTES_MAX[0]) -> None:
-        """The forms of a sequence in exactly `layers` layers of base64."""
+        """Add the forms of a sequence in exactly `layers` layers of base64."""
         for form in _nested(sets, layers):
-            cut = _plain(form, longest)
+            cut = _trimmed(form, longest)
             self.add(_BASE64, expression(cut.sets), len(cut.sets), cut.phase)
 
     def add_hex(self, sets: ByteSets) -> None:
-        """The two digits of every byte."""
+        """Add the hex form of a sequence."""
         digits = hex_form(sets)
         self.add(_HEX, expression(digits), len(digits), 0)
 
@@ -227,7 +221,7 @@ def _add_literal(forms: _Forms, literal: bytes, layers: int) -> None:
         forms.add_base64(utf16_forms(sets[:_WIDE_BYTES_MAX])[0])
         forms.add_base64(literal_sets(literal[:_WIDE_BYTES_MAX].hex().encode(), caseless=False))
         for form in base64_forms(sets):
-            forms.add_hex(_plain(form, _FORM_BYTES_MAX[0]).sets)
+            forms.add_hex(_trimmed(form, _FORM_BYTES_MAX[0]).sets)
 
 
 def _literals(anchors: Iterable[Anchors | None]) -> set[tuple[bytes, bool]]:
@@ -250,10 +244,8 @@ def _nested(sets: ByteSets, layers: int) -> list[EncodedForm]:
     return forms
 
 
-def _plain(form: EncodedForm, longest: int) -> EncodedForm:
-    """At most `longest` bytes of a form, without classes at its ends as far as five bytes stay: Vectorscan compiles and
-    finds literals fastest.
-    """
+def _trimmed(form: EncodedForm, longest: int) -> EncodedForm:
+    """Cut a form to `longest` bytes, and drop classes at its ends while five bytes remain: literals are fastest."""
     sets, phase = form
     while len(sets) > _PLAIN_BYTES_MIN and len(sets[0]) > 1:
         sets, phase = sets[1:], (phase + 1) % 4

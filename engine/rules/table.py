@@ -1,7 +1,4 @@
-"""The tables of a rule file: their keys, and what only they have.
-
-What the author of a rule file may have meant, where a key is not known or a rule has no id.
-"""
+"""Reads the tables of a rule file: their known keys, their allowlists, and hints for likely mistakes."""
 
 from __future__ import annotations
 
@@ -19,49 +16,11 @@ if TYPE_CHECKING:
     from gossip.engine.rules.loading import Loading
 
 _OLDER = {"entropies": "entropy", "file": "path", "files": "paths", "whitelist": "allowlist"}
-"""Keys of gitleaks up to version 7, and what took their place."""
+"""Keys of gitleaks up to version 7, and their replacements."""
 _OF_ALLOWLISTS = frozenset({"commits", "paths", "regexTarget", "regexes", "stopwords"})
 _ID_LENGTH_MAX = 40
 _ROOTED = re.compile(r"(?:\(\?[a-z]+\))?(?:\^\\?/|\^?\\?\./)")
 """Patterns that begin as `/src` or `./src`."""
-
-
-def hint(key: str, known: Collection[str]) -> str:
-    """The end of a message about a key that is not among the known ones of its table."""
-    if key in ("useDefault", "disabledRules"):
-        return "; it belongs under [extend]"
-    if key in ("filter", "prefilter"):
-        return "; it belongs above the first table"
-    if key in _OF_ALLOWLISTS:
-        return f"; it belongs under {'[[rules.allowlists]]' if 'keywords' in known else '[[allowlists]]'}"
-    older = _OLDER.get(key.lower())
-    near = [older] if older in known else get_close_matches(key, known, 1, 0.8)
-    return f"; did you mean {near[0]}?" if near else ""
-
-
-def id_hint(entry: dict[str, Any]) -> str:
-    """The end of a message about a rule without an id."""
-    if entry and entry.keys() <= {"allowlist", "allowlists"}:
-        return "; an allowlist for all rules is [[allowlists]]"
-    words = re.findall(r"[a-z0-9]+", str(entry.get("description", "")).lower())
-    made = "-".join(words)[:_ID_LENGTH_MAX].strip("-")
-    return f', such as "{made}"' if made else ""
-
-
-def path_hint(pattern: str) -> str:
-    """What is odd about a pattern for paths that cannot be meant as it is; empty where nothing is."""
-    if _ROOTED.match(pattern):
-        return "paths begin as in src/app.py, without / or ./; give ^src/"
-    if "\\\\" not in pattern:
-        return ""
-    try:
-        needed = mandatory(parse(pattern).node, least=1)
-    except UnsupportedSyntaxError:
-        return ""
-    only = any(all(b"\\" in literal for literal in anchors.literals) for anchors in needed)
-    return "paths have slashes on every system, as in src/app.py" if only else ""
-
-
 TOP_KEYS = frozenset(
     {
         "allowlist",
@@ -124,8 +83,44 @@ ALLOWLIST_KEYS = frozenset(
     {"commits", "condition", "description", "paths", "regexTarget", "regexes", "stopwords", "targetRules"}
 )
 CONFIDENCES = {"low": 3, "medium": 5, "high": 8}
-"""What other tools say in words."""
+"""The numbers for the confidence levels that other tools give in words."""
 _CONDITIONS = {"": "OR", "OR": "OR", "||": "OR", "AND": "AND", "&&": "AND"}
+
+
+def hint(key: str, known: Collection[str]) -> str:
+    """Return a hint to append to the message about an unknown key; empty if there is none."""
+    if key in ("useDefault", "disabledRules"):
+        return "; it belongs under [extend]"
+    if key in ("filter", "prefilter"):
+        return "; it belongs above the first table"
+    if key in _OF_ALLOWLISTS:
+        return f"; it belongs under {'[[rules.allowlists]]' if 'keywords' in known else '[[allowlists]]'}"
+    older = _OLDER.get(key.lower())
+    near = [older] if older in known else get_close_matches(key, known, 1, 0.8)
+    return f"; did you mean {near[0]}?" if near else ""
+
+
+def id_hint(entry: dict[str, Any]) -> str:
+    """Return a hint to append to the message about a rule without an id."""
+    if entry and entry.keys() <= {"allowlist", "allowlists"}:
+        return "; an allowlist for all rules is [[allowlists]]"
+    words = re.findall(r"[a-z0-9]+", str(entry.get("description", "")).lower())
+    made = "-".join(words)[:_ID_LENGTH_MAX].strip("-")
+    return f', such as "{made}"' if made else ""
+
+
+def path_hint(pattern: str) -> str:
+    """Return the reason why a path pattern can never match, or an empty string."""
+    if _ROOTED.match(pattern):
+        return "paths begin as in src/app.py, without / or ./; give ^src/"
+    if "\\\\" not in pattern:
+        return ""
+    try:
+        needed = mandatory(parse(pattern).node, least=1)
+    except UnsupportedSyntaxError:
+        return ""
+    only = any(all(b"\\" in literal for literal in anchors.literals) for anchors in needed)
+    return "paths have slashes on every system, as in src/app.py" if only else ""
 
 
 class Reader(Table):
@@ -134,9 +129,7 @@ class Reader(Table):
     def __init__(
         self, where: str, data: dict[str, Any], known: frozenset[str] | set[str], loading: Loading | None = None
     ) -> None:
-        """Raises MisuseError for a key that is not known. With `loading`, as for tables that other tools read too, such
-        a key is a warning: it changes nothing there either.
-        """
+        """Raises MisuseError for an unknown key. With `loading` it only warns, as other tools ignore such a key."""
         self._loading = loading
         super().__init__(where, data, known)
 
@@ -149,7 +142,7 @@ class Reader(Table):
             )
 
     def confidence(self) -> int | None:
-        """`confidence` as a number or a word, None if absent."""
+        """Read the key `confidence`, a number or a word; None if it is absent."""
         value = self.data.get("confidence")
         if isinstance(value, str):
             if value.lower() not in CONFIDENCES:
@@ -158,7 +151,7 @@ class Reader(Table):
         return None if value is None else self.whole("confidence", 0, 10)
 
     def allowlists(self, loading: Loading, *, shared: bool) -> tuple[Allowlist, ...]:
-        """`[[allowlists]]`, or the older `[allowlist]`; those that allow nothing are left out."""
+        """Read `[[allowlists]]`, or the older `[allowlist]`. Those that allow nothing are left out."""
         older, many = self.tables("allowlist"), self.tables("allowlists")
         if older and many:
             raise self.error("allowlist", "stands beside allowlists; keep one form")

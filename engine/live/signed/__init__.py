@@ -1,7 +1,7 @@
-"""Checks whose requests are signed, one module a `kind`.
+"""Checks whose requests are signed, one module for each `kind`.
 
-Each has `TABLE`, the keys that a rule need not write; `NEEDS`, the names that its `with` must give; and
-`sign(request, values, now)`, which returns the request as it is sent, or raises `Unasked`.
+Each has `TABLE`, the default keys of the check; `NEEDS`, the names that its `with` must give; and `sign(request,
+values, now)`, which returns the request as it is sent, or raises `Unasked`.
 """
 
 from types import MappingProxyType

@@ -4,8 +4,8 @@ No policy can deny that call, so a key is never `limited`:
 https://docs.aws.amazon.com/STS/latest/APIReference/API_GetCallerIdentity.html
 https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
 
-`with` gives those of `id`, `key` and, for temporary keys, `token` that the secret is not. `partition` is a sign that
-the key is of China or the European Sovereign Cloud, whose hosts are asked only if the user names them.
+The secret is one of `id`, `key` and, for temporary keys, `token`; `with` gives the others. `partition` shows that the
+key belongs to China or the European Sovereign Cloud, whose hosts are contacted only if the user names them.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ CANARY_ACCOUNTS: Final = frozenset(
     | {"439872796651", "445142720921", "465867158099", "637958123769", "693412236332", "732624840810", "735421457923"}
     | {"959235150393", "982842642351"}
 )
-"""Accounts whose keys are bait. Bait in an account of one's own cannot be told from a key."""
+"""Accounts whose keys are canary tokens. A canary in a user's own account cannot be told from a real key."""
 
 _ID: Final = re.compile(r"A[KS]IA[A-Z0-9]{16}")
 _KEY: Final = re.compile(r"[A-Za-z0-9+/]{40}")
@@ -63,7 +63,7 @@ _ALGORITHM: Final = "AWS4-HMAC-SHA256"
 
 
 def sign(request: Request, values: Mapping[str, str], now: datetime) -> Request:
-    """The request with its date and signature. Raises Unasked for bait, and for values that are no whole key."""
+    """Return the request with its date and signature. Raises Unasked for a canary or an incomplete key."""
     values = {**values, next((name for name in ("id", "key") if name not in values), "token"): values["secret"]}
     if values.get("partition") and request.host.endswith(".amazonaws.com"):
         raise Unasked("other kind")
@@ -84,7 +84,7 @@ def sign(request: Request, values: Mapping[str, str], now: datetime) -> Request:
 
 
 def _key_and_token(key_id: str, values: Mapping[str, str]) -> tuple[str, str]:
-    """STS calls a temporary key without its token invalid, and so a permanent key with the token of a neighbour."""
+    """Return the key and its token, if temporary. STS rejects a missing token, and one sent with a permanent key."""
     key, token = shaped(values["key"], _KEY), values.get("token", "")
     if key_id.startswith("AKIA") and token != values["secret"]:
         return key, ""

@@ -3,8 +3,8 @@
 https://learn.microsoft.com/en-us/rest/api/storageservices/get-account-information
 https://learn.microsoft.com/en-us/rest/api/storageservices/authorize-with-shared-key
 
-`with` gives `account`. Keys of Cosmos DB and Batch look the same, and a storage account that stands near one would
-refuse it: nobody is asked where `with` finds `other_service`, or the key has the mark of another service.
+`with` gives `account`. Keys of Cosmos DB and Batch look the same, and a storage account named near one would
+reject it. So nothing is sent if `with` finds `other_service`, or the key has the mark of another service.
 """
 
 from __future__ import annotations

@@ -37,7 +37,7 @@ TABLE: Final[dict[str, Any]] = {
 
 _GRANT: Final = "urn:ietf:params:oauth:grant-type:jwt-bearer"
 _SCOPE: Final = "https://www.googleapis.com/auth/userinfo.email"
-"""The token can tell whose it is, and no more."""
+"""The narrowest scope: the token can only identify its account."""
 _LIFE_SECONDS: Final = 600
 _KEY_ID: Final = re.compile(r"[0-9a-f]{40}")
 _ACCOUNT: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,99}@[a-z0-9.-]{1,100}\.gserviceaccount\.com")
@@ -62,8 +62,8 @@ def _encoded(data: bytes) -> bytes:
 
 
 def _signature(written: str, message: bytes) -> bytes:
-    """RS256, by a key in PEM as it stands in a file: in lines, or escaped for JSON once or several times."""
-    # Every command that reads a check would wait for these.
+    """Sign with RS256. `written` is a PEM key as found in a file: in lines, or escaped for JSON once or more."""
+    # Imported here, or every command that reads a check would wait for them.
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import padding, rsa

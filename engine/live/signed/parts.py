@@ -1,4 +1,4 @@
-"""What the signed kinds have in common."""
+"""Helpers that the signed kinds share."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from gossip.engine.live.model import Request, Unasked
 
 
 def shaped(value: str, shape: re.Pattern[str]) -> str:
-    """A value that has its shape. Raises Unasked: another one could end a header, or be refused and so seem dead."""
+    """Return `value` if it matches `shape`, else raise Unasked: it could end a header, or wrongly seem revoked."""
     if shape.fullmatch(value) is None:
         raise Unasked("unfit value")
     return value
 
 
 def with_headers(request: Request, headers: Mapping[str, str]) -> Request:
-    """A request with further headers, which take the place of those of the same name in whatever case."""
+    """Return the request with more headers, which replace those of the same name in any case."""
     names = {name.lower() for name in headers}
     kept = {name: value for name, value in request.headers.items() if name.lower() not in names}
     return replace(request, headers={**kept, **headers})
@@ -31,9 +31,9 @@ def query_of(request: Request) -> list[tuple[str, str]]:
 
 
 def canonical(request: Request, prefix: str) -> tuple[str, str]:
-    """The SHA-256 of the canonical request, which AWS and Alibaba Cloud write alike, and the names of its headers.
+    """Return the SHA-256 of the canonical request, which AWS and Alibaba Cloud define alike, and its header names.
 
-    These are the host, the type of the content, and those that begin with `prefix`: a proxy may change others.
+    Only the host, the content type and headers that begin with `prefix` are signed: a proxy may change others.
     """
     given = {name.lower(): value.strip() for name, value in request.headers.items()} | {"host": request.host}
     names = sorted(name for name in given if name in ("host", "content-type") or name.startswith(prefix))

@@ -1,4 +1,4 @@
-"""Filters as functions. They see bytes, change nothing, and cannot fail: kinds were checked when they were read."""
+"""Compiles filters to pure functions over bytes. They cannot fail, because types were checked at load time."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ _CALLS: dict[str, Callable[..., Any]] = {
 
 
 def compiled(node: Node) -> Test:
-    """A function of a scope: the finding's and its place's keys, texts as bytes."""
+    """Return a function of a scope, which maps the keys of a finding and its attributes to bytes and numbers."""
     head = node[0]
     if head == "const":
         value = node[1].encode() if isinstance(node[1], str) else node[1]
@@ -85,20 +85,20 @@ def _operation(head: str, parts: list[Test]) -> Test:
 
 
 def _item(items: list[bytes], number: int) -> bytes:
-    """Counted from the end if negative; empty where there is none."""
+    """Return an item, counted from the end if `number` is negative; empty if it is out of range."""
     return items[number] if -len(items) <= number < len(items) else b""
 
 
 def _words(name: str, text: Node, wanted: Node) -> Test:
-    look, items = compiled(text), compiled(wanted)
-    # Lists of more than a thousand words are made once.
+    subject, items = compiled(text), compiled(wanted)
+    # A constant list is built only once: some have more than a thousand words.
     plain = items({}) if wanted[0] == "list" and all(item[0] == "const" for item in wanted[1]) else None
     if name == "startsWithAny":
-        return lambda scope: look(scope).startswith(tuple(items(scope) if plain is None else plain))
+        return lambda scope: subject(scope).startswith(tuple(items(scope) if plain is None else plain))
     lowered = None if plain is None else [word.lower() for word in plain]
 
     def contains(scope: Scope) -> bool:
-        data = look(scope).lower()
+        data = subject(scope).lower()
         words = [word.lower() for word in items(scope)] if lowered is None else lowered
         return any(word in data for word in words)
 
@@ -106,11 +106,11 @@ def _words(name: str, text: Node, wanted: Node) -> Test:
 
 
 def _group(match: Node, regex: Node, name: Node) -> Test:
-    look, pattern = compiled(match), compile_bytes(byte_form(regex[1]))
+    subject, pattern = compiled(match), compile_bytes(byte_form(regex[1]))
     number = pattern.groupindex[name[1].encode()]
 
     def group(scope: Scope) -> bytes:
-        data = look(scope)
+        data = subject(scope)
         found = pattern.search(data)
         return b"" if found is None else found.group(number) or b""
 
@@ -123,14 +123,14 @@ def _pattern(text: str) -> Pattern:
 
 
 def _search(name: str, text: Node, wanted: Node) -> Test:
-    look = compiled(text)
+    subject = compiled(text)
     items = wanted[1] if name == "matchesAny" else (wanted,)
     patterns = [_pattern(item[1]) for item in items]
     if name == "matchesAny":
-        return lambda scope: any(pattern.holds(look(scope)) for pattern in patterns)
+        return lambda scope: any(pattern.holds(subject(scope)) for pattern in patterns)
 
     def first(scope: Scope) -> bytes:
-        data = look(scope)
+        data = subject(scope)
         found = patterns[0].search(data, 0, len(data))
         return b"" if found is None else data[found.start() : found.end()]
 

@@ -1,7 +1,7 @@
-"""From a filter to allowlists: what content decides, and what only the place of a finding does.
+"""Type-checks a filter and splits it into allowlists, separating conditions on content from those on the location.
 
-In Git history content is judged before its places are known. So a filter is written as alternatives, each with a part
-about the finding and a part about its place, and becomes one allowlist for each place and one for all the rest.
+In Git history, content is scanned before its locations are known. So a filter is rewritten as alternatives, each with a
+part about the finding and a part about its location. Each with a location becomes an allowlist; the rest share one.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _RESULTS = {
     "startsWithAny": "boolean",
     "tokenRatio": "number",
 }
-"""Of functions that do not give a text."""
+"""Result types of the functions that do not return text."""
 _ARGUMENTS = {
     "containsAny": ("text", "list"),
     "join": ("list", "text"),
@@ -35,13 +35,13 @@ _ARGUMENTS = {
     "min": ("number", "number"),
     "startsWithAny": ("text", "list"),
 }
-"""Of functions that do not take texts."""
+"""Argument types of the functions that do not take only text."""
 _TEXT_TESTS = frozenset({"contains", "startsWith", "endsWith"})
 _ORDERS = frozenset({"<", "<=", ">", ">="})
 
 
 def filter_allowlists(text: str, regex: str = "") -> tuple[Allowlist, ...]:
-    """The allowlists that suppress what a filter of a rule with this regex holds for. Raises FilterError."""
+    """Return allowlists that suppress what the filter matches. `regex` is that of its rule. Raises FilterError."""
     node = parse_filter(text, regex)
     _expect(node, "boolean")
     content: list[Node] = []
@@ -71,7 +71,7 @@ def _joined(name: str, nodes: list[Node]) -> Node:
 
 
 def _alternatives(node: Node, *, positive: bool) -> list[tuple[Node, ...]]:
-    """The node, or what it denies, as alternatives of atoms that must all hold."""
+    """Return the node (its negation unless `positive`) as alternatives, each a tuple of atoms that must all hold."""
     if node[0] == "not":
         return _alternatives(node[1], positive=not positive)
     if not _about(node, "attribute") or node[0] not in ("and", "or", "if"):
@@ -105,7 +105,7 @@ def _expect(node: Node, wanted: str) -> None:
 
 
 def _kind(node: Node) -> str:
-    """text, number, boolean or list, after everything inside was checked. Raises FilterError."""
+    """Type-check a node and return its type: text, number, boolean or list. Raises FilterError."""
     head = node[0]
     if head == "const":
         return {str: "text", float: "number", int: "number", bool: "boolean"}[type(node[1])]
@@ -143,7 +143,7 @@ def _operator_kind(head: str, first: Node, second: Node = ("const", True)) -> st
         _expect(first, "text")
         _expect(second, "list" if head == "in" else "text")
         return "boolean"
-    kind = _kind(first)  # once: a second look at each level would double with the depth
+    kind = _kind(first)  # only once: twice at each level would be exponential in the depth
     if kind != "number" and (head in _ORDERS or head == "-"):
         raise FilterError(f"a number expected where {first[0]!r} gives a {kind}")
     _expect(second, kind)
@@ -169,7 +169,7 @@ def _call_kind(name: str, arguments: tuple[Node, ...]) -> str:
 
 @cache
 def _refused(pattern: str) -> str:
-    """Why a pattern cannot be used; names make one expression hold the same ones many times."""
+    """Return why a pattern is invalid, or an empty string. Cached, because `let` can repeat a pattern many times."""
     try:
         compile_bytes(byte_form(pattern))
     except PatternError as err:

@@ -1,1 +1,1 @@
-"""Rule files of other tools, read into tables like those of our own."""
+"""Converts the rule files of other tools into tables of Gossip's own format."""

@@ -1,4 +1,4 @@
-"""What Betterleaks adds to gitleaks' format, in its versions 1 and 2."""
+"""The keys that Betterleaks 1 and 2 add to gitleaks' format."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ _WINDOW = re.compile(r"([+-]?)([0-9]{1,6})([CLcl]?)")
 
 
 class Validation(NamedTuple):
-    """Kingfisher's `validation`, which stands in the place of `validate` until all rules are read."""
+    """Kingfisher's `validation`, which is kept under the key `validate` until all rules are read."""
 
     data: object
     variables: Mapping[str, str]
-    """By the name of a variable, the rule that finds it."""
+    """For each variable name, the id of the rule that finds its value."""
 
 
 def filters(reader: Reader) -> tuple[Allowlist, ...]:
-    """Keys `prefilter` and `filter`: expressions that suppress what they hold for. Raises MisuseError."""
+    """Read the expressions of the keys `prefilter` and `filter` as allowlists. Raises MisuseError."""
     found: tuple[Allowlist, ...] = ()
     for key in ("prefilter", "filter"):
         text = reader.text(key)
@@ -44,9 +44,9 @@ def filters(reader: Reader) -> tuple[Allowlist, ...]:
 
 
 def window(reader: Reader, loading: Loading) -> dict[str, int]:
-    """Key `within` of a component, such as `5L` or `7L,200C`, as bounds of our own. Raises MisuseError.
+    """Convert a component's key `within`, such as `5L` or `7L,200C`, to Gossip's bounds. Raises MisuseError.
 
-    The line of the match counts as one; columns without lines are bytes, wherever lines end.
+    The line of the match counts as one. Columns without lines are bytes, regardless of line ends.
     """
     bounds: dict[str, int] = {}
     for part in filter(None, (text.strip() for text in reader.text("within").split(","))):
@@ -65,9 +65,7 @@ def window(reader: Reader, loading: Loading) -> dict[str, int]:
 
 
 def tags(reader: Reader, loading: Loading) -> tuple[str, ...]:
-    """`tags`, with that of a generic rule where `specificity` is 0 or less, or, as gitleaks has it, the id says so;
-    notes what is not used.
-    """
+    """Read `tags` and note unused keys. Adds `generic` if `specificity` is below 1 or, as in gitleaks, by the id."""
     for key in _UNUSED:
         if reader.text(key):
             loading.notes.append(f"{reader.where}: key {key}: not used")

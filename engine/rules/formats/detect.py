@@ -1,4 +1,4 @@
-"""Which format a rule file has, by what is in it: TOML, or YAML of Kingfisher, Nosey Parker or trufflehog."""
+"""Detects the format of a rule file from its content: TOML, or YAML of Kingfisher, Nosey Parker or trufflehog."""
 
 from __future__ import annotations
 

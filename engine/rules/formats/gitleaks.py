@@ -1,4 +1,4 @@
-"""Rules of gitleaks and Betterleaks that Gossip has under other names, for files that name them."""
+"""Maps the rule ids of gitleaks and Betterleaks to Gossip's, for files that refer to them."""
 
 from __future__ import annotations
 
@@ -168,9 +168,9 @@ COUNTERPARTS: MappingProxyType[str, tuple[str, ...]] = MappingProxyType(
 
 
 def known_ids(names: Collection[str], known: Collection[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The ids that some rules have here, gitleaks' by what finds the same; and the names that no rule has.
+    """Return the `known` ids that `names` refer to, directly or as counterparts, and the names that match no rule.
 
-    Betterleaks numbers the rules of one secret. The first one stands for ours; a further one is narrower or looser.
+    Betterleaks numbers the rules for one secret. Only the first maps to ours; later ones are narrower or looser.
     """
     ids = {name: (name,) if name in known else COUNTERPARTS.get(name, (name.removesuffix(".1"),)) for name in names}
     found = dict.fromkeys(one for name in names for one in ids[name] if one in known)

@@ -1,7 +1,4 @@
-"""Rules of Kingfisher 1, which its version 2 reads, and those that version 2 makes out of Betterleaks' rules.
-
-Filters that Kingfisher keeps as trees, as the text of Betterleaks that they were made from.
-"""
+"""Converts Kingfisher's rules: the format of version 1, and the rules that version 2 generates from Betterleaks'."""
 
 from __future__ import annotations
 
@@ -16,12 +13,55 @@ from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.table import Reader
 
 _DEPTH_MAX = 60
-_PLAIN = ("bool", "float", "identifier", "integer")
-"""Kinds that have a value and no parts, beside strings."""
+_LEAF_KINDS = ("bool", "float", "identifier", "integer")
+"""Kinds of leaf nodes, other than strings."""
+OWN_KEYS = frozenset(
+    {
+        "authoritative",
+        "betterleaks_filter",
+        "betterleaks_path_only",
+        "betterleaks_secret_group",
+        "confidence",
+        "depends_on_rule",
+        "fallbacks",
+        "min_entropy",
+        "pattern_requirements",
+        "prevalidated",
+        "revocation",
+        "tls_mode",
+        "validation",
+        "vectorscan_compatible",
+        "visible",
+    }
+)
+"""Keys that distinguish Kingfisher's rules from Nosey Parker's."""
+_KEYS = OWN_KEYS | {
+    "categories",
+    "description",
+    "examples",
+    "id",
+    "keywords",
+    "name",
+    "negative_examples",
+    "path",
+    "pattern",
+    "references",
+    "specificity",
+    "tags",
+}
+_LEAST = {
+    "min_digits": "[0-9]",
+    "min_lowercase": "[a-z]",
+    "min_uppercase": "[A-Z]",
+}
+_LEAST_MAX = 256
+_UNUSED = ("revocation", "fallbacks", "tls_mode", "prevalidated")
+_SPECIAL = "!@#$%^&*()_+-=[]{}|;:'\",.<>?/\\`~"
+_PART_KEYS = frozenset({"optional", "rule_id", "variable", "verify_candidates", "within"})
 
 
-def written(tree: object) -> str:
-    """The text of a tree. Raises FilterError for what is none."""
+def _filter_source(tree: object) -> str:
+    """Return the Expr source of a filter that Kingfisher stores as a tree. Raises FilterError for a malformed one."""
     return _text(tree, 0)
 
 
@@ -31,7 +71,7 @@ def _text(tree: object, depth: int) -> str:
     if tree.get("kind") == "string":
         text = str(tree.get("value"))
         return json.dumps(text) if "`" in text else f"`{text}`"
-    if tree.get("kind") in _PLAIN:
+    if tree.get("kind") in _LEAF_KINDS:
         return str(tree.get("value")).lower() if tree["kind"] == "bool" else str(tree.get("value"))
     try:
         return _compound(tree, depth + 1)
@@ -67,7 +107,7 @@ def _compound(tree: dict[str, Any], depth: int) -> str:
 
 
 def _chain(tree: dict[str, Any], depth: int) -> str:
-    """A chain of one operator hangs to the left, however long it is."""
+    """Return the source of a left-nested chain of one operator. Its length does not count as depth."""
     links, operator, rest = [], tree["operator"], tree
     while rest.get("kind") == "binary" and rest["operator"] == operator:
         links.append(f"({_text(rest['right'], depth)})")
@@ -79,65 +119,20 @@ def _listed(nodes: list[object], depth: int) -> str:
     return ", ".join(_text(node, depth) for node in nodes)
 
 
-OWN_KEYS = frozenset(
-    {
-        "authoritative",
-        "betterleaks_filter",
-        "betterleaks_path_only",
-        "betterleaks_secret_group",
-        "confidence",
-        "depends_on_rule",
-        "fallbacks",
-        "min_entropy",
-        "pattern_requirements",
-        "prevalidated",
-        "revocation",
-        "tls_mode",
-        "validation",
-        "vectorscan_compatible",
-        "visible",
-    }
-)
-"""Keys that tell these rules from Nosey Parker's."""
-_KEYS = OWN_KEYS | {
-    "categories",
-    "description",
-    "examples",
-    "id",
-    "keywords",
-    "name",
-    "negative_examples",
-    "path",
-    "pattern",
-    "references",
-    "specificity",
-    "tags",
-}
-_LEAST = {
-    "min_digits": "[0-9]",
-    "min_lowercase": "[a-z]",
-    "min_uppercase": "[A-Z]",
-}
-_LEAST_MAX = 256
-_UNUSED = ("revocation", "fallbacks", "tls_mode", "prevalidated")
-_SPECIAL = "!@#$%^&*()_+-=[]{}|;:'\",.<>?/\\`~"
-_PART_KEYS = frozenset({"optional", "rule_id", "variable", "verify_candidates", "within"})
-
-
 def prefilter(top: Reader) -> dict[str, Any]:
-    """The filter of a whole file, as the key of a table of our own."""
+    """Return the file's global filter as the key `prefilter` of Gossip's format."""
     return {"prefilter": _filter(top, "betterleaks_prefilter")} if "betterleaks_prefilter" in top.data else {}
 
 
 def _filter(reader: Reader, key: str) -> str:
     try:
-        return written(reader.data[key])
+        return _filter_source(reader.data[key])
     except FilterError as err:
         raise reader.error(key, str(err)) from err
 
 
 def tables(entries: list[dict[str, Any]], path: str, loading: Loading) -> list[dict[str, Any]]:
-    """The same rules as tables of our own."""
+    """Convert Kingfisher's rules to tables of Gossip's format."""
     ids = {str(entry.get("id")) for entry in entries}
     return loading.each(_table, ((entry, index, path, ids, loading) for index, entry in enumerate(entries)))
 
@@ -175,10 +170,7 @@ def _variables(reader: Reader) -> dict[str, str]:
 
 
 def _components(reader: Reader, ids: set[str], loading: Loading) -> list[dict[str, Any]]:
-    """A rule depends on others for what it asks the provider, so it is reported without them, too.
-
-    Only what must stand `within` a distance is a condition.
-    """
+    """Convert `depends_on_rule` to components. Only those with `within` are required: the rest serve verification."""
     found = []
     for number, entry in enumerate(reader.tables("depends_on_rule")):
         inner = Reader(f"{reader.where}: depends_on_rule {number + 1}", entry, _PART_KEYS, loading)

@@ -16,14 +16,14 @@ FUZZY = "fuzzy"
 
 
 def tables(entries: list[dict[str, Any]], path: str, loading: Loading) -> list[dict[str, Any]]:
-    """The same rules as tables of our own."""
+    """Convert Nosey Parker's rules to tables of Gossip's format."""
     return loading.each(_table, ((entry, index, path, loading) for index, entry in enumerate(entries)))
 
 
 def _table(entry: dict[str, Any], index: int, path: str, loading: Loading) -> dict[str, Any]:
     reader = entry_reader(entry, index, path, _KEYS, loading)
     made = common(reader)
-    # Their groups are all parts of a finding; the first one that is not empty is taken for the secret.
+    # In Nosey Parker all groups are parts of a finding; here the first non-empty one is the secret.
     made["regex"], _ = translated(reader.text("pattern"), reader)
     made["confidence"] = 3 if FUZZY in made["tags"] or "generic" in made["tags"] else 6
     return made

@@ -1,7 +1,4 @@
-"""Patterns of Rust's regex syntax, with its flag x, as RE2 patterns.
-
-Repetitions of more copies than RE2 takes, as several that stand one after the other.
-"""
+"""Translates patterns from Rust's regex syntax, including its flag x and its longer repetitions, to RE2."""
 
 from __future__ import annotations
 
@@ -10,8 +7,8 @@ import re
 from gossip.engine.rules.table import Reader
 
 _COPIES_MAX = 1000
-"""RE2's limit, for repetitions inside one another together."""
-_TOKEN = re.compile(
+"""RE2's limit on the count of a repetition; nested counts are multiplied."""
+_REPETITION_TOKEN = re.compile(
     r"""(?P<atom>\[\^?\]?(?:\\.|\[:\^?\w+:\]|[^]\\])*\]|\\[pP]\{\^?\w+\}|\\x\{[0-9A-Fa-f]+\}|\\x[0-9A-Fa-f]{2}|\\.)
       | (?P<count>\{(?P<least>[0-9]+)(?P<open>,(?P<most>[0-9]*))?\}(?P<lazy>\??))
       | (?P<group>\((?:\?(?:P?<\w+>|[a-zA-Z-]*:))?)
@@ -19,20 +16,35 @@ _TOKEN = re.compile(
       | (?P<other>.)""",
     re.VERBOSE | re.DOTALL,
 )
-_INNER = re.compile(r"(?<=[{,])0*([1-9][0-9]*)(?=[,}])")
+_INNER_COUNT = re.compile(r"(?<=[{,])0*([1-9][0-9]*)(?=[,}])")
 _CAPTURE = re.compile(r"\((?!\?[a-zA-Z-]*[:)])")
+_FLAGS = re.compile(r"\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])")
+_NAME = re.compile(r"\(\?P?<([A-Za-z_]\w*)>")
+_LOOK_AROUNDS = {
+    "(?=": "look-ahead (?=",
+    "(?!": "look-ahead (?!",
+    "(?<=": "look-behind (?<=",
+    "(?<!": "look-behind (?<!",
+}
+_REFUSED = {
+    "(?>": "atomic group (?>",
+    "(?P=": "back-reference (?P=",
+}
+_WORD = r"(?:\\w|\[\\w\]|\[(?:A-Z|a-z|0-9|_){4}\])"
+_WORDLIKE = r"(?:[A-Za-z0-9_]|\\[wd]|\[(?:\\[wd]|[A-Za-z0-9_]|(?<=\w)-(?=\w))+\])"
+_BEFORE = re.compile(rf"\(\?<!{_WORD}\)(?=\(*{_WORDLIKE}(?:\+|\{{[1-9][0-9,]*\}}|(?![*?{{+])))")
+_AFTER = re.compile(rf"({_WORDLIKE}(?:\+|\{{[1-9][0-9,]*\}})?)(\)*)\(\?!{_WORD}\)")
 
 
 def split_repetitions(pattern: str) -> str:
-    """The pattern with `x{9,1500}` as `x{9,1000}x{0,500}`, which matches the same texts and prefers the same lengths.
+    """Rewrite `x{9,1500}` as `x{9,1000}x{0,500}`, which matches the same texts and prefers the same lengths.
 
-    What captures is not written twice, nor a group that is to match as seldom as it can: that could prefer another way
-    through the group. RE2 then says what is wrong.
+    Groups that capture or are repeated lazily are left for RE2 to reject: copies could match differently.
     """
     out: list[str] = []
     opened: list[int] = []
     last = 0
-    for found in _TOKEN.finditer(pattern):
+    for found in _REPETITION_TOKEN.finditer(pattern):
         if found["count"] is None:
             if found["group"]:
                 opened.append(len(out))
@@ -50,12 +62,12 @@ def split_repetitions(pattern: str) -> str:
         if max(least, most or 0) <= _COPIES_MAX or (group and (found["lazy"] or _CAPTURE.search(item))):
             out.append(found[0])
         else:
-            out[last:] = [_written(item, least, most, found["lazy"])]
+            out[last:] = [_split_repetition(item, least, most, found["lazy"])]
     return "".join(out)
 
 
-def _written(item: str, least: int, most: int | None, lazy: str) -> str:
-    inner = [int(count) for count in _INNER.findall(item)] if item.startswith("(") else []
+def _split_repetition(item: str, least: int, most: int | None, lazy: str) -> str:
+    inner = [int(count) for count in _INNER_COUNT.findall(item)] if item.startswith("(") else []
     at_once = max(1, _COPIES_MAX // max(inner, default=1))
     text = ""
     while least > at_once or (most or 0) > at_once:
@@ -64,35 +76,17 @@ def _written(item: str, least: int, most: int | None, lazy: str) -> str:
     return f"{text}{item}{{{least},{'' if most is None else most}}}{lazy}"
 
 
-_FLAGS = re.compile(r"\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])")
-_NAME = re.compile(r"\(\?P?<([A-Za-z_]\w*)>")
-_LOOKS = {
-    "(?=": "look-ahead (?=",
-    "(?!": "look-ahead (?!",
-    "(?<=": "look-behind (?<=",
-    "(?<!": "look-behind (?<!",
-}
-_REFUSED = {
-    "(?>": "atomic group (?>",
-    "(?P=": "back-reference (?P=",
-}
-_WORD = r"(?:\\w|\[\\w\]|\[(?:A-Z|a-z|0-9|_){4}\])"
-_WORDLIKE = r"(?:[A-Za-z0-9_]|\\[wd]|\[(?:\\[wd]|[A-Za-z0-9_]|(?<=\w)-(?=\w))+\])"
-_BEFORE = re.compile(rf"\(\?<!{_WORD}\)(?=\(*{_WORDLIKE}(?:\+|\{{[1-9][0-9,]*\}}|(?![*?{{+])))")
-_AFTER = re.compile(rf"({_WORDLIKE}(?:\+|\{{[1-9][0-9,]*\}})?)(\)*)\(\?!{_WORD}\)")
-
-
 def translated(pattern: str, reader: Reader) -> tuple[str, dict[str, int]]:
     """The pattern for RE2, and the numbers of its named groups. Raises MisuseError that names the construct."""
     translator = _Translator(pattern, reader)
     text, names = translator.run()
-    looks = translator.looks
-    if looks:
+    look_arounds = translator.look_arounds
+    if look_arounds:
         edged, before = _BEFORE.subn(r"\\b", text)
         edged, after = _AFTER.subn(r"\1\2\\b", edged)
-        # A look at the edge of word characters is a word boundary. With branches, each could begin otherwise.
-        if "|" in text or before + after != len(looks):
-            raise reader.error("pattern", f"RE2 has no {looks[0]}")
+        # Look-arounds for word characters equal a word boundary, unless branches could begin with other characters.
+        if "|" in text or before + after != len(look_arounds):
+            raise reader.error("pattern", f"RE2 has no {look_arounds[0]}")
         text = edged
     return split_repetitions(text), names
 
@@ -106,7 +100,7 @@ class _Translator:
         self.verbose = [False]
         self.groups = 0
         self.names: dict[str, int] = {}
-        self.looks: list[str] = []
+        self.look_arounds: list[str] = []
 
     def refuse(self, what: str) -> None:
         raise self.reader.error("pattern", f"RE2 has no {what} (at {self.pos})")
@@ -152,7 +146,7 @@ class _Translator:
         self.pos += 2
 
     def char_class(self) -> None:
-        """A class up to its bracket. Flag x holds in it too; RE2 has neither nested classes nor their operators."""
+        """Translate a character class. Flag x applies in it too; RE2 has neither nested classes nor set operators."""
         head = 2 if self.text.startswith("[^", self.pos) else 1
         self.out.append(self.text[self.pos : self.pos + head])
         self.pos += head
@@ -183,9 +177,9 @@ class _Translator:
         for start, what in _REFUSED.items():
             if self.text.startswith(start, self.pos) and not named:
                 self.refuse(what)
-        for start, what in _LOOKS.items():
+        for start, what in _LOOK_AROUNDS.items():
             if self.text.startswith(start, self.pos) and not named:
-                self.looks.append(f"{what} (at {self.pos})")
+                self.look_arounds.append(f"{what} (at {self.pos})")
                 self.verbose.append(self.verbose[-1])
                 self.out.append(start)
                 self.pos += len(start)
@@ -201,7 +195,7 @@ class _Translator:
         self.pos = named.end() if named else self.pos + 1
 
     def flags(self, found: re.Match[str]) -> None:
-        """Flags for the rest of a group, or a group with flags. u and R change nothing for bytes of ASCII patterns."""
+        """Translate `(?flags)` or `(?flags:`. The flags u and R are dropped: they do not affect ASCII patterns."""
         on, off, end = found[1], found[2] or "", found[3]
         verbose = (self.verbose[-1] or "x" in on) and "x" not in off
         kept_on, kept_off = (re.sub("[xuR]", "", flags) for flags in (on, off))

@@ -29,11 +29,11 @@ _WITHOUT = {
     "contains_uppercase": "^[^A-Z]*$",
     "contains_special_char": r"^[^!@#$%^&*()_+\-=\[\]{}|;:,.<>?]*$",
 }
-"""By what a secret must have, a pattern for one that has it not."""
+"""For each required kind of character, a pattern that matches a secret without it."""
 
 
 def tables(entries: list[dict[str, Any]], path: str, loading: Loading) -> list[dict[str, Any]]:
-    """The same detectors as tables of our own: a rule for each pattern, the others as components of the primary one."""
+    """Convert detectors to tables of Gossip's format: one rule a pattern, the others components of the primary one."""
     made = loading.each(_tables, ((entry, index, path, loading) for index, entry in enumerate(entries)))
     return [table for rules in made for table in rules]
 
@@ -71,7 +71,7 @@ def _tables(entry: dict[str, Any], index: int, path: str, loading: Loading) -> l
 
 
 def _allowlists(reader: Reader, pattern: str) -> list[dict[str, Any]]:
-    """What a secret must not be or hold."""
+    """Return the allowlists for the exclusions and validations of one pattern."""
     checks = reader.table("validations") if "validations" in reader.data else {}
     wanted = _snake(checks.get(pattern) or {})
     secret = [*reader.texts("exclude_regexes_capture"), *(_WITHOUT[one] for one in _WITHOUT if wanted.get(one))]
@@ -83,5 +83,5 @@ def _allowlists(reader: Reader, pattern: str) -> list[dict[str, Any]]:
 
 
 def _snake(entry: dict[str, Any]) -> dict[str, Any]:
-    """The same with keys in the older of trufflehog's two spellings."""
+    """Return the entry with its keys in snake case, the older of trufflehog's two spellings."""
     return {re.sub(r"(?<=[a-z])(?=[A-Z])", "_", str(key)).lower(): value for key, value in entry.items()}

@@ -14,7 +14,7 @@ _TOP_KEYS = frozenset({"betterleaks_prefilter", "detectors", "rules", "rulesets"
 
 
 def parsed_yaml(text: str, path: str, loading: Loading) -> Reader:
-    """The top of a file with the key `rules` or `detectors`, or of a list of rules. Raises MisuseError for others."""
+    """Parse a YAML list of rules, or a mapping with the key `rules` or `detectors`. Raises MisuseError otherwise."""
     try:
         data = read_yaml(text)
     except ValueError as err:
@@ -39,7 +39,7 @@ def entry_reader(entry: dict[str, Any], index: int, path: str, known: frozenset[
 
 
 def common(reader: Reader) -> dict[str, Any]:
-    """The keys that both YAML formats have, as those of a table of our own, less the regex."""
+    """Convert the keys that Kingfisher and Nosey Parker share, except the regex, to Gossip's format."""
     name, said = reader.text("name"), reader.text("description")
     return {
         "id": reader.text("id"),

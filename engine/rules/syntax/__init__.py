@@ -1,1 +1,1 @@
-"""Reading RE2 regular expressions as trees: widths, Vectorscan forms, and (later) mandatory literals."""
+"""RE2 regular expressions as trees, and the widths and Vectorscan forms that are derived from them."""

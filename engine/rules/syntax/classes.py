@@ -79,7 +79,7 @@ def utf8_ranges(low: int, high: int) -> list[Node]:
 
 
 def _split_at(start: int, end: int) -> int | None:
-    """Where a range must be cut so that both parts are products of byte ranges; None where it is one already."""
+    """Return where to split a range into two products of byte ranges, or None if it already is one."""
     for top in (0x7F, 0x7FF, 0xFFFF):
         if start <= top < end:
             return top

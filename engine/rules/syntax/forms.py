@@ -1,4 +1,4 @@
-"""What is derived from a pattern's tree: widths, the text of an engine's dialect, and the trigger for the prefilter."""
+"""Properties and forms of a pattern's tree: widths, its text in an engine's dialect, and the prefilter's trigger."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _LOOK_TEXT = {
 
 _LINE_BREAK = 0x0A
 _LONG_MIN = 100
-"""A repetition with so many counts is a value, not a part of one."""
+"""A repetition whose bounds are this far apart matches a whole value, not a part of one."""
 _TRIM_MIN = 4
 """A trailing repetition is cut to its least count only where that saves more hits than it costs selectivity."""
 
@@ -59,7 +59,7 @@ def widths(node: Node) -> tuple[int, int | None]:
 
 
 def breaks(node: Node) -> int | None:
-    """The greatest number of line breaks that the node can match; None where there is none."""
+    """The greatest number of line breaks that the node can match; None if there is no bound."""
     if isinstance(node, Atom):
         return node.mask >> _LINE_BREAK & 1
     if isinstance(node, Look):
@@ -128,9 +128,9 @@ def _render_byte(value: int) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Trigger:
-    """What the prefilter looks for, and how far a match can reach around the end of a hit.
+    """The pattern that the prefilter searches for, and how far a match can reach around the end of a hit.
 
-    Every match of the rule holds a match of `node`; it starts at most `back` bytes before the hit's end, and ends at
+    Every match of the rule contains a match of `node`; it starts at most `back` bytes before the hit's end, and ends at
     most `ahead` bytes after it. None: no bound.
     """
 
@@ -140,11 +140,10 @@ class Trigger:
 
 
 def trigger(node: Node) -> Trigger:
-    """Cut what only multiplies hits off a pattern's end.
+    """Return the trigger of a pattern: the pattern without a tail that would only multiply hits.
 
-    A greedy tail such as `[a-z]{20,200}` would report a hit at every one of its possible ends. Its least count is
-    enough to
-    find the place; the confirming engine then finds the true end.
+    A greedy tail such as `[a-z]{20,200}` would report a hit at every possible end. Its least count is enough to locate
+    the match; the confirming engine then finds the true end.
     """
     head, ahead = _trim(node)
     if widths(head)[0] == 0:
@@ -153,9 +152,9 @@ def trigger(node: Node) -> Trigger:
 
 
 def beginning(node: Node) -> Trigger:
-    """As `trigger`, cut after the least count of the first long repetition in a group, in every alternative.
+    """Return a trigger that ends, in each alternative, after the least count of the first long repetition in a group.
 
-    For patterns whose value may be almost any text: it would be reported at every one of its ends.
+    This suits patterns whose value may be almost any text, which would otherwise give a hit at every possible end.
     """
     start, long = _cut(node, inside=False)
     cut = trigger(start)
@@ -166,18 +165,18 @@ def beginning(node: Node) -> Trigger:
 
 
 def breaks_around(node: Node) -> tuple[int, int] | None:
-    """The most line breaks that a match can have before the end of a hit of `beginning(node)`, and after it. None where
-    there is no such number, or the pattern asks where the text begins.
+    """Return the most line breaks that a match can have before the end of a hit of `beginning(node)`, and after it.
+    Returns None if there is no bound, or the pattern is anchored at the start of the text.
     """
     start = _cut(node, inside=False)[0]
     before, after = breaks(start), _breaks_after(node, inside=False)[0]
-    if before is None or after is None or _asks_for_start(node):
+    if before is None or after is None or _anchored_at_start(node):
         return None
     return before, after + (0 if beginning(node).node == start else before)
 
 
 def _breaks_after(node: Node, *, inside: bool) -> tuple[int | None, bool]:
-    """Of what `_cut` cuts off; and whether it cuts."""
+    """Return the most line breaks in the part that `_cut` removes, and whether it removes anything."""
     if isinstance(node, Group):
         return _breaks_after(node.item, inside=True)
     if isinstance(node, Repeat):
@@ -196,21 +195,21 @@ def _breaks_after(node: Node, *, inside: bool) -> tuple[int | None, bool]:
     return 0, False
 
 
-def _asks_for_start(node: Node) -> bool:
+def _anchored_at_start(node: Node) -> bool:
     if isinstance(node, Look):
         return node.kind == "text_start"
     if isinstance(node, Repeat | Group):
-        return _asks_for_start(node.item)
-    return isinstance(node, Concat | Alternate) and any(map(_asks_for_start, node.items))
+        return _anchored_at_start(node.item)
+    return isinstance(node, Concat | Alternate) and any(map(_anchored_at_start, node.items))
 
 
 def within(node: Node, most: int) -> Node:
-    """A beginning of the pattern that matches at most so many bytes: with it begins every match."""
+    """Return a prefix of the pattern that matches at most `most` bytes. Every match begins with a match of it."""
     return _within(node, most)[0]
 
 
 def _within(node: Node, most: int) -> tuple[Node, bool]:
-    """The beginning, and whether it is all of the node."""
+    """Return the prefix, and whether it is the whole node."""
     width = widths(node)[1]
     if width is not None and width <= most:
         return node, True
@@ -233,10 +232,9 @@ def _within(node: Node, most: int) -> tuple[Node, bool]:
 
 
 def unbounded(node: Node) -> tuple[Node, tuple[int | None, ...]]:
-    """The pattern without the bounds of its long repetitions, each of which is a group instead; and for every group the
-    most bytes that it may have, None for those of the pattern itself.
+    """Return the pattern with each long repetition as an unbounded group, and the most bytes for each group.
 
-    Where no group has more, both match the same.
+    The limit is None for the pattern's own groups. If no group exceeds its limit, both patterns match the same.
     """
     if isinstance(node, Group):
         item, most = unbounded(node.item)
@@ -248,20 +246,20 @@ def unbounded(node: Node) -> tuple[Node, tuple[int | None, ...]]:
         once = widths(node.item)[0]
         if once and node.most is not None and node.most - node.least >= _LONG_MIN:
             loose = Group(Repeat(node.item, node.least, None, node.greedy), None)
-            return loose, (node.most * once, *_own(node.item))
+            return loose, (node.most * once, *_own_groups(node.item))
         if node.most == 1:
             item, most = unbounded(node.item)
             return Repeat(item, node.least, 1, node.greedy), most
-    return node, _own(node)
+    return node, _own_groups(node)
 
 
-def _own(node: Node) -> tuple[None, ...]:
-    """None for every group."""
+def _own_groups(node: Node) -> tuple[None, ...]:
+    """Return one None for each group in the node."""
     if isinstance(node, Concat | Alternate):
-        return tuple(none for item in node.items for none in _own(item))
+        return tuple(none for item in node.items for none in _own_groups(item))
     if isinstance(node, Group):
-        return (None, *_own(node.item))
-    return _own(node.item) if isinstance(node, Repeat) else ()
+        return (None, *_own_groups(node.item))
+    return _own_groups(node.item) if isinstance(node, Repeat) else ()
 
 
 def _cut(node: Node, *, inside: bool) -> tuple[Node, bool]:

@@ -1,10 +1,8 @@
 """A parser for RE2 syntax (https://github.com/google/re2/wiki/Syntax) that yields byte trees.
 
-RE2 itself decides whether a pattern is legal: `parse` is called after RE2 has accepted it, and only has to understand
-it.
-Differences from RE2's own reading, all of them over text that is not ASCII: a character outside ASCII is the sequence
-of
-its UTF-8 bytes; a negated class and `.` match one byte; Unicode properties take every byte of a multi-byte character.
+RE2 decides whether a pattern is legal: `parse` is only called after RE2 has accepted it. The two differ only outside
+ASCII: such a character is the sequence of its UTF-8 bytes; a negated class and `.` match one byte; and Unicode
+properties match every byte of a multi-byte character.
 """
 
 from __future__ import annotations
@@ -110,7 +108,7 @@ class _Parser:
         return branches[0] if len(branches) == 1 else Alternate(tuple(branches))
 
     def inline_flags(self, flags: _Flags) -> _Flags | None:
-        """`(?i)` and its kin: the new flags, or None if something else stands here."""
+        """Parse a flag group such as `(?i)` and return the new flags, or None if there is none here."""
         if not self.peek("(?"):
             return None
         end = self.text.find(")", self.pos)

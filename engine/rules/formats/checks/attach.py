@@ -1,4 +1,4 @@
-"""Giving rules the checks that their files have in another tool's words."""
+"""Attaches checks that are written in another tool's format to their rules."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from gossip.schemas.errors import MisuseError
 
 
 def with_translations(rule_set: RuleSet, foreign: Mapping[str, object], loading: Loading) -> RuleSet:
-    """The same rules with their checks, which `foreign` has by id. One that is not translated changes nothing."""
+    """Return the rule set with the checks of `foreign` (by rule id) added. An untranslatable one only adds a note."""
     known = {rule.id: rule for rule in rule_set.rules}
     known = {old: known[new] for old, new in loading.renamed.items() if new in known} | known
     rules = []
@@ -32,7 +32,7 @@ def with_translations(rule_set: RuleSet, foreign: Mapping[str, object], loading:
 
 
 def _translated(rule: Rule, said: object, known: Mapping[str, Rule]) -> Rule:
-    """Raises Untranslated."""
+    """Return the rule with its check translated. Raises Untranslated."""
     refuse_listed(rule.id)
     if rule.regex is None:
         raise Untranslated("the rule finds files, not secrets")
@@ -46,5 +46,5 @@ def _translated(rule: Rule, said: object, known: Mapping[str, Rule]) -> Rule:
         return with_check(replace(rule, live=json.dumps(table, allow_nan=False)), known)
     except RecursionError:
         raise Untranslated("nested too deeply") from None
-    except (MisuseError, ValueError, IndexError) as err:  # the last two also of a regex that is broken
+    except (MisuseError, ValueError, IndexError) as err:  # a broken regex also raises the last two
         raise Untranslated(str(err).removeprefix(f"{rule.source}: rule {rule.id!r}: live: ")) from err

@@ -1,10 +1,7 @@
-"""A foreign request, whose texts are templates already, as keys of `[rules.live]`.
+"""Translates another tool's request, given as templates, to keys of `[rules.live]`, and refuses harmful requests.
 
-Foreign checks that are never made: they act, cost, or ask in the wrong place.
-
-The lists are for the rules that the tools bring. The words of a request are for all others, and for later versions.
-
-Requests that the other tools sign in their own code, as a `kind` of ours.
+A request is harmful if it has side effects, costs money or goes to the wrong server. The rules that the tools ship are
+listed by id; other rules, and later versions, are judged by the words in the request.
 """
 
 from __future__ import annotations
@@ -75,7 +72,7 @@ _NEVER = MappingProxyType(
         for name in names.split()
     }
 )
-"""Why, by id. An id without its number stands for all numbers."""
+"""The reason for refusing a check, by rule id. An id without its number covers all numbers."""
 _NUMBER = re.compile(r"\.[0-9]+$")
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 _ACTING = frozenset(
@@ -84,15 +81,31 @@ _ACTING = frozenset(
     | {"completion", "completions", "convert", "embeddings", "enrich", "generate", "generations", "geocode", "render"}
     | {"scan", "scrape", "translate"}
 )
-"""Words of a path or query that do something, with whichever method."""
+"""Words in a path or query that indicate a side effect, whatever the method."""
 _LOOK_UP = re.compile(r"[?&](?:q|query|url)=")
 _MUTATION = re.compile(r"\bmutation\b")
-_ASKING = frozenset(
+_READ_ONLY = frozenset(
     {"check", "get", "graphql", "info", "introspect", "list", "me", "ping", "self", "status", "test", "userinfo"}
     | {"validate", "verify", "whoami"}
 )
 _ISSUING = frozenset({"token"})
 _SIGNING_IN = frozenset({"authenticate", "login", "signin"})
+_JSON, _FORM = "application/json", "application/x-www-form-urlencoded"
+_OF_THE_CLIENT = frozenset({"user-agent", "connection", "accept-encoding", "content-length"})
+"""Headers that describe the HTTP client; Gossip sends its own."""
+_SELF_HOSTED = frozenset(
+    {"api.github.com", "gitlab.com", "sentry.io", "circleci.com", "app.terraform.io", "sourcegraph.com"}
+)
+"""Public servers of products that can also be self-hosted."""
+_ADDRESS = re.compile(r"((?:\{[^{}]*\}|[^/?{}])*)(.*)", re.DOTALL)
+_LEADING = re.compile(r"\{(\w+)\}(?=/|$)")
+_ORIGIN = re.compile(r"\((?:\?P<\w+>)?https(?::\\?/\\?/)[^/()]*\)")
+"""A group that finds `https://` and a host."""
+_DOMAIN = re.compile(r"[a-z0-9-]*(?:\.[a-z0-9-]+){2,}")
+_BASIC = re.compile(f"(?i)basic {BASE64}([^{BASE64}]*){BASE64}")
+_NO_ENDPOINT = re.compile(r"^[^a-z0-9]+|[^a-z0-9._-]+")
+_FIELD = re.compile(r"[^\s={}]+=\S*")
+WHOLE_FILE = "its secret is a whole file, and kind google-service-account asks about the id of a key"
 
 
 def refuse_listed(rule_id: str) -> None:
@@ -103,9 +116,9 @@ def refuse_listed(rule_id: str) -> None:
 
 
 def effect_of(method: str, path: str, body: str) -> str:
-    """The `effect` of a request, empty for none. Raises Untranslated for one that may do more than that."""
+    """Return the `effect` of a request, empty for none. Raises Untranslated if it may have other side effects."""
     words = {word.lower() for word in _WORD.findall(ANY_SLOT.sub(" ", path))}
-    # A refresh token that is used is often replaced, and its owner locked out.
+    # Using a refresh token often replaces it, which locks its owner out.
     refreshes = "refresh_token" in path + body and SECRET_SLOT in (path + body).rpartition("refresh_token")[2][:16]
     if words & _ACTING or refreshes or _LOOK_UP.search(path) or _MUTATION.search(body):
         raise Untranslated(ACTS)
@@ -114,32 +127,15 @@ def effect_of(method: str, path: str, body: str) -> str:
     words = {word.lower() for word in _WORD.findall(ANY_SLOT.sub(" ", path).partition("?")[0])}
     if words & _SIGNING_IN and not words & {"introspect", "userinfo"}:
         return "counts"
-    if words & _ISSUING and not words & (_ASKING - {"get"}):
+    if words & _ISSUING and not words & (_READ_ONLY - {"get"}):
         return "issues"
-    if not words & _ASKING:
+    if not words & _READ_ONLY:
         raise Untranslated("a POST whose path does not show that it only asks")
     return ""
 
 
-_JSON, _FORM = "application/json", "application/x-www-form-urlencoded"
-_OF_THE_CLIENT = frozenset({"user-agent", "connection", "accept-encoding", "content-length"})
-"""Headers that tell of the program that asks, which is now another one."""
-_SELF_HOSTED = frozenset(
-    {"api.github.com", "gitlab.com", "sentry.io", "circleci.com", "app.terraform.io", "sourcegraph.com"}
-)
-"""Public servers of what people also run themselves."""
-_ADDRESS = re.compile(r"((?:\{[^{}]*\}|[^/?{}])*)(.*)", re.DOTALL)
-_LEADING = re.compile(r"\{(\w+)\}(?=/|$)")
-_ORIGIN = re.compile(r"\((?:\?P<\w+>)?https(?::\\?/\\?/)[^/()]*\)")
-"""A group that finds `https://` and a host."""
-_DOMAIN = re.compile(r"[a-z0-9-]*(?:\.[a-z0-9-]+){2,}")
-_BASIC = re.compile(f"(?i)basic {BASE64}([^{BASE64}]*){BASE64}")
-_NO_ENDPOINT = re.compile(r"^[^a-z0-9]+|[^a-z0-9._-]+")
-_FIELD = re.compile(r"[^\s={}]+=\S*")
-
-
 def request_keys(method: str, url: str, headers: dict[str, str], body: str, values: Values) -> dict[str, Any]:
-    """All that says what is sent, and where. Raises Untranslated."""
+    """Return the keys that define the request and its destination. Raises Untranslated."""
     if method not in ("GET", "HEAD", "POST"):
         raise Untranslated(f"method {method[:20]}")
     host, path = _address(url.strip(), values)
@@ -149,7 +145,7 @@ def request_keys(method: str, url: str, headers: dict[str, str], body: str, valu
     if body.strip():
         table |= _body(body.strip(), kept)
     table |= _headers(kept) | values.table() | ({"effect": effect} if effect else {})
-    # As JSON has the marks.
+    # The marks BASE64 and ESCAPED, as JSON writes them.
     written = json.dumps(table)
     if "\\u0000" in written or "\\u0001" in written:
         raise Untranslated("a value is encoded in a place where Gossip does not encode it")
@@ -157,7 +153,7 @@ def request_keys(method: str, url: str, headers: dict[str, str], body: str, valu
 
 
 def _address(url: str, values: Values) -> tuple[str, str]:
-    """Host and path."""
+    """Return the host and the path of a URL template."""
     if url.startswith(SECRET_SLOT):
         raise Untranslated("the secret is an address, and to call it may act")
     leading = _LEADING.match(url)
@@ -171,7 +167,7 @@ def _address(url: str, values: Values) -> tuple[str, str]:
         raise Untranslated("the secret or a login is in the host")
     folders = path.partition("?")[0]
     for slot in ANY_SLOT.findall(folders):
-        # They leave a slash as it is; escaped, it would be another address.
+        # The other tools send a slash as it is; Gossip would escape it, which gives a different URL.
         if ESCAPED + slot not in folders and any(values.may_hold(name, "/") for name, _ in slots(slot)):
             raise Untranslated("a value in the path may have a slash")
     return host, path.replace(ESCAPED, "")
@@ -186,7 +182,7 @@ def _host_keys(host: str, rule_id: str) -> dict[str, Any]:
 
 
 def _body(body: str, headers: dict[str, str]) -> dict[str, Any]:
-    """Key `json` or `form`; takes the header away that these send by themselves."""
+    """Return the key `json` or `form`, and remove from `headers` the content type that the key implies."""
     name = next((name for name in headers if name.lower() == "content-type"), "")
     kind = headers.get(name, _JSON if body[0] in "{[" else _FORM).lower()
     if kind in (_JSON, _FORM):
@@ -229,11 +225,8 @@ def _headers(headers: dict[str, str]) -> dict[str, Any]:
     return logins | ({"headers": others} if others else {})
 
 
-WHOLE_FILE = "its secret is a whole file, and kind google-service-account asks about the id of a key"
-
-
 def kind_keys(kind: str, secret: str, near: Mapping[str, str], values: Values) -> dict[str, Any]:
-    """The check of a kind, from the templates of what it signs with and of its other values. Raises Untranslated."""
+    """Return the check of a signed `kind` from the templates of its key and its other values. Raises Untranslated."""
     entries = {name: values.near.get(slot[1:-1]) for name, slot in near.items()}
     if secret != SECRET_SLOT:
         raise Untranslated(f"its secret is not the key that kind {kind} signs with")

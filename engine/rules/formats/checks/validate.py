@@ -1,7 +1,4 @@
-"""Betterleaks' `validate`: one request, and branches over its answer.
-
-What Betterleaks' `validate` makes of an answer: its branches as conditions, and its further results as facts.
-"""
+"""Translates Betterleaks' `validate`: its one request, its branches as conditions, and its other results as facts."""
 
 from __future__ import annotations
 
@@ -30,16 +27,23 @@ _RESULTS = {
 }
 _ORDERS = {"<": int.__lt__, "<=": int.__le__, ">": int.__gt__, ">=": int.__ge__}
 _JUDGED = frozenset((*range(200, 300), *range(400, 500)))
-"""The statuses that conditions get to see."""
+"""The statuses for which conditions are evaluated."""
 _ABSENT = (None, "")
 _WRAPPERS = frozenset({"analysis", "identity", "metadata"})
 _CONVERSIONS = frozenset({"string", "int", "strings.splitTrim"})
 _PRIVATE = re.compile(r"(?i)^(?:company|location|ldap_dn|user_name)$|(?:token|secret|password|key)$")
-"""Names of facts and fields that tell of a person without `is_personal` seeing it, or are secrets themselves."""
+"""Names of facts and fields that are secrets, or personal data that `is_personal` does not recognise."""
+_SIGNED = {"aws.validate": ("aws", "id"), "azure.validateStorage": ("azure-storage", "account")}
+"""Functions that take a name and a key: the signed kind, and its companion for the name."""
+_ESCAPES = ("strings.urlQueryEscape", "strings.url_query_escape")
+_SETTINGS = ("env.get", "env.getOrDefault", "env")
+_DEFAULT_ARGUMENTS: tuple[Node, ...] = (("const", ""), ("table", {}), ("const", ""))
+"""The defaults for the URL, headers and body of a request."""
+_ALIBABA = "https://sts.aliyuncs.com/?"
 
 
 def answer_keys(node: Node) -> dict[str, Any]:
-    """Conditions and facts. Raises Untranslated."""
+    """Return the keys for the conditions and facts of an expression. Raises Untranslated."""
     branches = list(_branches(node, [ALWAYS]))
     keys = conditions([(key, clauses) for key, clauses, _ in branches])
     facts: dict[str, str] = {}
@@ -51,7 +55,7 @@ def answer_keys(node: Node) -> dict[str, Any]:
 
 
 def _branches(node: Node, given: Either) -> Iterator[tuple[str, Either, dict[str, Node]]]:
-    """Verdict, condition and result of each branch, in the order in which they are tried."""
+    """Yield the verdict, condition and result of each branch, in the order in which they are tried."""
     while node[0] == "if":
         yield from _branches(node[2], both(given, _holds(node[1])))
         node = node[3]
@@ -82,11 +86,11 @@ def _holds(node: Node) -> Either:
         left, right = node[:0:-1] if node[1][0] == "const" else node[1:]
         equal = _among(left, (_constant(right),))
         return equal if kind == "==" else neither(equal)
-    return _looked_into(node)
+    return _comparison(node)
 
 
-def _looked_into(node: Node) -> Either:
-    """A search in the body or in a list, or a comparison of sizes."""
+def _comparison(node: Node) -> Either:
+    """Return the clauses for a search in the body, a comparison of the status, or a test for a non-empty list."""
     kind = node[0]
     if kind == "contains" and node[1] == _BODY and isinstance(_constant(node[2]), str):
         return [Clause(tests=(Test("text", "", (node[2][1],)),))]
@@ -94,21 +98,21 @@ def _looked_into(node: Node) -> Either:
         return [Clause(frozenset(status for status in _JUDGED if _ORDERS[kind](status, node[2][1])))]
     if kind == ">" and node[1][:2] == ("call", "len") and node[2] == ("const", 0):
         return neither(_among(node[1], (0,)))
-    raise _unknown()
+    raise _unsupported_condition()
 
 
-def _unknown() -> Untranslated:
+def _unsupported_condition() -> Untranslated:
     return Untranslated("a condition looks at more than the status, the body's text, and values of fields")
 
 
 def _constant(node: Node) -> Any:
     if node[0] != "const" or node[1] == ANY:
-        raise _unknown()
+        raise _unsupported_condition()
     return node[1]
 
 
 def _among(node: Node, values: tuple[Any, ...]) -> Either:
-    """Where something has one of some values. An empty text counts as none, for a check cannot name it."""
+    """Return the clauses for `node in values`. An empty string counts as absent, because a check cannot name it."""
     if node == _STATUS:
         statuses = frozenset(value for value in values if value in _JUDGED)
         return [Clause(statuses)] if statuses else []
@@ -117,7 +121,7 @@ def _among(node: Node, values: tuple[Any, ...]) -> Either:
     field, default = (node[1], _constant(node[2])) if node[0] == "??" else (node, None)
     named = tuple(value for value in values if value not in _ABSENT)
     if "" in values and default is not None and default != "":
-        raise _unknown()
+        raise _unsupported_condition()
     found = [_field(field, named)] if named else []
     if any(type(value) is type(default) and value == default for value in values) or "" in values:
         found += neither([_field(field, (ANY,))])
@@ -125,7 +129,7 @@ def _among(node: Node, values: tuple[Any, ...]) -> Either:
 
 
 def _measured(function: str, node: Node, values: tuple[Any, ...]) -> Either:
-    """`type` and `len`. Of a type, a check can only ask that there is a value."""
+    """Return the clauses for a comparison of `type` or `len`. For a type, a check can only test that a value exists."""
     if function == "type" and node == _JSON and values in (("map",), ("array",)):
         return [ALWAYS if values == ("map",) else Clause(tests=(Test("list"),))]
     if function == "type" and "nil" not in values:
@@ -133,18 +137,18 @@ def _measured(function: str, node: Node, values: tuple[Any, ...]) -> Either:
     if function == "len" and values == (0,) and node[0] == "??" and node[2] == ("list", ()):
         test = _field(node[1], (ANY,)).tests[0]
         return neither([Clause(tests=(test._replace(path=f"{test.path}.{ANY}"),))])
-    raise _unknown()
+    raise _unsupported_condition()
 
 
 def _field(node: Node, values: tuple[Any, ...]) -> Clause:
     path = _path(node)
     if not path:
-        raise _unknown()
+        raise _unsupported_condition()
     return Clause(tests=(Test("header" if node[2] == "headers" else "json", path.removeprefix(HEADER), values),))
 
 
 def _path(node: Node) -> str:
-    """A field or a header of the answer as `facts` names it; empty for all else."""
+    """Return a field or header of the response in the notation of `facts`; empty for any other node."""
     keys = node[3:]
     if (
         node[:2] != ("path", ANSWER)
@@ -165,19 +169,10 @@ def _facts(result: dict[str, Node], prefix: str) -> Iterator[tuple[str, str]]:
         if node[0] == "table":
             yield from _facts(node[1], prefix if key in _WRAPPERS else f"{prefix}{key}_")
         elif (path := _path(node)) and key != "reason" and NAME.fullmatch(prefix + key):
-            # The field `name` is as often that of a token; the fact's own name tells.
+            # The field `name` is as often a token's name as a person's, so the fact's own name decides.
             names = (key, prefix + key, node[-1] if node[-1] != "name" else key)
             if not any(is_personal(name) or _PRIVATE.search(name) for name in names):
                 yield prefix + key, path
-
-
-_SIGNED = {"aws.validate": ("aws", "id"), "azure.validateStorage": ("azure-storage", "account")}
-"""Functions of a name and a key: the kind, and what it calls the name."""
-_ESCAPES = ("strings.urlQueryEscape", "strings.url_query_escape")
-_SETTINGS = ("env.get", "env.getOrDefault", "env")
-_UNSAID: tuple[Node, ...] = (("const", ""), ("table", {}), ("const", ""))
-"""Address, headers and body of a request that leaves them out."""
-_ALIBABA = "https://sts.aliyuncs.com/?"
 
 
 def check_table(text: str, values: Values) -> dict[str, Any]:
@@ -191,9 +186,9 @@ def check_table(text: str, values: Values) -> dict[str, Any]:
         return kind_keys(kind, key, {near: first}, values)
     if not name.startswith("http."):
         raise Untranslated(WHOLE_FILE if name == "gcp.validate" else f"no kind for {name[:40]}")
-    if not 0 < len(arguments) <= len(_UNSAID):
+    if not 0 < len(arguments) <= len(_DEFAULT_ARGUMENTS):
         raise Untranslated(f"odd arguments of {name[:40]}")
-    url, headers, body = arguments + list(_UNSAID[len(arguments) :])
+    url, headers, body = arguments + list(_DEFAULT_ARGUMENTS[len(arguments) :])
     parts = list(_parts(url))
     if parts[0] == ("const", _ALIBABA):
         return _alibaba(parts, values)
@@ -202,12 +197,12 @@ def check_table(text: str, values: Values) -> dict[str, Any]:
     sent = {key: _text(value, values) for key, value in headers[1].items()}
     table = request_keys(name.removeprefix("http.").upper(), _text(url, values), sent, _text(body, values), values)
     if parts[0][0] == "call" and parts[0][1] in _SETTINGS:
-        table["selfHosted"] = True  # or nobody would need to set the address
+        table["selfHosted"] = True  # otherwise the address would not be configurable
     return table | answer_keys(node)
 
 
 def _alibaba(parts: list[Node], values: Values) -> dict[str, Any]:
-    """The one signature made by hand for which there is a kind."""
+    """Translate a hand-signed request to Alibaba Cloud, the only such signature for which there is a kind."""
     fixed = "".join(str(part[1]) for part in parts if part[0] == "const")
     named = next((parts[at + 1] for at, part in enumerate(parts[:-1]) if part == ("const", "AccessKeyId=")), None)
     if named is None or "&Action=GetCallerIdentity&" not in fixed or "SecurityToken" in fixed:
@@ -217,7 +212,7 @@ def _alibaba(parts: list[Node], values: Values) -> dict[str, Any]:
 
 
 def _parts(node: Node) -> Iterator[Node]:
-    """What is joined with `+`."""
+    """Yield the operands of a chain of `+`."""
     if node[0] == "+":
         yield from _parts(node[1])
         yield from _parts(node[2])
@@ -226,7 +221,7 @@ def _parts(node: Node) -> Iterator[Node]:
 
 
 def _text(node: Node, values: Values) -> str:
-    """The template of a text."""
+    """Return the template for an expression that builds a string."""
     match node:
         case ("const", str(text)):
             return values.literal(text)

@@ -1,7 +1,4 @@
-"""Kingfisher's `validation`: a request and matchers that must all hold, or the name of a built-in one.
-
-Kingfisher's templates, which are Liquid, as ours.
-"""
+"""Translates Kingfisher's `validation`: a request in Liquid templates with its matchers, or a built-in validator."""
 
 from __future__ import annotations
 
@@ -22,10 +19,20 @@ _TERM = r"""("[^"]*+"|'[^']*+'|\w++)"""
 _HEAD = re.compile(rf"\s*+{_TERM}\s*+")
 _FILTER = re.compile(rf"\|\s*+(\w++)\s*+(?::\s*+{_TERM}\s*+)?")
 _SIGNING = ("hmac", "sha", "unix_timestamp", "iso_timestamp", "uuid", "date")
+_REQUEST_KEYS = frozenset({"method", "url", "headers", "body", "response_matcher", "response_is_html"})
+_MATCHER_KEYS = frozenset(
+    {"type", "report_response", "negative", "status", "words", "header", "expected"}
+    | {"match_all_status", "match_all_words", "match_all_values"}
+)
+_SIGNED = {"AWS": ("aws", "id", "AKID"), "AzureStorage": ("azure-storage", "account", "AZURENAME")}
+"""By Kingfisher's type: Gossip's kind, the name of its companion, and Kingfisher's variable for that."""
+_DATABASES = ("Postgres", "MySQL", "MongoDB", "Jdbc", "CredentialUri")
+_AWS_KEY = "AWS_SECRET_ACCESS_KEY"
+_PARTS_MAX = 1000
 
 
 def template(text: str, variable: Callable[[str], str], values: Values) -> str:
-    """The same text with slots; `variable` gives that of a name. Raises Untranslated."""
+    """Convert a Liquid template to Gossip's; `variable` returns the slot for a name. Raises Untranslated."""
     if "{%" in text:
         raise Untranslated("a signature made by hand" if "hmac" in text else "a template with tags")
 
@@ -43,7 +50,7 @@ def template(text: str, variable: Callable[[str], str], values: Values) -> str:
 
 
 def _output(text: str, term: Callable[[str], str]) -> str:
-    """What stands between double braces."""
+    """Convert the expression between double braces."""
     found = _HEAD.match(text)
     if found is None:
         raise Untranslated("a template is not understood")
@@ -72,18 +79,6 @@ def _filtered(value: str, name: str, argument: str | None) -> str:
     )
 
 
-_REQUEST_KEYS = frozenset({"method", "url", "headers", "body", "response_matcher", "response_is_html"})
-_MATCHER_KEYS = frozenset(
-    {"type", "report_response", "negative", "status", "words", "header", "expected"}
-    | {"match_all_status", "match_all_words", "match_all_values"}
-)
-_SIGNED = {"AWS": ("aws", "id", "AKID"), "AzureStorage": ("azure-storage", "account", "AZURENAME")}
-"""By their type: our kind, what it calls the other value, and what they call it."""
-_DATABASES = ("Postgres", "MySQL", "MongoDB", "Jdbc", "CredentialUri")
-_AWS_KEY = "AWS_SECRET_ACCESS_KEY"
-_PARTS_MAX = 1000
-
-
 def check_table(said: Validation, values: Values) -> dict[str, Any]:
     """The table `live` for a validation. Raises Untranslated, FilterError, and MisuseError for a wrong type."""
     if not isinstance(said.data, dict):
@@ -102,10 +97,10 @@ def check_table(said: Validation, values: Values) -> dict[str, Any]:
     if kind == "Http":
         if "request" not in content:
             raise Untranslated("no request")
-        return _http(_inner(Table("content", _few(content), {"request"}), "request"), said, values)
-    # Version 2 keeps Betterleaks' expression, which calls the rules by the ids that they have there.
+        return _http(_inner(Table("content", _bounded_size(content), {"request"}), "request"), said, values)
+    # Version 2 keeps Betterleaks' expression, which refers to rules by their ids in Betterleaks.
     generated = Table("content", content, set(content))
-    variables = _few(_inner(generated, "components"))
+    variables = _bounded_size(_inner(generated, "components"))
     rules = {name: said.variables.get(str(variable), "") for name, variable in variables.items()}
     renamed = {name: values.known[rule] for name, rule in rules.items() if rule in values.known}
     renamed |= {rule.id: rule for rule in renamed.values()}
@@ -117,8 +112,8 @@ def _inner(table: Table, key: str) -> dict[str, Any]:
     return {str(name): value for name, value in found.items() if value is not None}
 
 
-def _few(data: dict[str, Any]) -> dict[str, Any]:
-    """The same, if it has few parts. With aliases, a page of YAML has more than could ever be printed."""
+def _bounded_size(data: dict[str, Any]) -> dict[str, Any]:
+    """Return `data` unless it has too many parts: with aliases, a page of YAML can expand exponentially."""
     parts: list[object] = [data]
     for part in parts:
         parts += part.values() if isinstance(part, dict) else part if isinstance(part, list) else ()
@@ -160,7 +155,7 @@ def _verdicts(request: Table) -> dict[str, Any]:
         matcher = Table("response_matcher", entry, _MATCHER_KEYS)
         kind = matcher.text("type")
         if kind == "JsonValid" or (kind == "HeaderMatch" and matcher.text("header").lower() == "content-type"):
-            control = True  # a check cannot ask for the format of an answer; this guards against the same mistake
+            control = True  # a check cannot test the response's format; a control request catches the same mistake
         elif entry.keys() - {"report_response"}:
             found = _matched(kind, matcher)
             holds = both(holds, neither(found) if matcher.flag("negative") else found)
@@ -184,6 +179,6 @@ def _matched(kind: str, matcher: Table) -> Either:
     expected = matcher.texts("expected")
     needs_all = matcher.flag("negative") or (matcher.flag("match_all_values") and len(expected) > 1)
     if kind == "HeaderMatch" and matcher.text("header") and expected and ANY not in expected and not needs_all:
-        # There a part of the value will do; to ask for the whole calls nothing live that they do not.
+        # Kingfisher accepts a part of the value. Requiring all of it is stricter, so nothing more is called live.
         return [Clause(tests=(Test("header", matcher.text("header").lower(), expected),))]
     raise Untranslated(f"a matcher {kind[:40]!r} that has no counterpart")

@@ -1,4 +1,4 @@
-"""The values that a foreign check sends, as slots of our templates, and the table `with` that they need."""
+"""The values that another tool's check sends, as template slots, and the table `with` that defines them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gossip.engine.rules.syntax.parser import parse
 
 SECRET_SLOT = f"{{{SECRET}}}"
 BASE64, ESCAPED = "\0", "\1"
-"""Marks in a template: around what is in base64, and before what is escaped for an address. None reaches a table."""
+"""Temporary marks in a template: around a part in base64, and before a URL-escaped slot. None reaches a table."""
 ANY_SLOT = re.compile(r"\{[^{}]*\}")
 _PLAIN_SLOT = re.compile(r"\{(\w+)\}")
 _NO_NAME = re.compile(r"[^A-Za-z0-9]+")
@@ -37,10 +37,10 @@ class _Group(NamedTuple):
 
 
 class Values:
-    """What the check of one rule has asked for."""
+    """Collects the values that the check of one rule uses."""
 
     def __init__(self, rule: Rule, known: Mapping[str, Rule]) -> None:
-        """`known`: all rules, by the ids that the check calls them."""
+        """`known`: all rules, by the ids that the check uses for them."""
         self.rule = rule
         self.known = known
         self.near: dict[str, dict[str, Any]] = {}
@@ -48,7 +48,7 @@ class Values:
         self._literals: list[str] = []
 
     def literal(self, text: str) -> str:
-        """Text that is sent as it stands."""
+        """Return text that is to be sent unchanged, and record it if it could be mistaken for a slot."""
         if BASE64 in text or ESCAPED in text:
             raise Untranslated("a control character in the request")
         if "{" in text:
@@ -84,7 +84,7 @@ class Values:
         return f"{{{name}}}"
 
     def source(self, name: str) -> tuple[str, int]:
-        """Regex and group that the value of a slot is found by."""
+        """Return the regex and the group that find the value of a slot."""
         entry = self.near.get(name, {})
         if "group" in entry:
             return entry["regex"], entry["group"]
@@ -92,7 +92,7 @@ class Values:
         return rule.regex or "", rule.secret_group
 
     def may_hold(self, name: str, char: str) -> bool:
-        """Whether the value of a slot can have a character."""
+        """Whether the value of a slot can contain a character."""
         regex, number = self.source(name)
         whole = parse(regex).node
         groups: list[Node] = [group.node for group in _groups(whole)]
@@ -106,27 +106,27 @@ class Values:
 
 
 def bounded(text: str) -> str:
-    """The same text, if it is short. Encodings of encodings grow without end."""
+    """Return `text` unless it is too long: nested encodings grow exponentially. Raises Untranslated."""
     if len(text) > _CHARS_MAX:
         raise Untranslated(f"a text of more than {_CHARS_MAX} characters")
     return text
 
 
 def encoded(template: str) -> str:
-    """A template in base64."""
+    """Return the template encoded in base64, or marked for that if it has slots."""
     bounded(template)
     return f"{BASE64}{template}{BASE64}" if any(slots(template)) else base64.b64encode(template.encode()).decode()
 
 
 def escaped(template: str) -> str:
-    """A value that is escaped for an address."""
+    """Return a single slot, marked to be URL-escaped."""
     if not _PLAIN_SLOT.fullmatch(template):
         raise Untranslated("escapes more than one value for an address")
     return ESCAPED + template
 
 
 def cut(template: str, side: str, mark: str) -> str:
-    """What of a value stands `before` the first mark, or `after` the last."""
+    """Return a slot for the part of a value `before` the first mark, or `after` the last."""
     found = _PLAIN_SLOT.fullmatch(template)
     if found is None or not _MARK.fullmatch(mark):
         raise Untranslated("cuts a text that is more than one value, or at an odd mark")

@@ -1,6 +1,6 @@
-"""Branches of which the first that holds decides, as the conditions of `[rules.live]`, which have a fixed order.
+"""Converts first-match branches to the conditions of `[rules.live]`, which are tried in a fixed order.
 
-Each condition excludes what an earlier branch with another verdict takes, so that no order matters any more.
+Each condition excludes what earlier branches with another verdict match, so that the order no longer matters.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ _PARTS_MAX = 256
 _REFUSED, _THROTTLED = 401, 429
 _ERRORS = frozenset({400, 401, 403})
 _STATUS_IN_WORDS = re.compile(r"(?i)\W*+(?:40[13]\W*+)?(?:forbidden|unauthorized|access denied)?\W*+")
-"""What any firewall says."""
+"""Texts that only restate the status, as any firewall might."""
 
 
 class Test(NamedTuple):
-    """One look at body or headers: a part of a condition."""
+    """One test of the body or the headers: a part of a condition."""
 
     key: str
     """`json`, `header`, `text` or `list`."""
@@ -29,7 +29,7 @@ class Test(NamedTuple):
 
 
 class Clause(NamedTuple):
-    """What must all hold."""
+    """A conjunction: one of `statuses`, all of `tests`, and none of `unless`."""
 
     statuses: frozenset[int] | None = None
     """None: any."""
@@ -43,24 +43,24 @@ ALWAYS = Clause()
 
 
 def both(first: Either, second: Either) -> Either:
-    """Where both hold. Raises Untranslated."""
-    return _few([_joined(one, other) for one in first for other in second if _overlap(one, other)])
+    """Return the conjunction of two conditions. Raises Untranslated."""
+    return _bounded_size([_joined(one, other) for one in first for other in second if _overlap(one, other)])
 
 
 def either(first: Either, second: Either) -> Either:
-    """Where one of them holds. Raises Untranslated."""
-    return _few([*first, *second])
+    """Return the disjunction of two conditions. Raises Untranslated."""
+    return _bounded_size([*first, *second])
 
 
-def _few(clauses: Either) -> Either:
-    """Conditions multiply: without a bound, a short expression could take for ever."""
+def _bounded_size(clauses: Either) -> Either:
+    """Return the clauses unless there are too many: they multiply, so a short expression could take very long."""
     if _parts(clauses) > _PARTS_MAX:
         raise Untranslated("too many conditions")
     return clauses
 
 
 def neither(clauses: Either) -> Either:
-    """Where none holds."""
+    """Return the negation of a condition."""
     if len(clauses) == 1 and clauses[0].statuses is None and not clauses[0].tests:
         return list(clauses[0].unless)
     return [] if ALWAYS in clauses else [Clause(unless=tuple(clauses))]
@@ -78,7 +78,7 @@ def _joined(one: Clause, other: Clause) -> Clause:
 
 
 def _overlap(one: Clause, other: Clause) -> bool:
-    """False if no answer fits both."""
+    """Whether some response could satisfy both clauses."""
     if one.statuses is not None and other.statuses is not None and not one.statuses & other.statuses:
         return False
     return not any(
@@ -90,16 +90,16 @@ def _overlap(one: Clause, other: Clause) -> bool:
 
 
 def conditions(branches: Sequence[tuple[str, Either]]) -> dict[str, Any]:
-    """The keys of a check. A branch gives `success`, `limited`, `revoked` or `unclear`. Raises Untranslated."""
+    """Return the keys for branches that give `success`, `limited`, `revoked` or `unclear`. Raises Untranslated."""
     found: dict[str, list[dict[str, Any]]] = {}
     earlier: list[tuple[str, Clause]] = []
     working: Either = []
     control = False
-    _few([clause for _, clauses in branches for clause in clauses])
+    _bounded_size([clause for _, clauses in branches for clause in clauses])
     for key, clauses in branches:
-        for clause in _believed(key, clauses):
+        for clause in _trusted_part(key, clauses):
             control |= _is_vague(key, clause)
-            others = tuple(one for said, one in earlier if said != key)
+            others = tuple(one for verdict, one in earlier if verdict != key)
             rest = _pruned(clause._replace(unless=clause.unless + others))
             if rest is not None and (table := _table(rest)) not in found.get(key, []):
                 found.setdefault(key, []).append(table)
@@ -107,15 +107,15 @@ def conditions(branches: Sequence[tuple[str, Either]]) -> dict[str, Any]:
         earlier += ((key, clause) for clause in clauses)
     if "success" not in found:
         raise Untranslated("no answer would show that the secret works")
-    # Without a `revoked` of its own a check takes 401 for a refusal, which the rule does not say.
+    # A check without `revoked` takes 401 as a rejection, which the original rule does not.
     if "revoked" not in found and (rest := _pruned(Clause(frozenset({_REFUSED}), unless=tuple(working)))):
         found["unclear"] = [_table(rest) | {"reason": "odd answer"}]
     keys = {key: tables[0] if len(tables) == 1 else tables for key, tables in found.items()}
     return keys | ({"control": True} if control else {})
 
 
-def _believed(key: str, clauses: Either) -> Either:
-    """The part of a branch that gives its verdict here, too."""
+def _trusted_part(key: str, clauses: Either) -> Either:
+    """Narrow a branch to the responses for which Gossip also accepts its verdict."""
     found = []
     for clause in clauses if key != "unclear" else ():
         statuses = clause.statuses
@@ -134,7 +134,7 @@ def _repeats_status(test: Test) -> bool:
 
 
 def _is_vague(key: str, clause: Clause) -> bool:
-    """Whether any secret might be told this, although the check would not send a control request by itself."""
+    """Whether any secret might get this response, although the check would send no control request by default."""
     if not clause.tests:
         return key == "limited"
     is_error = max(clause.statuses or (0,)) >= min(_ERRORS)
@@ -146,7 +146,7 @@ def _names_error(test: Test) -> bool:
 
 
 def _pruned(clause: Clause) -> Clause | None:
-    """The same without exceptions that cannot occur; None if nothing is left of it."""
+    """Return the clause without exceptions that cannot occur, or None if the exceptions cover all of it."""
     statuses, unless = clause.statuses, []
     for other in clause.unless:
         if not _overlap(clause, other):
@@ -168,7 +168,7 @@ def _table(clause: Clause) -> dict[str, Any]:
     tests = [test for test in dict.fromkeys(clause.tests) if not _implied(test, clause.tests)]
     for test in tests:
         if not _add(table, test):
-            # A table has one text, and a path once: A and B is A, but not A without B.
+            # A table holds one text and each path once, so `A and B` is written as `A and not (A and not B)`.
             first, second = dict[str, Any](), dict[str, Any]()
             _add(first, tests[0])
             _add(second, test)
@@ -177,14 +177,14 @@ def _table(clause: Clause) -> dict[str, Any]:
 
 
 def _exception(other: Clause, clause: Clause) -> dict[str, Any]:
-    """The table of a clause under `not`, which must look at something itself."""
+    """Return the table of a clause under `not`, which needs a test or status of its own."""
     if other.statuses is None and not other.tests:
         other = other._replace(statuses=clause.statuses, tests=clause.tests[:1])
     return _table(other)
 
 
 def _implied(test: Test, tests: Sequence[Test]) -> bool:
-    """Whether a test only asks for a field that another one looks into."""
+    """Whether a test only requires the presence of a field that another test examines."""
     return test.values == (ANY,) and any(
         other != test and other.key == test.key == "json" and f"{other.path}.".startswith(f"{test.path}.")
         for other in tests
@@ -192,7 +192,7 @@ def _implied(test: Test, tests: Sequence[Test]) -> bool:
 
 
 def _add(table: dict[str, Any], test: Test) -> bool:
-    """Put a test into a table, if its place is free."""
+    """Put a test into a table unless its key is taken, and return whether it was added."""
     inner, key = (table.setdefault(test.key, {}), test.path) if test.path else (table, test.key)
     if key in inner:
         return False
