@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from tests.support.topics import Kafka
 
 REPOSITORIES = 14
+LONG_LEASE = 60.0
 FAULTS = ("killed", "stopped", "cut off")
 MOMENTS = ("at random", *HOOK_POINTS)
 SENDING = ("before-send", "before-end", "after-end")
@@ -87,7 +88,10 @@ def series(lab: Lab, draw: Random, fault: str, moment: str, *more: str) -> None:
     """One machine meets a fault at a moment, and another one any fault at any time; all that live come to the end."""
 
     def start(name: str, **env: str) -> Host:
-        return lab.scan(name, "-j", draw.choice("112"), *more, **env)
+        # Each lease that expires counts against a target, and the third parks it. So the machine that meets no fault
+        # must not lose its leases just because the tests leave it no processor for some seconds.
+        lease = LONG_LEASE if name == "c" else LEASE
+        return lab.scan(name, "-j", draw.choice("112"), "--lease", str(lease), *more, **env)
 
     if moment == "at random":
         first, gate = start("a"), lab.folder / "gate-a"
@@ -101,7 +105,8 @@ def series(lab: Lab, draw: Random, fault: str, moment: str, *more: str) -> None:
     gate.touch()
     time.sleep(draw.uniform(0.2, 1.5))
     ends.append(strike(others[0], draw.choice(FAULTS)))
-    time.sleep(LEASE + draw.uniform(0.1, 1.5))  # they come back while, or after, their shards are taken
+    # They come back while, or after, their shards are taken. The sleeps only place the faults: any order must end well.
+    time.sleep(LEASE + draw.uniform(0.1, 1.5))
     for end in ends:
         end()
     if fault == "killed" and draw.random() < 0.5:
