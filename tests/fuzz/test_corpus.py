@@ -42,7 +42,6 @@ def test_a_bug_is_seen_and_made_small() -> None:
     assert shrunk(target, b"there is a bug in it", said) == b"bug"
 
 
-@pytest.mark.slow  # what it finds depends on how fast the machine is, and may be older than the change it would stop
 @pytest.mark.skipif(importlib.util.find_spec("atheris") is None, reason="needs the extra `fuzz`")
 def test_a_short_run(tmp_path: Path) -> None:
     """All targets for a minute together, with the same random numbers each time."""
