@@ -183,7 +183,7 @@ def test_partitions_that_are_added(apache: Kafka, rules: str, kept: Kept) -> Non
     assert kept.printed() == kept.durable() == [*before, "2/0", "2/1"]
 
 
-def test_a_topic_that_is_made_anew_under_a_stream(apache: Kafka, rules: str, kept: Kept) -> None:
+def test_a_topic_that_is_recreated_under_a_stream(apache: Kafka, rules: str, kept: Kept) -> None:
     """At once, and with more messages than the old one had: they are read from the first, each once."""
     topic = apache.topic("source", 2)
     with kept.start(topic, rules, "--start", "latest") as running:

@@ -42,7 +42,7 @@ def whole(text: bytes) -> array[int]:
 
 
 def answers(function: Callable[..., Any], *arguments: Any) -> Any:
-    """What a function and its C implementation in Python return, or the kind of their error: it must be the same."""
+    """The result of a function, or the kind of its error, which must be the same in C and in Python."""
     both = []
     for each in (function, IN_PYTHON[ENGINE, function.__name__]):
         try:

@@ -171,7 +171,7 @@ CASES = {
 
 
 def compare(name: str, data: bytes) -> None:
-    """Both C implementations give the same, and leave the same in their arguments."""
+    """C and Python give the same, and leave the same in their arguments."""
     for arguments in CASES[name].calls(data):
         ours, theirs = copy.deepcopy(arguments), copy.deepcopy(arguments)
         assert (getattr(BUILT, name)(*ours), ours) == (IN_PYTHON[GIT, name](*theirs), theirs)

@@ -1,4 +1,4 @@
-"""The engine's C implementation against the functions in Python, and against a search of every byte."""
+"""The engine's C implementations against the functions in Python, and against a search of every byte."""
 
 from __future__ import annotations
 

@@ -76,7 +76,7 @@ def test_retry_after(patient: Scans, form: str) -> None:
 
 
 def test_a_store_that_is_down_for_good(scans: Scans, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The retry deadline is lost once, and then most objects are not even asked for. The next scan has them."""
+    """The retry deadline is waited for once, and then most objects are not even asked for. The next scan has them."""
     monkeypatch.setenv(RETRY_DEADLINE, "1")
     store, content = scans.service, {f"{number:03}.txt": plain_token(number) for number in range(120)}
     store.put(content)
