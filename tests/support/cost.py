@@ -6,7 +6,7 @@ import time
 
 
 def yardstick() -> float:
-    """Return the CPU seconds that a plain loop of a million steps takes now: about a twentieth of a second."""
+    """Return the CPU seconds that a plain loop of a million steps takes now: up to a tenth of a second."""
     began = time.process_time()
     sum(number % 7 for number in range(1_000_000))
     return time.process_time() - began

@@ -19,6 +19,8 @@ _UNKNOWN = "12"
 
 def unsound_patterns(source: str) -> list[str]:
     """Atomic groups, and possessive repetitions of more than a character, in what is given to `re`."""
+    if not re.search(r"\b(?:re\.[a-z]+|lazy\.regex)\(", source):  # most files; parsing them all takes seconds
+        return []
     tree = ast.parse(source)
     known = {
         target.id: node.value

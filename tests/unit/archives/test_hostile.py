@@ -8,7 +8,7 @@ from tests.golden.hostile.make_archives import cases
 from tests.support.archives import expanded
 from tests.support.cost import yardstick
 
-YARDSTICKS_MAX = 150
+YARDSTICKS_MAX = 80
 """The CPU time that one archive may take, as a multiple of a plain loop's."""
 PEAK_MIB_MAX = 300
 _PROGRAM = """
