@@ -79,7 +79,15 @@ def never_refused(perform: Any, commits: Commits, lake: Lake, question: Question
 
 FAULTS = (
     (Fault("occurrences before the ledger", shard, "write", ledger_first), ONCE),
-    (Fault("a commit has a write-ahead record of its ledger rows", shard, "write", lambda write, *given, **_: write(*given)), ONCE),
+    (
+        Fault(
+            "a commit has a write-ahead record of its ledger rows",
+            shard,
+            "write",
+            lambda write, *given, **_: write(*given),
+        ),
+        ONCE,
+    ),
     (Fault("the next execution recovers from that record", FencedTables, "recover", lambda *_: None), ONCE),
     (Fault("a place has one unit", TargetMemory, "claim", lambda _claim, _target, record: record.findings), ONCE),
     (Fault("the end waits for all units", TargetProgress, "is_due", lambda *_: True), ONCE),
