@@ -16,7 +16,6 @@ from collections import OrderedDict
 from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 from urllib.parse import unquote
 
@@ -108,7 +107,7 @@ class ShardNumbers:
         import pyarrow.parquet as pq
 
         with self._open(f"{version:020d}.checkpoint.parquet") as file:
-            actions = pq.ParquetFile(file, pre_buffer=True).read(["txn"])["txn"].drop_null()
+            actions = pq.ParquetFile(file).read(["txn"], use_threads=False)["txn"].drop_null()
         return {action["appId"]: action["version"] for action in actions.to_pylist()}
 
     def _entry(self, version: int) -> dict[str, int]:
@@ -117,12 +116,8 @@ class ShardNumbers:
         return {action["appId"]: action["version"] for action in actions if action}
 
     def _open(self, name: str) -> Any:
-        system, root = self._filesystem
-        return system.open_input_file(f"{root}/{self._table}/_delta_log/{name}")
-
-    @cached_property
-    def _filesystem(self) -> tuple[Any, str]:
-        return self._location.filesystem()
+        system, folder = self._location.filesystem(self._table)
+        return system.open_input_file(f"{folder}_delta_log/{name}")
 
 
 SHARD_BYTES_MAX = 32 << 20

@@ -306,8 +306,8 @@ def _damaged(table: LakeTable) -> list[str]:
     """Data files that are gone, or have another size than when they were written."""
     written = table.sizes()
     with guarded("list its files", table.shown):
-        system, root = table.location.filesystem()
-        found = system.get_file_info([f"{root}/{table.name}/{name}" for name in written])
+        system, folder = table.location.filesystem(table.name)
+        found = system.get_file_info([folder + name for name in written])
     return sorted(name for (name, size), file in zip(written.items(), found, strict=True) if file.size != size)
 
 

@@ -1,18 +1,15 @@
-"""Making a table of the lake; several processes and machines may try at once.
+"""Creates the tables of a lake, after testing that its store has conditional writes. Several processes may try at once.
 
-Whether a store refuses to write an entry of a Delta log that is there already.
-
-Of two writers that take the same number in a log, one must lose: all that is promised of a lake rests on that. Delta
-asks the store for it with each commit (S3: `If-None-Match: *`), and cannot tell if the store takes no notice.
+Every guarantee of a lake depends on one writer losing when two take the same number in a Delta log. Delta requests that
+with each commit (S3: `If-None-Match: *`), but cannot tell whether the store ignores the request.
 """
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
 import secrets
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
@@ -23,38 +20,45 @@ from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.tables import META_SHARDS, META_TABLE, META_VERSION, TABLE_VERSION, TABLES, arrow_schema
 
 _FIRST_ENTRY = f"_delta_log/{0:020d}.json"
-"""All there is of a table without rows."""
-NOT_IMPLEMENTED = re.compile(r"not ?(?:yet )?implemented", re.IGNORECASE)
+"""The only object of a table without rows."""
+_NOT_IMPLEMENTED = re.compile(r"not ?(?:yet )?implemented", re.IGNORECASE)
 
 
 class UnfitStoreError(MisuseError):
     """The store has no conditional writes."""
 
 
-def require_conditional_writes(place: Storage) -> None:
-    """Let two commits race in a table of their own, which is removed afterwards.
+def try_conditions(shown: str, trials: Mapping[str, Callable[[str], bool]], remove: Callable[[str], None]) -> None:
+    """Run trials of conditional writes in order under one new name, and then `remove` what they left under it.
 
-    Raises UnfitStoreError; where the store gave no answer, the error of that.
+    A trial returns whether the store refused the write that it must refuse; its key is the rest of the message if not.
+    Raises UnfitStoreError. If the store does not answer there is no result, and that error is raised.
     """
-    from deltalake.fs import DeltaStorageHandler
-
-    uri, options = place.table_uri(f"_trial-{secrets.token_hex(8)}"), dict(place.options)
+    name = f"_trial-{secrets.token_hex(8)}"
     try:
-        if _one_loses(uri, options, place.shown):
-            return
-        what = "ignores"
-    except GossipError as err:
-        if not NOT_IMPLEMENTED.search(str(err.__cause__)):
-            raise
-        what = "does not implement"
+        for lacking, trial in trials.items():
+            try:
+                if trial(name):
+                    continue
+                fault = "ignores"
+            except GossipError as err:
+                if not _NOT_IMPLEMENTED.search(str(err.__cause__)):
+                    raise
+                fault = "does not implement"
+            raise UnfitStoreError(f"{shown}: the store {fault} {lacking}")
     finally:
-        # Who may not delete can have a lake all the same.
-        with suppress(GossipError), guarded("tidy up", place.shown):
-            DeltaStorageHandler(uri, options).delete_file(_FIRST_ENTRY)
-    raise UnfitStoreError(
-        f"{place.shown}: the store {what} conditional writes (If-None-Match: *), without which commits overwrite each "
-        "other; keep the lake in a store that has them, or in a folder"
+        with suppress(GossipError, OSError):  # keys that may not delete are good enough for a lake
+            remove(name)
+
+
+def _require_conditional_writes(place: Storage) -> None:
+    """Let two commits race in a temporary table. Raises as `try_conditions` does."""
+    lacking = (
+        "conditional writes (If-None-Match: *), without which commits overwrite each other; "
+        "keep the lake in a store that has them, or in a folder"
     )
+    trials = {lacking: lambda name: _one_loses(place.table_uri(name), place.for_delta(), place.shown)}
+    try_conditions(place.shown, trials, lambda name: place.filesystem(name)[0].delete_file(_FIRST_ENTRY))
 
 
 def _one_loses(uri: str, options: dict[str, str], shown: str) -> bool:
@@ -95,23 +99,23 @@ def make_table(location: Storage, name: str, shards: int | None = None) -> None:
     from deltalake.exceptions import CommitFailedError
 
     def there(table: str) -> bool:
-        return DeltaTable.is_deltatable(location.table_uri(table), dict(location.options))
+        return DeltaTable.is_deltatable(location.table_uri(table), location.for_delta())
 
     settings = {META_TABLE: name, META_VERSION: str(TABLE_VERSION), "delta.checkpointInterval": str(CHECKPOINT_COMMITS)}
     # Where somebody else is first, opening it says whether what they made is a table of ours.
-    with contextlib.suppress(CommitFailedError), guarded("create it", f"{location.shown}/{name}"):
+    with suppress(CommitFailedError), guarded("create it", f"{location.shown}/{name}"):
         if location.local is not None:
             os.makedirs(os.path.join(location.local, name), exist_ok=True)
         if there(name):
             return
         if location.local is None and not any(there(other) for other in TABLES if other != name):
-            require_conditional_writes(location)
+            _require_conditional_writes(location)
         DeltaTable.create(
             location.table_uri(name),
             arrow_schema(name),
             mode="ignore",
             configuration=settings | ({META_SHARDS: str(shards)} if shards else {}),
-            storage_options=dict(location.options),
+            storage_options=location.for_delta(),
             # The library would try again, and make the table anew on top of the other one's.
             commit_properties=CommitProperties(max_commit_retries=0),
             raise_if_key_not_exists=False,

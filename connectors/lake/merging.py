@@ -169,10 +169,10 @@ def _written(table: LakeTable, names: list[str], schema: Any, now: int) -> list[
     portions = (ds.FileSystemDataset(some, schema, source.format) for some in _groups(sizes, _GROUP_ROWS_MAX))
     batches = (batch for portion in portions for batch in portion.to_batches(batch_size=_GROUP_ROWS_MAX))
     order = [name for name in _ORDER if name in schema.names and not schema.field(name).nullable]
-    system, root = table.location.filesystem()
+    system, folder = table.location.filesystem(table.name)
     name = f"part-0-{uuid.uuid4()}.zstd.parquet"
     stats: dict[str, Any] = {"numRecords": count}
-    with system.open_output_stream(f"{root}/{table.name}/{name}") as file:
+    with system.open_output_stream(folder + name) as file:
         with pq.ParquetWriter(file, schema, compression="zstd") as writer:
             for rows in in_tables(ordered(batches, schema, order), group_rows):
                 writer.write_table(rows)

@@ -1,22 +1,23 @@
-"""Where a lake lies: its URI for Delta, and the file system and folder for reads of its Parquet files.
-
-Reads go through pyarrow's own file systems and never through the Delta library's reader: a process that has used that
-one may abort when the interpreter ends, and an exit status is a contract here.
-"""
+"""Access to the files of a lake, in a folder or an object store, and the errors of that access."""
 
 from __future__ import annotations
 
 import os
 import re
+import threading
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
-from urllib.parse import unquote, urlsplit
 
+from gossip.connectors.lake.options import StoreOptions
+from gossip.connectors.locks import locked
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 
+_GAP_BYTES_MAX, _RANGE_BYTES_MAX = 1 << 20, 16 << 20
+"""Two parts of a remote file are fetched in one request if the gap between them and the total are within these."""
 _REASON_CHARS_MAX = 300
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _DENIED = re.compile(r"permission denied|access[ _]?denied|forbidden|unauthorized|status 40[13]", re.IGNORECASE)
@@ -26,6 +27,8 @@ _TRANSIENT = re.compile(
     r"time(?:d )?out|connect|no space left|quota|too many|slow ?down|generic \w+ error|error sending|resource busy",
     re.IGNORECASE,
 )
+_obstore_users: set[int] = set()
+"""The id of the process that has started obstore's threads."""
 
 
 class NewerFormatError(MisuseError):
@@ -36,26 +39,41 @@ class LakeMissingError(MisuseError):
     """There is no lake at the place named."""
 
 
-@dataclass(frozen=True)
-class Storage:
-    """A lake's place. `options` are the object store's own (region, endpoint, keys); they are in no message."""
+class StoreClient:
+    """An obstore client that is created at its first use, so that a process can fork until then. Thread-safe."""
 
-    uri: str
-    """Absolute, without a slash at its end: `file:///...`, `s3://bucket/prefix`, ..."""
-    options: Mapping[str, str] = field(default_factory=dict, repr=False)
+    def __init__(self, store: StoreOptions, defaults: Mapping[str, str]) -> None:
+        self._store = store
+        self._defaults = defaults
+        self._client: Any = None
+        self._creating = threading.Lock()
+
+    @contextmanager
+    def use(self, doing: str) -> Iterator[Any]:
+        """Yield the client. Raises MisuseError for bad options and PermanentError in a fork; obstore's errors pass."""
+        shown = self._store.shown
+        if _obstore_users - {os.getpid()}:
+            # It would wait forever for threads that the child lacks (developmentseed/obstore#441).
+            raise PermanentError(f"{shown}: cannot {doing} in a fork of a process that has used an object store")
+        _obstore_users.add(os.getpid())
+        with self._creating:
+            if self._client is None:
+                self._client = self._store.new_client(self._defaults)
+        try:
+            yield self._client
+        except BaseException as err:
+            # Rust panics at a key or region that is not valid in a request. The class cannot be imported.
+            if type(err).__name__ != "PanicException":
+                raise
+            raise MisuseError(f"{shown}: cannot {doing} with these storage options; check their values") from err
+
+
+@dataclass(frozen=True)
+class Storage(StoreOptions):
+    """The folder or bucket prefix that holds a lake."""
+
     lock: str | None = field(default=None, compare=False)
     """A file that all processes of a run can lock."""
-
-    @property
-    def local(self) -> str | None:
-        """The folder of a lake on this machine, else None."""
-        parts = urlsplit(self.uri)
-        return unquote(parts.path) if parts.scheme == "file" else None
-
-    @property
-    def shown(self) -> str:
-        """What messages call it: no credentials."""
-        return self.local or without_credentials(self.uri)
 
     def table_uri(self, table: str) -> str:
         """URI of one table."""
@@ -66,29 +84,47 @@ class Storage:
         """Keep other processes of the same run waiting at this place. To spare work: it proves nothing about others."""
         with ExitStack() as held:
             if self.lock is not None:
-                import fcntl
-
                 with suppress(OSError):
-                    fcntl.flock(held.enter_context(open(self.lock, "rb+")), fcntl.LOCK_EX)
+                    held.enter_context(locked(self.lock, create=False))
             yield
 
-    def filesystem(self) -> tuple[Any, str]:
-        """A pyarrow file system and the lake's folder in it. Raises MisuseError for a kind of URI that it lacks."""
-        import pyarrow.fs as pa_fs
+    def filesystem(self, table: str, sizes: Mapping[str, int] | None = None) -> tuple[Any, str]:
+        """Return a pyarrow file system, and the prefix of a table's paths in it. Raises MisuseError for bad options.
+
+        `sizes` gives the bytes of the table's files by name. In an object store, any other file is read whole.
+        """
+        if self.local is not None:
+            from pyarrow.fs import LocalFileSystem
+
+            return LocalFileSystem(), f"{self.local}/{table}/"
+        from gossip.connectors.lake.remote import remote_filesystem
+
+        with self._client.use("read it"):  # bad options are reported here, not from inside a query
+            return remote_filesystem(self._client, table, sizes or {}), ""
+
+    def parquet_format(self) -> Any:
+        """Return the `ParquetFileFormat` for reading the lake."""
+        import pyarrow as pa
+        import pyarrow.dataset as ds
 
         if self.local is not None:
-            return pa_fs.LocalFileSystem(), self.local
-        parts = urlsplit(self.uri)
-        root = f"{parts.netloc}{parts.path}"
-        if parts.scheme in {"s3", "s3a"}:
-            return _s3(self.options), root
-        try:
-            system, folder = pa_fs.FileSystem.from_uri(self.uri)
-        except (ValueError, OSError) as err:
-            raise MisuseError(
-                f"{self.shown}: cannot read a lake there ({reason(err)}); use a folder, s3://, gs:// or abfs://"
-            ) from err
-        return system, folder
+            return ds.ParquetFileFormat()
+        # The ranges of one file are fetched one after another, so fewer and larger ones are faster.
+        ranges = pa.CacheOptions(hole_size_limit=_GAP_BYTES_MAX, range_size_limit=_RANGE_BYTES_MAX)
+        return ds.ParquetFileFormat(default_fragment_scan_options=ds.ParquetFragmentScanOptions(cache_options=ranges))
+
+    @cached_property
+    def _client(self) -> StoreClient:
+        return StoreClient(self, {})
+
+
+def as_builtin(err: Exception) -> Exception:
+    """Return an error of obstore as a built-in exception, without the dump of Rust structures that ends its text."""
+    from obstore.exceptions import PermissionDeniedError, UnauthenticatedError
+
+    if isinstance(err, PermissionDeniedError | UnauthenticatedError):
+        return PermissionError("permission denied")
+    return (type(err) if isinstance(err, OSError) else Exception)(str(err).partition("\n\nDebug source")[0])
 
 
 def reason(err: BaseException) -> str:
@@ -132,26 +168,3 @@ def guarded(doing: str, where: str) -> Iterator[None]:
         if NO_BUCKET.search(_said(err)):
             raise LakeMissingError(f"{where}: no lake there, and no such bucket; check the name") from err
         raise classed(err, doing, where) from err
-
-
-def _s3(options: Mapping[str, str]) -> Any:
-    import pyarrow.fs as pa_fs
-
-    given = {key.lower().removeprefix("aws_"): value for key, value in options.items()}
-    named = {key.lower().removeprefix("aws_"): value for key, value in os.environ.items() if key.startswith("AWS_")}
-    found = {**named, **given}
-    endpoint = found.get("endpoint_url") or found.get("endpoint") or ""
-    scheme, _, host = endpoint.rpartition("://")
-    arguments: dict[str, Any] = {
-        "access_key": found.get("access_key_id"),
-        "secret_key": found.get("secret_access_key"),
-        "session_token": found.get("session_token") or found.get("token"),
-        "region": found.get("region") or found.get("default_region"),
-    }
-    if host:
-        arguments |= {"endpoint_override": host.rstrip("/"), "scheme": scheme or "https"}
-    if found.get("virtual_hosted_style_request", "").lower() == "true":
-        arguments["force_virtual_addressing"] = True
-    if found.get("skip_signature", "").lower() == "true":
-        arguments["anonymous"] = True
-    return pa_fs.S3FileSystem(**{key: value for key, value in arguments.items() if value is not None})

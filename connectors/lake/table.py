@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import random
 import shlex
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -34,6 +33,7 @@ from gossip.connectors.lake.log import (
 from gossip.connectors.lake.making import make_table
 from gossip.connectors.lake.storage import NewerFormatError, Storage, classed, guarded
 from gossip.engine.identity import finding_id, tenant_id
+from gossip.engine.retry import Backoff
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import (
@@ -132,7 +132,7 @@ class LakeTable:
             _check_readable(os.path.join(location.local, name), shown)
         with guarded("open it", shown):
             # Options go in here: writes to a table object take the object's, and ignore their own.
-            delta = DeltaTable(location.table_uri(name), storage_options=dict(location.options))
+            delta = DeltaTable(location.table_uri(name), storage_options=location.for_delta())
             found = cls(location, name, delta)
             found._check_format()
         return found
@@ -298,17 +298,15 @@ class LakeTable:
         return self.dataset_of(self.files(shard=shard), arrow_schema(self.name))
 
     def dataset_of(self, names: Sequence[str], schema: Any) -> Any:
-        """One over some files, read through pyarrow's own file system, and cast from whatever types they have."""
+        """Return a dataset over some of the table's files, cast to `schema` from whatever types they have."""
         import pyarrow.dataset as ds
 
         with guarded("read it", self.shown):
             if not names:
                 return ds.dataset(schema.empty_table())
-            system, root = self.location.filesystem()
-            paths = [f"{root}/{self.name}/{name}" for name in names]
-            return ds.FileSystemDataset.from_paths(
-                paths, schema=schema, format=ds.ParquetFileFormat(), filesystem=system
-            )
+            system, folder = self.location.filesystem(self.name, self.sizes())
+            paths, parquet = [folder + name for name in names], self.location.parquet_format()
+            return ds.FileSystemDataset.from_paths(paths, schema=schema, format=parquet, filesystem=system)
 
     def hold_rows(self) -> None:
         """From now on, read the rows of a shard once."""
@@ -320,9 +318,8 @@ class LakeTable:
 
         if not sizes:
             return
-        system, root = self.location.filesystem()
-        folder, parquet = f"{root}/{self.name}/", ds.ParquetFileFormat()
-        # With its size, a store is not asked for it.
+        system, folder = self.location.filesystem(self.name, sizes)
+        parquet = self.location.parquet_format()
         files = [parquet.make_fragment(folder + name, system, file_size=size) for name, size in sizes.items()]
         dataset = ds.FileSystemDataset(files, arrow_schema(self.name), parquet, system)
         for read in self._guarded(dataset.scanner(filter=condition, batch_size=BATCH_ROWS).scan_batches()):
@@ -406,7 +403,7 @@ def _check_readable(folder: str, shown: str) -> None:
 
 TURNS_MAX = 50
 """How often a writer lets others go first. Each of them has committed then, so somebody always gets on."""
-_PAUSE_SECONDS_MAX = 0.05
+_BACKOFF = Backoff(0.025, 0.25, jitter=1.0)
 
 
 def append_in_turn(
@@ -419,14 +416,14 @@ def append_in_turn(
     """
     from deltalake.exceptions import CommitFailedError
 
-    for turn in range(TURNS_MAX):
+    for attempt in range(1, TURNS_MAX + 1):
         seq = table.shard_version(table.name) + 1
         columns = columns_of(seq)
         hook("before")
         try:
             table.write(columns, {table.name: seq})
         except CommitFailedError:
-            time.sleep(random.uniform(0, _PAUSE_SECONDS_MAX) * min(turn + 1, 10))  # noqa: S311 - no secret is drawn
+            time.sleep(_BACKOFF.wait(attempt))
             table.refresh()
             continue
         hook("after")

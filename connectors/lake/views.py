@@ -180,7 +180,8 @@ def _explained(err: BaseException) -> GossipError:
     if "FileNotFoundError" in why or "No such file" in why:
         return PermanentError("a file of the lake is gone: it was vacuumed while the query ran, or by hand; try again")
     if "failed: IOError: " in why:  # DuckDB blames its input for a store that fails under pyarrow
-        return classed(OSError(str(err).partition("IOError: ")[2]), "read it", "the lake")
+        cause = str(err).partition("IOError: ")[2].partition(". Detail: Python exception")[0]
+        return classed(OSError(cause), "read it", "the lake")
     if isinstance(err, (duckdb.OutOfMemoryException, duckdb.InterruptException)):
         return RetryableError(f"the query did not end: {why}; ask for fewer rows")
     if isinstance(err, duckdb.PermissionException):

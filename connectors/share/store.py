@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import secrets
-from contextlib import suppress
 from typing import NamedTuple, Protocol
 
-from gossip.connectors.lake.making import NOT_IMPLEMENTED, UnfitStoreError
+from gossip.connectors.lake.making import try_conditions
 from gossip.schemas.errors import GossipError, RetryableError
 
 
@@ -68,30 +66,23 @@ def tag_after_failure(store: Store, name: str, data: bytes, tag: str | None, fai
 
 
 def require_conditions(store: Store) -> None:
-    """Try both conditions on a record of its own, which is removed afterwards.
+    """Test both conditions of `put` on a temporary record. Raises as `try_conditions` does."""
+    tags: list[str] = []
 
-    Raises UnfitStoreError; where the store gave no answer, the error of that.
-    """
-    name, condition = f"_trial-{secrets.token_hex(8)}", "only if absent (If-None-Match: *)"
-    try:
-        first = store.put(name, b"1", None)
-        if _refuses(store, name, b"2", None):
-            condition = "only if unchanged (If-Match)"
-            store.put(name, b"3", first)
-            if _refuses(store, name, b"4", first):
-                return
-        what = "ignores"
-    except GossipError as err:
-        if not NOT_IMPLEMENTED.search(str(err.__cause__)):
-            raise
-        what = "does not implement"
-    finally:
-        with suppress(GossipError):
-            store.delete(name)
-    raise UnfitStoreError(
-        f"{store.shown}: the store {what} writes {condition}, without which machines cannot share work; "
-        "keep the lake in a store that has them, or in a shared folder"
-    )
+    def only_if_absent(name: str) -> bool:
+        tags.append(store.put(name, b"1", None))
+        return _refuses(store, name, b"2", None)
+
+    def only_if_unchanged(name: str) -> bool:
+        store.put(name, b"3", tags[0])
+        return _refuses(store, name, b"4", tags[0])
+
+    advice = "without which machines cannot share work; keep the lake in a store that has them, or in a shared folder"
+    trials = {
+        f"writes only if absent (If-None-Match: *), {advice}": only_if_absent,
+        f"writes only if unchanged (If-Match), {advice}": only_if_unchanged,
+    }
+    try_conditions(store.shown, trials, store.delete)
 
 
 def _refuses(store: Store, name: str, data: bytes, tag: str | None) -> bool:

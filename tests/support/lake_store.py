@@ -161,6 +161,31 @@ class LakeStore(Serving):
             yield key, f"<Contents><Key>{escape(key)}</Key>{said}</Contents>"
 
 
+class GoogleLakeStore(LakeStore):
+    """The same through the XML API of Google Cloud Storage, whose condition "only if absent" is generation 0."""
+
+    def _refusal(self, key: str, headers: Mapping[str, str]) -> Reply | None:
+        return super()._refusal(key, {"If-None-Match": "*"} if headers.get("x-goog-if-generation-match") == "0" else {})
+
+
+class AzureLakeStore(LakeStore):
+    """The same as a container of Azure's Blob Storage, with listings of one page."""
+
+    def _refusal(self, key: str, headers: Mapping[str, str]) -> Reply | None:
+        taken = headers.get("If-None-Match") == "*" and key in self.objects
+        return error(409, "BlobAlreadyExists") if taken else super()._refusal(key, headers)
+
+    def _listing(self, query: dict[str, str]) -> bytes:
+        prefix, first = query.get("prefix", ""), query.get("startFrom", "")
+        blobs = "".join(
+            f"<Blob><Name>{escape(key)}</Name><Properties><Last-Modified>{self._headers(key)['Last-Modified']}"
+            f"</Last-Modified><Content-Length>{len(data)}</Content-Length><Content-Type/></Properties></Blob>"
+            for key, data in sorted(self.objects.items())
+            if key.startswith(prefix) and key >= first
+        )
+        return f"<EnumerationResults><Blobs>{blobs}</Blobs></EnumerationResults>".encode()
+
+
 class _Handler(Handler):
     store: LakeStore
 

@@ -124,7 +124,7 @@ def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: p
 def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """Across a checkpoint; a shard that has moved costs the new entries and files, not the old ones."""
     # The trial's removal keeps the interpreter's lock while it waits, and the store is a thread of this process.
-    monkeypatch.setattr(making, "require_conditional_writes", lambda _place: None)
+    monkeypatch.setattr(making, "_require_conditional_writes", lambda _place: None)
     with LakeStore() as store:
         place = location(f"s3://{BUCKET}/lake", options_of(store.port))
         shards, count = machine(place, *range(8)), CHECKPOINT_COMMITS + 2

@@ -1,0 +1,162 @@
+"""A pyarrow file system over obstore, for the files of one table in an object store.
+
+pyarrow's own cloud file systems take other settings than the Delta library, and cannot take some of its credentials.
+This one has a price: Arrow's threads call Python, and one that does so while the interpreter shuts down aborts or hangs
+the process (https://github.com/apache/arrow/issues/34314). `_end_reads` prevents that.
+"""
+
+from __future__ import annotations
+
+import atexit
+import os
+import tempfile
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, TypeVar
+from weakref import WeakValueDictionary
+
+import pyarrow as pa
+from obstore.exceptions import BaseError
+from pyarrow.fs import FileInfo, FileSystemHandler, FileType, PyFileSystem
+
+from gossip.connectors.lake.storage import StoreClient, as_builtin
+
+_WHOLE_FILE_BYTES = 1 << 20
+"""A file up to this size is fetched in one request, instead of its footer first and its columns then."""
+_IDLE_SECONDS = 1.0
+"""At exit, a scan that still exists but has made no request for this long is taken to be paused."""
+_T = TypeVar("_T")
+
+_exiting = threading.Event()
+_requests: set[int] = set()
+"""The threads that are waiting for the store."""
+_lent: WeakValueDictionary[int, Any] = WeakValueDictionary()
+"""The Python objects that Arrow holds. It takes the GIL to release them, too."""
+
+
+def remote_filesystem(client: StoreClient, table: str, sizes: Mapping[str, int]) -> Any:
+    """Return a file system whose paths are relative to a table's folder. `sizes`: known sizes of files, by path."""
+    return PyFileSystem(_lend(_Handler(client, table, sizes)))
+
+
+def _lend(value: _T) -> _T:
+    _lent[id(value)] = value
+    return value
+
+
+@atexit.register
+def _end_reads() -> None:
+    """Fail all further reads, and wait until Arrow has stopped reading ahead for scans that were abandoned."""
+    _exiting.set()
+    deadline = time.monotonic() + _IDLE_SECONDS
+    while _lent and time.monotonic() < deadline:
+        time.sleep(0.005)
+        if _requests:
+            deadline = time.monotonic() + _IDLE_SECONDS
+
+
+class _Handler:
+    """The methods of `FileSystemHandler` that a lake needs. They raise OSError."""
+
+    def __init__(self, client: StoreClient, table: str, sizes: Mapping[str, int]) -> None:
+        self._client = client
+        self._table = table
+        self._sizes = sizes
+
+    def get_type_name(self) -> str:
+        return "obstore"
+
+    def normalize_path(self, path: str) -> str:
+        return path
+
+    def get_file_info(self, paths: list[str]) -> list[Any]:
+        return list(map(self._info, paths))
+
+    def open_input_file(self, path: str) -> Any:
+        size = self._sizes.get(path, 0)
+        if size > _WHOLE_FILE_BYTES:
+            return pa.PythonFile(_lend(_Download(self, path, size)), "r")
+        with self.request(path) as (client, key):
+            return pa.BufferReader(_lend(memoryview(client.get(key).bytes())))
+
+    def open_output_stream(self, path: str, _metadata: object) -> Any:
+        return pa.PythonFile(_Upload(self, path), "w")
+
+    def delete_file(self, path: str) -> None:
+        with self.request(path) as (client, key):
+            client.delete(key)
+
+    @contextmanager
+    def request(self, path: str) -> Iterator[tuple[Any, str]]:
+        """Yield the client and the key of a file, and convert obstore's errors to OSError, which Arrow passes on."""
+        _requests.add(threading.get_ident())
+        try:
+            if _exiting.is_set():
+                raise OSError("the process is exiting")
+            with self._client.use("read it") as client:
+                yield client, f"{self._table}/{path}"
+        except FileNotFoundError as err:
+            raise FileNotFoundError(f"No such file: {self._table}/{path}") from err
+        except (BaseError, OSError, ValueError) as err:
+            # Not chained: Arrow hands DuckDB the whole traceback as text.
+            raise OSError(str(as_builtin(err))) from None
+        finally:
+            _requests.discard(threading.get_ident())
+
+    def _info(self, path: str) -> Any:
+        try:
+            with self.request(path) as (client, key):
+                return FileInfo(path, FileType.File, size=client.head(key)["size"])
+        except FileNotFoundError:
+            return FileInfo(path, FileType.NotFound)
+
+
+FileSystemHandler.register(_Handler)  # not a subclass, which would need stubs for all of its other methods
+
+
+class _Download:
+    """A large file, each read of which is one range request."""
+
+    closed = False
+
+    def __init__(self, handler: _Handler, path: str, size: int) -> None:
+        self._handler, self._path, self._size = handler, path, size
+        self._position = 0
+
+    def tell(self) -> int:
+        return self._position
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
+        self._position = offset + (0, self._position, self._size)[whence]
+        return self._position
+
+    def read(self, size: int = -1) -> Any:
+        start = self._position
+        self._position = self._size if size < 0 else min(start + size, self._size)
+        if self._position <= start:
+            return b""
+        with self._handler.request(self._path) as (client, key):
+            return _lend(memoryview(client.get_range(key, start=start, end=self._position)))
+
+    def close(self) -> None:
+        self.closed = True
+
+
+class _Upload:
+    """A new file, which is collected in a temporary one and uploaded when it is closed."""
+
+    def __init__(self, handler: _Handler, path: str) -> None:
+        self._handler, self._path = handler, path
+        self._file = tempfile.TemporaryFile()  # noqa: SIM115 - closed by `close`
+        self.write = self._file.write
+
+    @property
+    def closed(self) -> bool:
+        return self._file.closed
+
+    def close(self) -> None:
+        with self._file, self._handler.request(self._path) as (client, key):
+            self._file.seek(0)
+            client.put(key, self._file, max_concurrency=4)
