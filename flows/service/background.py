@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from gossip.connectors.state.folder import State
@@ -49,12 +50,10 @@ def measure_lake(state: State, gauges: LakeGauges) -> None:
     from gossip.connectors.lake.status import parked_units
     from gossip.connectors.lake.storage import LakeMissingError
 
-    try:
+    with suppress(LakeMissingError):  # nothing was committed yet
         files, size = sizes(state.lake)
         gauges.put_verdicts(verdict_counts(state.lake))
         gauges.put(parked=len(parked_units(state.lake, state.unparked)), files=files, size=size)
-    except LakeMissingError:
-        return  # nothing was committed yet
 
 
 def tidy_lake(state: State, *, vacuum: bool) -> None:
@@ -62,9 +61,7 @@ def tidy_lake(state: State, *, vacuum: bool) -> None:
     from gossip.connectors.lake import maintain
     from gossip.connectors.lake.storage import LakeMissingError
 
-    try:
+    with suppress(LakeMissingError):
         maintain.compact(state.lake, only_if_needed=True)
         if vacuum:
             maintain.vacuum(state.lake)
-    except LakeMissingError:
-        return
