@@ -1,11 +1,10 @@
-"""Findings of a scan or a watch as events on a topic.
+"""Sends the findings of a scan or a watch as events to a topic.
 
-With a state, the lake is the truth and the topic follows it. A shard writes what a commit will add to the lake into a
-file first, its outbox; then it commits; then it sends the events, in one transaction with the token of that file, which
-is stored beside the offset of a consumer group. Whoever opens the outbox again asks the group whether the token is
-there, and the lake whether the commit is, and so knows what is to be sent: nothing comes twice, nothing is left out.
+With a state, the lake is the source of truth. A shard first writes a commit's events to a file, its outbox; then it
+commits; then it sends the events in one transaction with the file's token, which is stored beside a consumer group's
+offset. The next execution checks the group for the token and the lake for the commit, so no event is repeated or lost.
 
-Without a state there is nothing to ask. Events then come once as long as the scan is not started again.
+Without a state there is no such record. Events then come once, unless the scan is started again.
 """
 
 from __future__ import annotations
@@ -42,25 +41,25 @@ _HASH_CHARS = 8
 
 @dataclass(frozen=True, slots=True)
 class EventTopic:
-    """Where events go, as it was found before anything was started."""
+    """The topic that events go to, as checked before the scan started, and the filter of findings."""
 
     client: Client
     topic: Topic
     min_confidence: int = 0
     known: KnownSecrets | None = None
-    """What is left out."""
+    """Secrets whose findings are not sent."""
 
     def wanted(self, findings: Iterable[Finding]) -> list[Finding]:
-        """Those that are sent."""
+        """Return the findings that pass the filter."""
         known = self.known
         return [f for f in findings if f.confidence >= self.min_confidence and (known is None or not known.covers(f))]
 
     def producer(self, name: str) -> Any:
-        """A producer of transactions, which ends what another one of the same name had begun."""
+        """Return a transactional producer. It ends any transaction that another one of this name had begun."""
         return self.client.producer(name)
 
     def send(self, producer: Any, events: Sequence[Outgoing]) -> None:
-        """Hand events to an open transaction. Events of one finding lie in one partition, so that compaction holds."""
+        """Add events to an open transaction. Those of one finding go to one partition, so that compaction works."""
         for event in events:
             refusal = foreseen(self.topic, event, self.client.security.compression)
             if refusal is not None:
@@ -70,7 +69,7 @@ class EventTopic:
 
     @contextlib.contextmanager
     def kafka_errors(self) -> Iterator[None]:
-        """Errors of the client library as errors of ours."""
+        """Convert the client library's errors to a `GossipError`."""
         try:
             with kafka_errors(self.topic.address, self.client.security):
                 yield
@@ -95,7 +94,7 @@ class EventReporter:
         self._due = 0.0
 
     def finding(self, finding: Finding, /) -> None:
-        """Take one. Raises errors of ours."""
+        """Queue a finding, and send the queue if it is due. Raises `GossipError`."""
         if not self._waiting:
             self._due = self._clock() + BATCH_SECONDS
         self._waiting += map(event_of, self._to.wanted([finding]))
@@ -103,7 +102,7 @@ class EventReporter:
             self._commit()
 
     def answers(self, rows: Iterable[CheckRow]) -> None:
-        """Send what providers have said, at once. By their secret's hash, so that compaction keeps its findings too."""
+        """Send verification results at once. They are keyed by secret hash, so compaction keeps the findings too."""
         for row in rows:
             value = json.dumps(row.to_record(), separators=(",", ":")).encode()
             self._waiting.append(Outgoing(row.secret_hash.encode(), value, ANSWER_HEADERS, -1))
@@ -115,7 +114,7 @@ class EventReporter:
         self.abort()
 
     def abort(self) -> None:
-        """What was not sent is nowhere."""
+        """Drop unsent events and close the connection."""
         self._waiting = []
         if self._producer is not None:
             let_go(self._producer)
@@ -138,15 +137,13 @@ Staged = tuple[str, str, str]
 
 
 def staged(findings: Iterable[Finding]) -> list[Staged]:
-    """The events of findings, as JSON can hold them."""
+    """Return the events of findings in a form that JSON can hold."""
     events = ((finding.occurrence_id, event_of(finding)) for finding in findings)
     return [(name, (event.key or b"").decode(), (event.value or b"").decode()) for name, event in events]
 
 
 class ShardSender:
-    """Sends the events of one shard, each commit's in a transaction with a token. Making one fences the last one of
-    the same name. Raises errors of ours.
-    """
+    """Sends a shard's events, one transaction with a token per commit. Fences the last sender of the same name."""
 
     def __init__(self, to: EventTopic, name: str, hook: Callable[[str], None] = lambda _point: None) -> None:
         self._to = to
@@ -161,7 +158,7 @@ class ShardSender:
 
         address = self._to.topic.address
         outgoing = [Outgoing(key.encode(), value.encode(), EVENT_HEADERS, -1) for _, key, value in events]
-        # The offset is no place in the topic: the token beside it is what counts. A group of its own for each shard.
+        # The offset is meaningless; only the token beside it counts. Each shard has its own group.
         position = {self._place(): OffsetAndMetadata(0, token, -1)}
         with self._to.kafka_errors():
             self._hook("before-send")
@@ -173,7 +170,7 @@ class ShardSender:
             self._hook("after-end")
 
     def last_token(self) -> str:
-        """That of the last transaction; empty for none."""
+        """Return the token of the last transaction; empty if there was none."""
         with self._to.kafka_errors():
             consumer = self._to.client.consumer(self._name)
             try:
@@ -183,7 +180,7 @@ class ShardSender:
         return found.metadata if found is not None else ""
 
     def close(self) -> None:
-        """Let go of the connection."""
+        """Close the connection."""
         if self._producer is not None:
             let_go(self._producer)
             self._producer = None
@@ -195,10 +192,10 @@ class ShardSender:
 
 
 class Outbox:
-    """What one shard of a state folder sends. `written` says what the lake has of a commit.
+    """The outbox of one shard of a state folder. `written` returns the occurrence ids of a commit in the lake.
 
-    Opening it sends what an earlier execution had committed and not sent. One execution at a time may hold a shard's;
-    the next one fences it. Fault model: the process may end at any instruction.
+    Opening it sends what an earlier execution committed but did not send, and fences that execution. The process may
+    end at any instruction. Tokens are random, not commit numbers as in `SharedOutbox`: those repeat in a restored lake.
     """
 
     def __init__(
@@ -223,7 +220,7 @@ class Outbox:
             raise
 
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
-        """What the lake's next commit, of this number, will add. Durable when this returns."""
+        """Durably stage the findings of the next commit, `seq`."""
         assert self._staged is None, "what was staged before was sent"
         events = staged(self._to.wanted(findings))
         if not events:
@@ -237,14 +234,14 @@ class Outbox:
         self._staged = token, events
 
     def publish(self) -> None:
-        """Send what was staged: its commit is in the lake. Raises errors of ours; what is not sent is sent later."""
+        """Send the staged events, whose commit is now in the lake. After a `GossipError` the next run sends them."""
         if self._staged is not None:
             self._sender.send(*self._staged)
             os.unlink(self._path)
             self._staged = None
 
     def close(self) -> None:
-        """Let go of the connection."""
+        """Close the connection."""
         self._sender.close()
 
     def _recover(self, written: Callable[[int, int], set[str]]) -> None:
@@ -271,7 +268,7 @@ def staged_shards(folder: str) -> list[int]:
 
 
 def _own_id(folder: str) -> str:
-    """Tells the transactions of one state folder from those of others."""
+    """Return the id that distinguishes this state folder's transactions from others', creating it if needed."""
     path = os.path.join(folder, _ID)
     for _ in range(2):
         with contextlib.suppress(FileNotFoundError), open(path, encoding="ascii") as file:

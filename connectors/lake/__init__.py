@@ -1,1 +1,1 @@
-"""The lake: Delta tables of occurrences, ledger, runs and verdicts, in a folder or a bucket: `docs/run/lake.md`."""
+"""The lake: Delta tables of occurrences, ledger, runs, triage and liveness. See `docs/run/lake.md`."""

@@ -21,7 +21,11 @@ if TYPE_CHECKING:
 
 
 class FencedTables:
-    """`occurrences` and `ledger` as one execution writes to them on one shard. Made where they are not there."""
+    """The tables `occurrences` and `ledger`, as one execution writes one shard to them. Creates missing tables.
+
+    Commit numbers are the fence: if either table is not at the number that this shard last saw, another execution is
+    alive, and this one stops. Of two that commit at the same instant, one continues.
+    """
 
     def __init__(self, location: Tables, shard: str) -> None:
         self.shard = shard
@@ -31,7 +35,7 @@ class FencedTables:
         """The shard's last commit in either table, as far as this execution knows."""
 
     def recover(self) -> None:
-        """End the commit of an execution that died between its two writes."""
+        """Complete the commit of an execution that died between its two writes."""
         for seq, rows in _unkept(self.occurrences, self.ledger, self.shard):
             write({self: seq}, self.ledger, rows)
 
@@ -41,12 +45,12 @@ class FencedTables:
         return max(self.seen.values()) + 1
 
     def moved(self, table: LakeTable) -> str:
-        """What says that somebody else has committed on this shard, in a table as it was last seen; else empty."""
+        """Describe another writer's commit on this shard, as of the table's last refresh; empty if there is none."""
         found, seen = table.shard_version(self.shard), self.seen[table.name]
         return "" if found == seen else f"{table.shown} is at commit {found}, not {seen}"
 
     def fenced(self, why: str) -> FencedError:
-        """The error to raise where another execution was noticed."""
+        """Return the error to raise when another execution was noticed."""
         return FencedError(
             f"shard {self.shard}: another execution writes to it ({why}; ours was {self.seq}); end all executions on "
             "this state folder, then start one; nothing is lost"
@@ -64,7 +68,7 @@ def check(shards: Sequence[FencedTables], table: LakeTable) -> None:
 def write(
     seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, write_ahead: Columns | None = None
 ) -> None:
-    """Append to one of the two tables for some shards, each under a number: for all of them, or for none.
+    """Append rows to one of the two tables for several shards atomically, each under its commit number.
 
     Raises FencedError, and errors of the storage.
     """
@@ -82,8 +86,9 @@ def write(
 def ledger_rows(
     location: Tables, columns: tuple[str, ...], shard: str, where: Mapping[str, str | int]
 ) -> Iterator[tuple[Any, ...]]:
-    """Values of some columns in the ledger's rows of a shard that have what `where` says, those included that it was
-    promised and has not got. Raises LakeMissingError and errors of the storage.
+    """Yield columns of a shard's ledger rows that match `where`, including rows that are only in write-ahead records.
+
+    Raises LakeMissingError and errors of the storage.
     """
     ledger = location.table(LEDGER)  # first: what is written from here on is seen once
     yield from ledger.rows(columns, shard, where)
@@ -95,15 +100,15 @@ def ledger_rows(
 
 
 def half_committed(location: Tables, shards: Iterable[str]) -> list[str]:
-    """Those of some shards whose last commit has not come to the ledger. To build such a shard is to end the commit."""
+    """Return the shards whose last commit has not reached the ledger. Opening such a shard completes the commit."""
     with suppress(LakeMissingError):
         found, told = location.table(OCCURRENCES), location.table(LEDGER)
-        # Each question reads a log, and most shards were never written to.
+        # Each lookup may read a log, and most shards were never written to.
         return [shard for shard in shards if (last := found.shard_version(shard)) and last > told.shard_version(shard)]
     return []
 
 
 def _unkept(occurrences: LakeTable, ledger: LakeTable, shard: str) -> list[tuple[int, Columns]]:
-    """What the ledger was promised and has not got, each with the number of its commit."""
+    """Return the write-ahead records that the ledger lacks, each with its commit number."""
     written = ledger.shard_version(shard)
     return occurrences.write_ahead_records(shard, written) if occurrences.shard_version(shard) > written else []

@@ -1,8 +1,8 @@
-"""The findings of a lake that somebody asks for: one row a secret, with all its places.
+"""Lists the findings of a lake that match a filter: one row per finding, with all its occurrences.
 
-Two steps, both in DuckDB. The first computes for every finding what filters and order need, and numbers those that are
-wanted. The second computes the rest, for the rows that are shown. So the first page of a large lake is as fast as its
-narrowest columns; nothing here goes through rows in Python.
+There are two steps, both in DuckDB. The first computes what filters and sorting need for every finding, and numbers
+those that match. The second computes the rest for the rows that are shown. So the first page of a large lake is as fast
+as its narrowest columns, and Python filters no rows.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
 
 ID_CHARS = 64
 ID_CHARS_MIN = 8
-"""How much of an id names a finding, if it is the only one."""
+"""Shortest prefix of an id that may name a finding, if it is unique."""
 _LISTED_MAX = 1000
-"""Up to so many rows are named one by one to the second step, which then reads their rows of the tables only."""
+"""Up to this many findings are passed by id to the second step, which then reads only their rows."""
 
 _COLUMNS = """
 finding_id rule_id description level confidence status reason until decided_by decided_at state introduced first_seen
@@ -40,8 +40,7 @@ occurrence_id path line column end_line end_column commit author email date obje
 unreachable decode_path container_path
 """
 COLUMNS = tuple(_COLUMNS.split())
-"""Columns of a row, in order; `occurrences` is a list of structs of PLACE_FIELDS, oldest first. The fields of
-`Liveness` follow them."""
+"""Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
 PLACE_FIELDS = tuple(_PLACE_FIELDS.split())
 _TIMES = frozenset({"until", "decided_at", "introduced", "first_seen", "last_seen"})
 _ORDER = "introduced, rule_id, finding_id"
@@ -50,8 +49,8 @@ CASE coalesce(live, '') {" ".join(f"WHEN '{live}' THEN {rank}" for live, rank in
 list_position(['high', 'medium', 'low'], level), introduced DESC, first_path, first_line, finding_id
 """
 VERDICT = "coalesce(live, 'unasked')"
-"""SQL of what the provider says of a finding's secret, as people name it in filters."""
-# By hand: a MAP would refuse a name that is there twice, and with it the whole list.
+"""SQL for the liveness of a finding's secret, as filters name it."""
+# Built as text: a MAP would refuse a duplicate name, and with it the whole list.
 _FACTS = """
 ('{' || coalesce(array_to_string(list_transform(live_facts, lambda fact:
   to_json(split_part(fact, '=', 1)) || ':' || to_json(substr(fact, strpos(fact, '=') + 1))), ','), '') || '}')::JSON
@@ -60,10 +59,10 @@ _FACTS = """
 _FIRST = """
 SELECT tenant, occurrence_id, retracted, min(seq * 2147483648 + ordinal) AS moment FROM occurrences {of} GROUP BY ALL
 """
-"""A place that was found under several policies is one: as it was found first. Narrow, so that it costs little."""
+"""Picks the first row of an occurrence that was found under several policies. Few columns, to be cheap."""
 
 _ONCE = "SELECT count(*) = count(DISTINCT occurrence_id) FROM occurrence_rows WHERE kind = 'found'"
-"""Whether there is no such place, as in most lakes: then they need not be looked for."""
+"""True if no occurrence has several rows, as in most lakes; `_FIRST` is then skipped."""
 
 _PLACES = """
 SELECT n, {columns} FROM occurrences o JOIN wanted w USING (tenant, finding_id) {first}
@@ -80,7 +79,7 @@ SELECT tenant, name, arg_min(finding_id, (name <> finding_id, seen_at)) FROM (
   WHERE kind = 'found' AND former_id BETWEEN $1 AND $2
 ) GROUP BY tenant, name ORDER BY ALL LIMIT 2
 """
-"""Findings by the beginning of an id: by their own, or by one that they had before."""
+"""Findings by a prefix of their current or former id."""
 
 _ALSO = f"""
 WITH forms AS ({FORMS.format(secrets="(FROM occurrence_rows WHERE finding_id = $1)")})
@@ -95,44 +94,41 @@ rule_id IN (SELECT rule_id FROM occurrence_rows SEMI JOIN (
   FROM occurrence_rows WHERE kind = 'found' AND {}
 ) USING (tenant, finding_id))
 """
-"""Rules by what they are called, or were when they found something: findings keep their ids when a rule is renamed."""
+"""Matches rules by their current or former names, because findings keep their ids when a rule is renamed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """Which findings are asked for. Of each field any value will do; all fields hold together; empty: no matter.
-
-    Patterns are globs: `*`, `?` and `[...]`.
-    """
+    """A filter of findings. Every non-empty field must match one of its values. Globs have `*`, `?` and `[...]`."""
 
     rules: tuple[str, ...] = ()
     levels: tuple[str, ...] = ()
     targets: tuple[str, ...] = ()
     paths: tuple[str, ...] = ()
-    """Of at least one place: a glob, or a file or folder by its path."""
+    """Globs, files or folders, of which at least one occurrence must match one."""
     authors: tuple[str, ...] = ()
-    """Name or address of whoever committed at least one place: a glob or a part, whatever the case. With `paths`, of
-    the same place."""
+    """Globs or substrings of a committer's name or address, in any case. With `paths`, one occurrence must match both.
+    """
     since: datetime | None = None
     """Introduced then or later."""
     until: datetime | None = None
     """Introduced before."""
     statuses: tuple[str, ...] = ()
-    """What people decided: `open`, `accepted`, `fixed`, `false`."""
+    """Triage statuses: `open`, `accepted`, `fixed`, `false`."""
     states: tuple[str, ...] = ()
-    """What the scans know: `open`, `present`, `removed`, `reappeared`, `retracted`."""
+    """States from scans: `open`, `present`, `removed`, `reappeared`, `retracted`."""
     ids: tuple[str, ...] = ()
     liveness: tuple[str, ...] = ()
-    """What providers say: `live`, `limited`, `revoked`, `unclear`; or `unasked`."""
+    """Results of verification: `live`, `limited`, `revoked`, `unclear`; or `unasked`."""
 
 
 class Findings:
-    """The answer, read once. Close it, or use it as a context manager."""
+    """The findings that match a filter; they can be read once. Close it, or use it as a context manager."""
 
     def __init__(
         self, place: Location, wanted: Wanted, limit: int | None = None, *, urgent_first: bool = False
     ) -> None:
-        """Finds out which rows there are: oldest first, or live, high and new ones. Raises as `views.query` does."""
+        """Select the rows: oldest first, or live, high and new ones first. Raises as `views.query` does."""
         self._connection = connect(place)
         try:
             order = _URGENT_FIRST if urgent_first else _ORDER
@@ -141,18 +137,18 @@ class Findings:
             self._connection.close()
             raise
         self.shown = self.total if limit is None else min(limit, self.total)
-        """Rows that will come."""
+        """The number of rows that will be returned."""
 
     def __enter__(self) -> Self:
-        """Itself."""
+        """Return this object."""
         return self
 
     def __exit__(self, *_error: object) -> None:
-        """Let go of the lake."""
+        """Close the connection."""
         self.close()
 
     def close(self) -> None:
-        """Let go of the lake."""
+        """Close the connection."""
         self._connection.close()
 
     def json(self) -> Iterator[str]:
@@ -182,7 +178,7 @@ class Findings:
         return map(json.loads, self.json())
 
     def tally(self) -> tuple[dict[str, int], str]:
-        """How many rows there are of each level, whatever the limit, and the id of the first row. There must be one."""
+        """Return the number of rows by level, ignoring the limit, and the first row's id. There must be a row."""
         with Explained():
             ((levels, first),) = self._connection.execute(
                 "SELECT histogram(grade), arg_min(finding_id, n) FROM wanted"
@@ -190,15 +186,13 @@ class Findings:
         return levels, first
 
     def verdicts(self) -> dict[str, int]:
-        """How many rows there are of each verdict of a provider, whatever the limit."""
+        """Return the number of rows by liveness, ignoring the limit."""
         with Explained():
             counts = self._connection.execute("SELECT said, count(*) FROM wanted WHERE said NOTNULL GROUP BY said")
             return dict(counts.fetchall())
 
     def asking(self, tenant: str, secret_hash: str) -> dict[str, Any] | None:
-        """Who gave the verdict on a secret (`rule_id`, `endpoint`), when it was last asked about (`asked_at`), and when
-        it may be again (`due_at`); None where nobody has asked.
-        """
+        """Return `rule_id`, `endpoint`, `asked_at` and `due_at` of a secret's verification; None if there was none."""
         with Explained():
             found = self._connection.sql(
                 f"SELECT rule_id, endpoint, {_iso('asked_at')} AS asked_at, {_iso('due_at')} AS due_at "
@@ -208,15 +202,13 @@ class Findings:
             return next(iter(found.to_arrow_table().to_pylist()), None)
 
     def also(self, finding_id: str) -> list[dict[str, Any]]:
-        """As what else rules find the secret of a finding in its target today: `finding_id`, `rule_id`, `status` and
-        `state` of each.
-        """
+        """Return `finding_id`, `rule_id`, `status` and `state` of other current findings of this secret and target."""
         with Explained():
             found: list[dict[str, Any]] = self._connection.sql(_ALSO, params=[finding_id]).to_arrow_table().to_pylist()
         return found
 
     def _among(self) -> tuple[str, str, list[str]]:
-        """Conditions that keep the tables' other rows from being looked at, where few are shown; and their values."""
+        """Return two conditions and their values that restrict the tables to the shown findings, if these are few."""
         if self.shown > _LISTED_MAX:
             return "", "", []
         with Explained():
@@ -225,7 +217,7 @@ class Findings:
         return f"WHERE {listed}", f"AND o.{listed}", [row[0] for row in taken]
 
     def _placed(self, of: str, also: str, values: list[str]) -> Iterator[tuple[int, list[str]]]:
-        """The places of every row, as JSON, in the order of the rows. Read whole: there can be one reader."""
+        """Yield each row's occurrences as JSON, in row order. They are fetched whole: a connection has one reader."""
         place = _object(*((name, f'"{name}"') for name in PLACE_FIELDS))
         table = places_of(self._connection, f"{place} AS place", of, f"AND n <= {self.shown} {also}", values)
         batches = table.to_batches(ROWS_PER_BATCH)
@@ -233,10 +225,10 @@ class Findings:
 
 
 def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER) -> int:
-    """Make the table `wanted`: these columns of the view `findings`, whether the finding is `gone`, the `mark` of the
-    last rule that found it, and its number `n`.
+    """Create the table `wanted` of the matching findings, and return their number. Raises as `views.query` does.
 
-    Returns how many there are. Raises the errors of `views.query`.
+    It has `columns` of the view `findings`, `gone` (retracted), `mark` (the last rule's fingerprint) and `n` (row
+    number).
     """
     conditions, values = _conditions(wanted)
     with Explained():
@@ -251,8 +243,9 @@ def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER) -
 
 
 def places_of(connection: Any, columns: str, of: str = "", also: str = "", values: Iterable[str] = ()) -> Any:
-    """An Arrow table: `n` and these columns of the view `occurrences` for every place of the findings in `wanted`, each
-    finding's oldest first. `of` and `also` are conditions, with `values` for their parameters.
+    """Return an Arrow table with `n` and `columns` for each occurrence of the findings in `wanted`, oldest first.
+
+    `of` and `also` are SQL conditions, and `values` their parameters.
     """
     with Explained():
         ((once,),) = connection.execute(_ONCE).fetchall()
@@ -278,7 +271,7 @@ def _object(*fields: tuple[str, str]) -> str:
 
 
 def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
-    """Tenant and full id of each finding that is named by its id or the beginning of it. Raises MisuseError."""
+    """Return tenant and full id of each finding that is named by its id or a prefix. Raises MisuseError."""
     connection = connect(place)
     try:
         return [_resolved(connection, name, place) for name in names]
@@ -287,7 +280,7 @@ def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
 
 
 def id_range(name: str) -> tuple[str, str] | None:
-    """The bounds of the ids that begin with a name; None where it is too short for that, or no beginning of any."""
+    """Return the lowest and highest id with a prefix; None if the prefix is too short or not hexadecimal."""
     text = name.lower()
     fits = ID_CHARS_MIN <= len(text) <= ID_CHARS and not text.strip("0123456789abcdef")
     return (text, text.ljust(ID_CHARS, "f")) if fits else None
@@ -313,7 +306,7 @@ def _iso(column: str) -> str:
 
 
 def _conditions(wanted: Wanted) -> tuple[list[str], list[Any]]:
-    """Conditions of the view `findings`, and what stands for their question marks, in order."""
+    """Return SQL conditions on the view `findings`, and the values of their parameters in order."""
     conditions: list[str] = []
     values: list[Any] = []
 

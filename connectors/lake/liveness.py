@@ -1,4 +1,4 @@
-"""The lake's side of asking: the places of secrets that may be asked about, and the table `liveness`."""
+"""The lake's part in verification: where candidate secrets occur, and the table `liveness` with the results."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ QUALIFY row_number() OVER (
 ) <= $most
 ORDER BY n, o.seen_at DESC, path, start
 """
-"""Of each finding the places that are likeliest to be read again: files as they were are gone, blobs stay."""
+"""Each finding's occurrences that are likeliest to be readable still: files change, while blobs stay."""
 
 _NAMED = """
 SELECT DISTINCT secret_hash, finding_id FROM occurrence_rows WHERE kind = 'found' AND secret_hash IN (
@@ -59,7 +59,7 @@ LEFT JOIN live_secrets USING (tenant, secret_hash)
 def secret_places(
     place: Location, wanted: Wanted, rules: Collection[str], tenant: str, most: int
 ) -> tuple[list[SecretPlace], int]:
-    """Up to `most` places of each wanted finding of some rules; and how many secrets are wanted, of whichever rule.
+    """Return up to `most` occurrences of each wanted finding of `rules`, and the number of wanted secrets of any rule.
 
     Raises the errors of `views.query`.
     """
@@ -87,13 +87,13 @@ def _rows(connection: Any, sql: str, values: Any) -> Iterator[dict[str, Any]]:
 
 
 def findings_of_secrets(place: Location, names: Sequence[str]) -> tuple[str, ...]:
-    """All findings of secrets that are named by their hash or by a finding's id. Raises MisuseError."""
+    """Return the ids of all findings of the secrets named by their hash or a finding's id. Raises MisuseError."""
     found: list[str] = []
     with closing(connect(place)) as connection:
         for name in names:
             ids = id_range(name.strip())
             if ids is None:
-                # Not repeated: it may be the secret itself.
+                # Not quoted: it may be the secret itself.
                 raise MisuseError(
                     f"--secret: give at least {ID_CHARS_MIN} hex digits of its hash, or of a finding's id"
                 )
@@ -106,14 +106,14 @@ def findings_of_secrets(place: Location, names: Sequence[str]) -> tuple[str, ...
 
 
 def has_target(place: Location, globs: Sequence[str]) -> bool:
-    """Whether a target was ever scanned whose name is one of some, or fits it. Raises the errors of `views.query`."""
+    """Return whether any scanned target matches one of these names or globs. Raises the errors of `views.query`."""
     sql = "SELECT 1 FROM ledger_rows, (SELECT unnest($1) AS name) WHERE target = name OR target GLOB name LIMIT 1"
     with closing(connect(place)) as connection:
         return any(_rows(connection, sql, [list(globs)]))
 
 
 def verdict_counts(place: Location) -> dict[str, int]:
-    """Secrets that are open or accepted, by what their providers say. Raises the errors of `views.query`."""
+    """Return the number of open or accepted secrets by liveness. Raises the errors of `views.query`."""
     try:
         place.table(LIVENESS)
     except LakeMissingError:
@@ -124,7 +124,7 @@ def verdict_counts(place: Location) -> dict[str, int]:
 
 
 class LivenessTable:
-    """What was asked under one tenant. Raises the errors of the storage."""
+    """The verification results of one tenant. Methods raise the errors of the storage."""
 
     def __init__(self, place: Location, tenant: str) -> None:
         self._place = place
@@ -136,11 +136,11 @@ class LivenessTable:
             self._table = None
 
     def known(self) -> dict[str, Known]:
-        """By the hash of a secret, what the table had when it was opened, or last written."""
+        """Return the results by secret hash, as of when the table was opened or last written."""
         return {row["secret_hash"]: _known(row) for row in self._asked(_KNOWN)}
 
     def rests(self) -> dict[str, datetime]:
-        """The endpoints that want no requests now, and until when."""
+        """Return the endpoints that must get no requests now, each with the end of its pause."""
         sql = "SELECT endpoint, max(rests_until) AS until FROM liveness_rows WHERE tenant = $tenant GROUP BY ALL"
         now = datetime.now(UTC)
         return {row["endpoint"]: row["until"] for row in self._asked(sql) if (row["until"] or now) > now}
@@ -157,7 +157,7 @@ class LivenessTable:
             return _rows(connection, sql, {"tenant": self._tenant, **values})
 
     def make(self) -> LakeTable:
-        """The table, made if it is not there."""
+        """Return the table, creating it if needed."""
         if self._table is None:
             self._table = self._place.table(LIVENESS, create=True)
         return self._table

@@ -1,7 +1,4 @@
-"""A lake by the name that a user gave it, and its tables.
-
-The tables of a lake as one worker sees them: each is opened once, and refreshed when there is a reason.
-"""
+"""Finds a lake from the folder or URI that a user gave, and opens and caches its tables."""
 
 from __future__ import annotations
 
@@ -24,17 +21,17 @@ class Location(Storage):
     """A lake: its storage, and the tables in it."""
 
     def table(self, name: str, *, create: bool = False) -> LakeTable:
-        """One of the lake's tables, as `LakeTable.open` gives it, or `open_or_create`."""
+        """Open one of the lake's tables; with `create`, create or upgrade it first."""
         return LakeTable.open_or_create(self, name) if create else LakeTable.open(self, name)
 
 
 def location(place: str, options: Mapping[str, str] | None = None) -> Location:
-    """The lake at a folder or URI. Raises MisuseError where Delta could not name it."""
+    """Return the lake at a folder or URI. Raises MisuseError for a path that Delta cannot handle."""
     if "://" in place and not place.startswith("file://"):
         return Location(place.rstrip("/"), dict(options or {}))
     path = unquote(urlsplit(place).path) if place.startswith("file://") else os.path.abspath(place)
     if "%" in path:
-        # The Delta library decodes a path twice, and then reads from another place than it wrote to.
+        # The Delta library decodes a path twice, and would read from another folder than it wrote to.
         raise MisuseError(f"{path}: a lake's path cannot hold a percent sign; choose another folder")
     try:
         return Location(Path(path).as_uri().rstrip("/"), dict(options or {}))
@@ -43,7 +40,7 @@ def location(place: str, options: Mapping[str, str] | None = None) -> Location:
 
 
 def find_location(place: str, options: Mapping[str, str] | None = None) -> Location:
-    """The lake that a user means by a folder or URI: the place itself, or the lake inside a state folder."""
+    """Return the lake at a folder or URI; for a state folder, the lake inside it."""
     found = location(place, options)
     if found.local is None:
         return found
@@ -52,18 +49,18 @@ def find_location(place: str, options: Mapping[str, str] | None = None) -> Locat
 
 
 VIEW_SECONDS_MAX = 600.0
-"""A view is not used for longer: its files may be merged, and one day removed."""
+"""A cached table is refreshed after this time, because its files may be merged and later removed."""
 
 
 class Tables(Protocol):
-    """Where tables come from: a lake's `Location`, which opens them anew, or `OpenedTables`."""
+    """A source of tables: `Location` opens them on each call, and `OpenedTables` caches them."""
 
     def table(self, name: str, *, create: bool = False) -> LakeTable:
-        """A table. With `create` it is there, in the present format, and as it is now."""
+        """Return a table. With `create` it exists, has the current format, and is up to date."""
 
 
 class OpenedTables:
-    """Not shared between threads: nobody may refresh a table between a shard's look at it and its write."""
+    """The open tables of one thread. No other thread may refresh one between a shard's fence check and write."""
 
     def __init__(self, location: Tables) -> None:
         self._location = location
@@ -71,10 +68,10 @@ class OpenedTables:
         self._writable: set[str] = set()
         self._missing: dict[str, LakeMissingError] = {}
         self._until: dict[str, float] = {}
-        """By table: how long what was seen of it will do."""
+        """By table, the monotonic time at which it must be refreshed."""
 
     def table(self, name: str, *, create: bool = False) -> LakeTable:
-        """A table as it was last seen; with `create`, as it is now. Raises what opening it raises."""
+        """Return a table as last read; with `create`, refreshed. Raises the errors of opening it."""
         if create or time.monotonic() > self._until.get(name, 0):
             self._look(name, create=create)
             self._until[name] = time.monotonic() + VIEW_SECONDS_MAX
@@ -83,7 +80,7 @@ class OpenedTables:
         return self._tables[name]
 
     def look_again(self) -> None:
-        """Others may have committed something that matters here."""
+        """Refresh each table at its next use, because other processes may have committed."""
         self._until.clear()
 
     def _look(self, name: str, *, create: bool) -> None:

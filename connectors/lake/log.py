@@ -1,11 +1,7 @@
-"""What a table's log says of shards: their numbers and their files, read once for all of them.
+"""Reads a table's Delta log for all shards at once: their commit numbers, files, rows and write-ahead records.
 
-The Delta library tells the number of one shard by reading the log since its last checkpoint, anew for each question.
+The Delta library would read the log since the last checkpoint again for each shard's number.
 https://github.com/delta-io/delta/blob/master/PROTOCOL.md#transaction-identifiers
-
-The rows of shards, read once and held in memory: a scan asks several things about each of a shard's targets.
-
-What a commit to the occurrences says in the log: the rows that the ledger is to get under the same numbers.
 """
 
 from __future__ import annotations
@@ -30,7 +26,7 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.storage import Storage
 
 CHECKPOINT_COMMITS = 20
-"""Of a new table, so many lie between two checkpoints: whoever opens it reads those after the last one."""
+"""Commits between two checkpoints of a new table. Opening a table reads every commit after the last checkpoint."""
 _READS_AT_ONCE = 16
 
 
@@ -48,7 +44,7 @@ class DataFile(NamedTuple):
 
 
 def listed(delta: DeltaTable) -> list[DataFile]:
-    """The files of a table. Raises what the library does."""
+    """Return the data files of a table. The Delta library's errors pass through."""
     import pyarrow as pa
 
     added = pa.table(delta.get_add_actions(flatten=True))
@@ -67,17 +63,17 @@ class ShardNumbers:
         self._table = table
         self._version = -1
         self._numbers: dict[str, int] | None = {}
-        """At that version of the table; None where they could not be read."""
+        """The numbers as of `_version`; None if they could not be read."""
 
     def of(self, delta: DeltaTable, shard: str) -> int:
-        """The number of a shard in the table as `delta` sees it, 0 for none. Raises what the library does."""
+        """Return a shard's last commit number as `delta` sees it, or 0. The Delta library's errors pass through."""
         version = delta.version()
         if version != self._version:
             self._numbers, self._version = self._at(version), version
         return (delta.transaction_version(shard) or 0) if self._numbers is None else self._numbers.get(shard, 0)
 
     def written(self, version: int, numbers: Mapping[str, int]) -> None:
-        """A commit of ours has brought the table to a version: if none came between, it need not be read."""
+        """Note our own commit, which made `version`. If no other came before it, its log entry need not be read."""
         if self._numbers is not None and version == self._version + 1:
             self._numbers, self._version = {**self._numbers, **numbers}, version
 
@@ -121,11 +117,11 @@ class ShardNumbers:
 
 
 SHARD_BYTES_MAX = 32 << 20
-"""Of one shard's rows. Those of a larger one are read for each question, some columns at a time."""
+"""Most bytes of one shard's rows that are cached. A larger shard is read for each lookup, a few columns at a time."""
 HELD_BYTES_MAX = 64 << 20
-"""Of all shards of a table, and as much of its small files; what was not asked for longest goes first."""
+"""Most bytes cached of a table's shards, and again of its small files. The least recently used go first."""
 SMALL_FILE_BYTES = 1 << 20
-"""Such a file is read whole, and serves each of its shards."""
+"""A file up to this size is read and cached whole, for all of its shards."""
 
 
 class Files(Protocol):
@@ -135,28 +131,28 @@ class Files(Protocol):
         """Bytes of the files that may hold rows of a shard."""
 
     def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
-        """The rows of some files in batches, each after the name of its file."""
+        """Yield (file name, batch) for the rows of some files."""
 
 
 class _Held(NamedTuple):
     number: int
-    """The shard's last commit: as long as that stays, so do its rows, in whatever files."""
+    """The shard's last commit. Its rows stay the same until that changes, even if files are merged."""
     files: frozenset[str]
     batches: list[Any] | None
-    """None: too many."""
+    """None if the shard is too large to cache."""
 
 
 class HeldRows:
-    """What one process has read of one table."""
+    """A cache of one table's rows by shard: a scan makes several lookups for each of a shard's targets."""
 
     def __init__(self, table: Files) -> None:
         self._table = table
         self._shards: OrderedDict[str, tuple[int, _Held]] = OrderedDict()
         self._files: OrderedDict[str, tuple[int, list[Any]]] = OrderedDict()
-        """Both: each thing after its bytes."""
+        """The values of both begin with their size in bytes."""
 
     def of(self, shard: str, number: int) -> list[Any] | None:
-        """All rows of a shard that stands at a commit, as `pyarrow.RecordBatch`es; None where they are too many."""
+        """Return a shard's rows as of a commit number, as `pyarrow.RecordBatch`es; None if they are too many."""
         size, held = self._shards.pop(shard, (0, _Held(-1, frozenset(), [])))
         if held.number != number and held.batches is not None:
             files = self._table.sizes(shard=shard)
@@ -169,7 +165,7 @@ class HeldRows:
         return held.batches
 
     def _with(self, batches: list[Any], files: dict[str, int], shard: str) -> list[Any] | None:
-        """Some batches and a shard's rows in more files, as one batch."""
+        """Return `batches` and the shard's rows in `files` as one batch; None if they are too many."""
         import pyarrow as pa
         import pyarrow.compute as pc
 
@@ -213,11 +209,11 @@ def _trim(things: OrderedDict[str, tuple[int, Any]]) -> None:
 
 _SHARDS, _WRITE_AHEAD = "gossip.lanes", "gossip.promise"
 _SHARD, _SEQ = "gossip.lane", "gossip.seq"
-"""In the place of `_SHARDS`, in commits of versions that wrote one shard at a time."""
+"""Used instead of `_SHARDS` by versions that committed one shard at a time."""
 
 
 def write_ahead_metadata(rows: Columns, numbers: Mapping[str, int]) -> dict[str, str]:
-    """What the log says of a commit of some shards, each with its number."""
+    """Return the metadata of a commit to the occurrences: each shard's number, and the rows for the ledger."""
     import pyarrow as pa
 
     table, sink = arrow_table(LEDGER, rows), pa.BufferOutputStream()
@@ -227,14 +223,14 @@ def write_ahead_metadata(rows: Columns, numbers: Mapping[str, int]) -> dict[str,
 
 
 def number_in(said: Mapping[str, Any], shard: str) -> int:
-    """The number under which a commit promises a shard something; 0 where it does not."""
+    """Return a shard's commit number in the metadata of a commit; 0 if the shard has no write-ahead record there."""
     if said.get(_SHARD) == shard:
         return int(said[_SEQ])
     return int(json.loads(said.get(_SHARDS, "{}")).get(shard, 0))
 
 
 def written_ahead(said: Mapping[str, Any], shard: str) -> Columns:
-    """What a commit promises one of its shards."""
+    """Return a shard's ledger rows from the write-ahead record in the metadata of a commit."""
     import pyarrow as pa
 
     columns = pa.ipc.open_stream(b64decode(said[_WRITE_AHEAD])).read_all().to_pydict()

@@ -1,7 +1,4 @@
-"""Upkeep of a lake: fewer and larger files, removal of old ones, and the proof that its tables agree.
-
-What must hold between and inside the tables of a lake, as SQL that gives the ids of the rows that break it.
-"""
+"""Maintenance of a lake: compacting small files, removing old ones, and verifying that its tables agree."""
 
 from __future__ import annotations
 
@@ -139,7 +136,7 @@ CHECKS: tuple[tuple[str, str, str], ...] = (
         ),
     ),
 )
-"""(Name, what it means that rows are found, SQL with a column `id`)."""
+"""The invariants of a lake: (name, meaning of a violation, SQL that selects the `id` of each violating row)."""
 
 TEXT_COLUMNS: tuple[tuple[str, str, str], ...] = (
     ("occurrence_rows", "target", "occurrence_id"),
@@ -160,7 +157,7 @@ TEXT_COLUMNS: tuple[tuple[str, str, str], ...] = (
     ("run_rows", "array_to_string(targets, ' ')", "run_id"),
     ("run_rows", "array_to_string(loss_names, ' ')", "run_id"),
 )
-"""(Rows, text, id) where a secret could get by mistake; paths may hold one by nature, and ids are digests."""
+"""(table, text column, id column) that a secret could leak into. Paths may legitimately hold one; ids are digests."""
 
 
 SMALL_FILE_BYTES = 32 * 1024 * 1024
@@ -169,12 +166,12 @@ SMALL_FILES_MAX = 64
 COMPACT_TARGET_BYTES = 128 * 1024 * 1024
 
 RETENTION_HOURS = 168
-"""How long files stay after no table names them any more: no reader and no writer takes that long."""
+"""Hours that a file stays after no table refers to it. No reader or writer takes that long."""
 
 
 @dataclass(frozen=True, slots=True)
 class Compacted:
-    """What a compaction did to one table."""
+    """The number of files in one table before and after a compaction."""
 
     table: str
     files_before: int
@@ -194,7 +191,7 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class Verified:
-    """What `verify` looked at and found."""
+    """The counts that `verify` checked, and the violations that it found."""
 
     occurrences: int
     units: int
@@ -203,7 +200,7 @@ class Verified:
 
 
 def tables(place: Location) -> list[LakeTable]:
-    """The tables that are there. Raises LakeMissingError where none is."""
+    """Open the tables that exist. Raises LakeMissingError if there is none."""
     found: list[LakeTable] = []
     missing: LakeMissingError | None = None
     for name in sorted(TABLES):
@@ -222,7 +219,7 @@ def needs_compaction(table: LakeTable) -> bool:
 
 
 def sizes(place: Location) -> tuple[int, int]:
-    """Data files that the tables name, and their bytes. Raises LakeMissingError where there is no lake."""
+    """Return the number of data files and their total bytes. Raises LakeMissingError if there is no lake."""
     found = [size for table in tables(place) for size in table.sizes().values()]
     return len(found), sum(found)
 
@@ -249,10 +246,10 @@ def compact(place: Location, *, only_if_needed: bool = False) -> list[Compacted]
 def vacuum(
     place: Location, *, retention_hours: int = RETENTION_HOURS, dry_run: bool = False, force: bool = False
 ) -> dict[str, int]:
-    """Remove files that no table has named for `retention_hours`; those of writers that died too. Table -> files.
-    Entries of the logs that have expired go as well.
+    """Remove expired log entries, and files unreferenced for `retention_hours`, including those of dead writers.
 
-    Raises MisuseError for less than RETENTION_HOURS without `force`: a query or a scan that runs now may need them.
+    Returns the number of files by table. Raises MisuseError for less than RETENTION_HOURS without `force`: a running
+    query or scan may need the files.
     """
     if retention_hours < 0:
         raise MisuseError(f"retention of {retention_hours} hours: give 0 or more")
@@ -274,10 +271,10 @@ def vacuum(
 
 
 def verify(place: Location, holds_secret: Callable[[str], bool] | None = None) -> Verified:
-    """Prove that ledger and occurrences agree, that ids are unique, and that no column holds a secret.
+    """Check that ledger and occurrences agree, that ids are unique, and that no column holds a secret.
 
-    `holds_secret` is asked about every distinct text outside ids and paths. No scan should run: what it has written in
-    one table and not yet in the other is reported. Raises errors of ours where the lake cannot be read.
+    `holds_secret` is called with every distinct text except ids and paths. No scan should be running: its half-written
+    commit would be reported. Raises `GossipError` if the lake cannot be read.
     """
     found = {table.name: table for table in tables(place)}
     damaged = [_files_damaged(table, names) for table in found.values() if (names := _damaged(table))]
@@ -335,7 +332,7 @@ def _columns_unknown(table: LakeTable) -> Violation:
 
 
 def _texts_with_secrets(connection: Any, holds_secret: Callable[[str], bool]) -> list[Violation]:
-    """Names the rows and never the text."""
+    """Return a violation for each column with a secret-like text. It names the rows, never the text."""
     found: list[Violation] = []
     for rows, column, identity in TEXT_COLUMNS:
         cursor = connection.execute(
@@ -355,7 +352,7 @@ def _texts_with_secrets(connection: Any, holds_secret: Callable[[str], bool]) ->
 
 
 def _shards_ahead(connection: Any, found: dict[str, LakeTable]) -> list[Violation]:
-    """Shards whose last commit, as the log has it, is not the last that the rows have: rows were lost or added."""
+    """Return a violation for shards whose rows have a later commit number than the log."""
     wrong: list[str] = []
     for name, rows in ((OCCURRENCES, "occurrence_rows"), (LEDGER, "ledger_rows")):
         if name not in found:

@@ -62,8 +62,10 @@ def _require_conditional_writes(place: Storage) -> None:
 
 
 def _one_loses(uri: str, options: dict[str, str], shown: str) -> bool:
-    """The library looks for a table before it asks for the rows to write, and commits without another look. So a table
-    that is made when the rows are asked for always comes between the two.
+    """Return whether the second of two racing commits fails.
+
+    The library checks for a table, then pulls the rows to write, and commits without checking again. A table that is
+    created while the rows are pulled therefore always comes between the check and the commit.
     """
     import pyarrow as pa
     from deltalake import CommitProperties, DeltaTable, write_deltalake
@@ -92,8 +94,9 @@ def _one_loses(uri: str, options: dict[str, str], shown: str) -> bool:
 
 
 def make_table(location: Storage, name: str, shards: int | None = None) -> None:
-    """Make a table that is not there; with `lanes`, one for a share. The first of a lake at a URI raises
-    UnfitStoreError where the store is.
+    """Create a table if it is missing; with `shards`, one for a shared scan.
+
+    The first table of a lake at a URI raises UnfitStoreError if the store has no conditional writes.
     """
     from deltalake import CommitProperties, DeltaTable
     from deltalake.exceptions import CommitFailedError
@@ -102,7 +105,7 @@ def make_table(location: Storage, name: str, shards: int | None = None) -> None:
         return DeltaTable.is_deltatable(location.table_uri(table), location.for_delta())
 
     settings = {META_TABLE: name, META_VERSION: str(TABLE_VERSION), "delta.checkpointInterval": str(CHECKPOINT_COMMITS)}
-    # Where somebody else is first, opening it says whether what they made is a table of ours.
+    # If another writer is first, opening the table later checks that it is Gossip's.
     with suppress(CommitFailedError), guarded("create it", f"{location.shown}/{name}"):
         if location.local is not None:
             os.makedirs(os.path.join(location.local, name), exist_ok=True)
@@ -116,7 +119,7 @@ def make_table(location: Storage, name: str, shards: int | None = None) -> None:
             mode="ignore",
             configuration=settings | ({META_SHARDS: str(shards)} if shards else {}),
             storage_options=location.for_delta(),
-            # The library would try again, and make the table anew on top of the other one's.
+            # A retry would create the table again on top of the other writer's.
             commit_properties=CommitProperties(max_commit_retries=0),
             raise_if_key_not_exists=False,
         )

@@ -1,4 +1,4 @@
-"""The lake as the memory of incremental scans: the state of each target in the ledger, and the shards that write."""
+"""Stores incremental scans in the lake: reads each target's state from the ledger, and opens shards for writing."""
 
 from __future__ import annotations
 
@@ -35,14 +35,14 @@ if TYPE_CHECKING:
     from gossip.schemas.rows import Columns
 
 _VERDICTS_PAUSE = timedelta(seconds=15)
-"""At most: they are looked at once for all targets of a commit."""
+"""Longest time that triage decisions are cached. They are read once for all targets of a commit."""
 
 
 class LakeMemory:
-    """A `Memory` in a lake. Opens nothing until it is asked, so that it can be handed to processes that fork later.
+    """A `Memory` in a lake. It opens nothing until first use, so it can be handed to processes that fork later.
 
-    `unparked`: how many attempts at a unit are forgiven. `running`: the rules; without them, nothing that was done
-    under others is of use.
+    `unparked`: by unit, the attempts that no longer count. `running`: the current rules; without them, no work done
+    under other rules is reused.
     """
 
     def __init__(  # noqa: PLR0913 - all that a state holds
@@ -65,7 +65,7 @@ class LakeMemory:
         self._running = running
         self.verdicts = Verdicts(location, context.tenant, _VERDICTS_PAUSE)
         self._tables: dict[int, OpenedTables] = {}
-        """By thread."""
+        """Open tables by thread id."""
         self._asked: set[str] = set()
         """Targets that were planned here."""
 
@@ -75,11 +75,11 @@ class LakeMemory:
         return self._tables.setdefault(threading.get_ident(), OpenedTables(self.location))
 
     def look_again(self) -> None:
-        """Others have committed what the next questions are about."""
+        """Refresh the tables at their next use, because other processes have committed."""
         self.tables.look_again()
 
     def known(self, target_id: str, shard: int) -> LedgerState:
-        """What the ledger says of a target under this run's rules; nothing where there is no lake yet."""
+        """Return a target's state in the ledger under this run's rules; empty if there is no lake yet."""
         if target_id in self._asked:  # its last round was committed by whatever process
             self.look_again()
         self._asked.add(target_id)
@@ -87,7 +87,7 @@ class LakeMemory:
         return ledger_state(rows, stands, self._unparked)
 
     def stands(self, target_id: str, shard: int) -> tuple[Standing, list[LedgerRow]]:
-        """Where a target stands: the same whoever asks, until the run ends. And its rows in the ledger."""
+        """Return a target's standing, which is the same for every caller until the run ends, and its ledger rows."""
         rows = list(self._rows(target_id, shard))
         return standing(rows, self.context, self._running), rows
 
@@ -109,7 +109,7 @@ class LakeMemory:
             yield from self.tables.table(OCCURRENCES).rows(columns, shard_name(shard), self._of_target(target_id))
 
     def seen(self, target_id: str, shard: int, buffered: Columns) -> Iterator[Seen]:
-        """Each occurrence of a target once, whatever the policy, with what was last said about it."""
+        """Yield each occurrence of a target once, whatever the policy, with its last known presence."""
         named = ("occurrence_id", "finding_id", "path", "object_id", "start", "end", "container_path")
         columns = (*named, "rule_fingerprint", "secret_hash", "kind", "seq", "ordinal")
         tenant, item = tenant_id(self.context.tenant.encode()), bytes.fromhex(target_id)
@@ -128,24 +128,25 @@ class LakeMemory:
             yield Seen._make((*place, tuple(container or ()), present, match))
 
     def shard(self, number: int) -> LakeShard:
-        """The shard of a number. Creates the lake where there is none."""
+        """Open a shard for writing. Creates the lake if there is none."""
         return LakeShard(self, number)
 
     def commit(self, shards: Iterable[Shard]) -> None:
-        """Make all that was added to some of its shards durable. Raises FencedError and errors of the storage."""
+        """Commit the buffers of some shards together. Raises FencedError and errors of the storage."""
         commit_together(cast("LakeShard", shard).commits for shard in shards)
         self.verdicts.end_pause()
 
     def recover(self, shards: Iterable[int] | None = None) -> None:
-        """End the commits that a killed run began on some shards (default: all). Nobody else may have them open: who is
-        between its two writes is fenced by this.
+        """Complete the commits that a killed run began on some shards (default: all).
+
+        No other process may have them open: one that is between its two writes would be fenced.
         """
         self.look_again()
         for name in half_committed(self.tables, map(shard_name, range(self.shards) if shards is None else shards)):
             CommitShard(self.tables, name, self.context)
 
     def outbox(self, number: int) -> Outbox | None:
-        """Where what a shard commits is sent to; None for nowhere. What is left of earlier runs is sent first."""
+        """Open a shard's outbox, which first sends what earlier runs left; None if no events are sent."""
         return None if self._outbox is None else self._outbox(number, self.written)
 
     def written(self, number: int, seq: int) -> set[str]:
@@ -163,7 +164,7 @@ def shard_name(number: int) -> str:
 
 
 class LakeShard:
-    """A `Shard`: a commit shard, and what it knows of each target whose records it is given."""
+    """A `Shard`: a `CommitShard` with the state of each target whose records it receives."""
 
     def __init__(self, memory: LakeMemory, number: int) -> None:
         self._memory = memory
@@ -178,7 +179,7 @@ class LakeShard:
         self._targets: dict[str, TargetMemory] = {}
         """By target id."""
         self._units: defaultdict[str, list[tuple[str, str]]] = defaultdict(list)
-        """By target id: the units that were added or recalled, each after its policy."""
+        """By target id, the (policy, unit id) pairs that were added or recalled."""
 
     def add(self, record: UnitRecord) -> News | None:
         """Take a record; None where it is done already. Raises FencedError and errors of the storage."""
@@ -188,7 +189,7 @@ class LakeShard:
         for mark in target.marks_before(record):
             self.commits.add(mark)
         record.policy = target.policy
-        # A plan's `rules` mark only asks for the marks above, which say more.
+        # A plan's `rules` mark only triggers the marks above, which are more specific.
         if record.kind == KIND_RULES or self.commits.written.is_done(record.unit_id, record.policy):
             return None
         record.findings = target.news.named(target.claim(record))
@@ -201,12 +202,12 @@ class LakeShard:
         return news
 
     def close(self) -> None:
-        """Nothing more comes. To be called after a commit."""
+        """Close the outbox. Call this after the last commit."""
         if self.commits.outbox is not None:
             self.commits.outbox.close()
 
     def forget(self, target_id: str) -> None:
-        """Let go of what is held of a target: the next round reads anew what it needs."""
+        """Drop the cached state of a target; the next round reads what it needs again."""
         self._targets.pop(target_id, None)
         self.commits.written.forget(self._units.pop(target_id, []))
 
@@ -217,7 +218,7 @@ class LakeShard:
     def _load(self, record: UnitRecord) -> TargetMemory:
         memory, target_id = self._memory, record.target_id
         stands, rows = memory.stands(target_id, self._number)
-        # No plan drops a history that is done: it comes again as long as something else was not read.
+        # Plans never drop a finished history: it is delivered again as long as anything else is unread.
         done = ((row.policy, row.unit) for row in rows if STATUS_OF_LABEL[row.status].done)
         self._units[target_id] += self.commits.written.recall(done)
         records, occurrences = (

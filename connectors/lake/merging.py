@@ -1,9 +1,7 @@
-"""Merging the small files of a table.
+"""Merges the small files of a table into larger ones, sorted by shard and target within bounded memory.
 
-Not by the Delta library's own compaction: from 1.7 on its files say that their texts are Arrow's views of strings,
-which pyarrow, and all that reads by it, cannot filter. Files from here have the types of every other commit.
-
-Sorting more rows than memory should hold: sorted runs in a temporary file, which are then merged.
+The Delta library's own compaction is not used: from 1.7 on, it marks text columns as Arrow string views, which readers
+based on pyarrow cannot filter. Files written here have the same types as those of every other commit.
 """
 
 from __future__ import annotations
@@ -22,13 +20,13 @@ from gossip.connectors.lake.storage import guarded
 from gossip.connectors.lake.table import COMMIT_RETRIES_MAX, LakeTable
 
 RUN_ROWS = 32_768
-"""So many are sorted at once, and held several times over."""
+"""Rows that are sorted at once. Sorting holds several copies of them."""
 PIECE_ROWS = 512
-"""So many of each run are read at once while the runs are merged, and up to twice as many held."""
+"""Rows that are read at once from each sorted run during the merge. Up to twice as many are in memory."""
 
 
 def in_tables(batches: Iterable[Any], rows: int) -> Iterator[Any]:
-    """The rows of `pyarrow.RecordBatch`es as tables of so many; the last one may have fewer."""
+    """Regroup `pyarrow.RecordBatch`es into tables of `rows` rows; the last one may have fewer."""
     import pyarrow as pa
 
     held: list[Any] = []
@@ -45,7 +43,7 @@ def in_tables(batches: Iterable[Any], rows: int) -> Iterator[Any]:
 
 
 def ordered(batches: Iterable[Any], schema: Any, columns: Sequence[str]) -> Iterator[Any]:
-    """The rows of batches, ascending by columns of text that have no nulls."""
+    """Yield the rows sorted by non-null text columns: sorted runs go to a temporary file and are then merged."""
     import pyarrow as pa
 
     if not columns:
@@ -68,7 +66,7 @@ def ordered(batches: Iterable[Any], schema: Any, columns: Sequence[str]) -> Iter
 
 
 class _Run:
-    """Sorted rows, of which the next ones are in memory. `keys`: of those; none at the end."""
+    """A sorted run whose next rows are in memory. `keys` are the sort keys of those rows; empty at the end."""
 
     def __init__(self, pieces: Iterator[Any], schema: Any, columns: Sequence[str]) -> None:
         self._pieces, self._columns = pieces, columns
@@ -85,7 +83,7 @@ class _Run:
         return taken
 
     def _fill(self) -> None:
-        """Before it is empty: the run with the fewest rows decides how many all of them give in a step."""
+        """Refill early: the run with the fewest rows in memory limits how many all runs yield in one step."""
         import pyarrow as pa
 
         if len(self.keys) < PIECE_ROWS and (piece := next(self._pieces, None)) is not None:
@@ -95,18 +93,18 @@ class _Run:
 
 _TRANSACTION = "compaction"
 _ORDER = ("lane", "target_id")
-"""Of the rows in a merged file: who asks for one shard is led to its row groups by their statistics."""
+"""Sort order of a merged file, so that row group statistics lead a reader to one shard's rows."""
 _GROUPS = 128
-"""Of a file, where the sizes below allow it. More would spare few rows, and each reader reads the list of them all."""
+"""Row groups per file, within the limits below. More would skip few rows, and every reader reads the list of all."""
 _GROUP_ROWS_MIN, _GROUP_ROWS_MAX = 2048, 16_384
 _FOOTERS_AT_ONCE = 8
 _T = TypeVar("_T")
 
 
 def merge_files(table: LakeTable, target_bytes: int) -> None:
-    """Put files of up to about `target_bytes` in the place of smaller ones, in one commit that changes no row.
+    """Replace small files by files of up to about `target_bytes`, in one commit that changes no row.
 
-    Raises CommitFailedError where somebody else has taken one of them away meanwhile, and errors of ours.
+    Raises CommitFailedError if another writer removed one of them meanwhile, and `GossipError`.
     """
     import pyarrow as pa
     from deltalake import CommitProperties, Transaction
@@ -121,7 +119,7 @@ def merge_files(table: LakeTable, target_bytes: int) -> None:
             app_transactions=[Transaction(_TRANSACTION, delta.version())], max_commit_retries=COMMIT_RETRIES_MAX
         )
         if delta.protocol().min_reader_version > 1 or delta.metadata().partition_columns:
-            # Another program has given it features by which a file alone does not say what its rows are.
+            # Another program has enabled features with which a file alone does not determine its rows.
             delta.optimize.compact(target_size=target_bytes, commit_properties=alone)
             return
         groups = [group for group in _groups(sizes, target_bytes) if len(group) > 1]
@@ -139,7 +137,7 @@ def merge_files(table: LakeTable, target_bytes: int) -> None:
 
 
 def _groups(sizes: Mapping[_T, int], target: int) -> Iterator[list[_T]]:
-    """Those that make up to a size together. The smallest first, so that those that are large enough stay alone."""
+    """Yield groups whose sizes add up to at most `target`. The smallest come first, so large ones stay alone."""
     group: list[_T] = []
     total = 0
     for name in sorted(sizes, key=sizes.__getitem__):
@@ -152,7 +150,7 @@ def _groups(sizes: Mapping[_T, int], target: int) -> Iterator[list[_T]]:
 
 
 def _written(table: LakeTable, names: list[str], schema: Any, now: int) -> list[Any]:
-    """Write the rows of some files into a new one; the action that adds it, none where there are no rows."""
+    """Write the rows of some files into a new one. Returns its add action, or no action if there are no rows."""
     import pyarrow.dataset as ds
     import pyarrow.parquet as pq
     from deltalake.transaction import AddAction
@@ -165,7 +163,7 @@ def _written(table: LakeTable, names: list[str], schema: Any, now: int) -> list[
     if not count:
         return []
     group_rows = min(max(count // _GROUPS, _GROUP_ROWS_MIN), _GROUP_ROWS_MAX)
-    # Some row groups at a time: whatever it is told, Arrow reads on ahead of a slow reader until all is in memory.
+    # A few row groups at a time: whatever its settings, Arrow reads ahead of a slow reader until all is in memory.
     portions = (ds.FileSystemDataset(some, schema, source.format) for some in _groups(sizes, _GROUP_ROWS_MAX))
     batches = (batch for portion in portions for batch in portion.to_batches(batch_size=_GROUP_ROWS_MAX))
     order = [name for name in _ORDER if name in schema.names and not schema.field(name).nullable]

@@ -1,6 +1,6 @@
-"""What a report says of a lake: totals, who holds most, how it went over time, what was not scanned, and every finding.
+"""Computes the contents of a report: totals, top rules and targets, trends, losses, and every finding.
 
-All numbers are SQL over the views. The findings that are asked for are computed once, into the table `wanted`.
+All numbers come from SQL over the views. The selected findings are computed once, into the table `wanted`.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     import duckdb
 
 RANKED_MAX = 10
-"""Rules and targets that are named; the others are added up."""
+"""Most rules and targets that are listed by name; the others are added up."""
 _EARLIEST = datetime(1990, 1, 1, tzinfo=UTC)
-"""Commits claim any date. What is older counts as this old, so that one of them does not flatten a chart."""
+"""Commits may claim any date. Older ones are clamped to this, so that one of them does not flatten a chart."""
 _PERIODS = (("day", 45), ("week", 45 * 7), ("month", 4 * 366), ("quarter", 12 * 366), ("year", 0))
-"""A period of a chart, and the longest time in days that is cut into such ones."""
+"""The periods of a chart, each with the longest span in days that it is used for."""
 EXPOSURES = (
     (1, "1 day"), (7, "1 week"), (30, "1 month"), (91, "3 months"), (365, "1 year"), (1826, "5 years"), (0, "longer")
 )  # fmt: skip
-"""Days, exclusive, and what that is called."""
+"""Buckets of exposure: exclusive upper bound in days, and label."""
 
 _OPEN = "count(*) FILTER (status = 'open'"
 _TOTALS = f"""
@@ -68,8 +68,8 @@ FROM ledger SEMI JOIN chosen USING (target)
 _TARGETS = """
 SELECT DISTINCT target FROM (SELECT target FROM ledger UNION ALL SELECT unnest(targets) FROM runs)
 """
-# A run names all that is known to be unread in its targets, however long ago that was noticed. What came after the
-# last run of a target, as in a watch, is in the ledger.
+# A run lists everything known to be unread in its targets, however long ago that was noticed. Losses after a target's
+# last run, as in a watch, are in the ledger.
 _LOSSES = """
 WITH last AS (
   SELECT target, max(finished_at) AS finished_at, arg_max(run_id, finished_at) AS run_id
@@ -81,7 +81,7 @@ SELECT [target], loss_counts, loss_names FROM ledger SEMI JOIN chosen USING (tar
 WHERE losses > 0 AND (last.finished_at IS NULL OR recorded_at > last.finished_at)
 ORDER BY ALL
 """
-# A page shows days. Told to the second, dates would be a third of it.
+# The page shows only days. Dates with seconds would be a third of its size.
 _DAY = "floor(epoch({}) / 86400)::INTEGER"
 _FINDINGS = """
 SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, state, preview, target, places,
@@ -101,35 +101,35 @@ line, "column", left(commit, 12) AS commit, author || CASE WHEN email = '' THEN 
 
 @dataclass(frozen=True, slots=True)
 class Overview:
-    """What a report says. Tables of a few rows are lists of dictionaries."""
+    """The contents of a report. Small tables are lists of dictionaries."""
 
     totals: dict[str, Any]
-    """How many findings there are, by status; the open ones by level; ages in days."""
+    """Counts of findings by status and of open ones by level, and ages in days."""
     rules: list[dict[str, Any]]
     """Open findings by rule and level, most first."""
     targets: list[dict[str, Any]]
     """The same by target."""
     period: str
-    """What `over_time` has a row for: `day`, `week`, `month`, `quarter` or `year`."""
+    """The period of one row of `over_time`: `day`, `week`, `month`, `quarter` or `year`."""
     over_time: list[dict[str, Any]]
-    """By period: how many were introduced, how many a scan saw leave the head, how many were open at its end."""
+    """Findings per period: introduced, seen to leave the head, and open at its end."""
     exposure: list[dict[str, Any]]
-    """How many have been open for how long, and how long those were that are fixed."""
+    """Counts of open and of fixed findings by how long they were exposed."""
     losses: list[dict[str, Any]]
-    """What should have been scanned and was not, by kind: `count`, and the first ones as (target, text)."""
+    """Content that was not scanned, by kind: `count`, and the first examples as (target, text)."""
     scanned: dict[str, Any]
     findings: Any
     """Arrow table of all findings, oldest first."""
     places: Any
-    """Arrow table of their places, in the same order; the column `places` of a finding says how many are its."""
+    """Arrow table of their occurrences in the same order; a finding's column `places` says how many are its own."""
     verdicts: dict[str, int] = field(default_factory=dict)
-    """Open findings by what their providers say, or `unasked`. Empty where nobody has asked about any finding."""
+    """Open findings by liveness, or `unasked`. Empty if no finding was verified."""
 
 
 def overview(connection: duckdb.DuckDBPyConnection, targets: tuple[str, ...], now: datetime) -> Overview:
-    """Everything about the findings in these targets (names or globs; empty: all) but those that were retracted.
+    """Return the overview of these targets (names or globs; empty: all), without retracted findings.
 
-    Raises the errors of `views.query`. Leaves tables in the connection.
+    Raises the errors of `views.query`. Leaves temporary tables in the connection.
     """
     at = f"TIMESTAMPTZ '{now.isoformat()}'"
     began = f"greatest(least(introduced, {at}), TIMESTAMPTZ '{_EARLIEST.isoformat()}')"
@@ -192,7 +192,7 @@ def _exposure(connection: duckdb.DuckDBPyConnection) -> list[dict[str, Any]]:
 
 
 def _losses(rows: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
-    """By kind, most first. The target is named where a row is about one."""
+    """Return losses by kind, most frequent first. A target is named if the row is about only one."""
     kinds: dict[str, dict[str, Any]] = {}
     for row in rows:
         for kind, count in json.loads(row["loss_counts"]).items():

@@ -1,4 +1,4 @@
-"""The row of a run."""
+"""Writes and looks up a run's row in the table `runs`, and adds up its totals from the ledger."""
 
 from __future__ import annotations
 
@@ -17,10 +17,7 @@ if TYPE_CHECKING:
 
 
 def write_run(location: Location, run: RunRecord, summary: Summary) -> bool:
-    """Add the run's row; False where it is there already. Raises errors of ours.
-
-    Of two processes that end the same run, one writes.
-    """
+    """Add the run's row; False if it exists. Of two processes that end one run, one writes. Raises `GossipError`."""
     from deltalake.exceptions import CommitFailedError
 
     table = location.table(RUNS, create=True)
@@ -43,7 +40,7 @@ def has_run(location: Location, run_id: str) -> bool:
 
 
 def add_ledger_totals(location: Tables, run_id: str, summary: Summary) -> None:
-    """Add to a summary what the ledger has of a run; of a unit, its last attempt. Raises errors of ours."""
+    """Add a run's ledger rows to a summary, counting only each unit's last attempt. Raises `GossipError`."""
     columns = (
         "seq",
         "ordinal",

@@ -1,17 +1,13 @@
-"""The commit shard: writes units to the lake exactly once, however often they are delivered.
+"""Commits the units of a shard to the lake exactly once, however often they are delivered.
 
-A commit is a write to the occurrences, then one to the ledger, each waited for. The first decides: it promises what
-the second will write. Where a process ended between the two, the promise is read as if it were kept (`ledger_rows`),
-and the next execution keeps it. So of a commit all rows hold, or none. Shards that have opened the same tables
-commit together: a table takes a few commits a second, however many machines write.
+A commit is a durable write to the occurrences, then one to the ledger. The first decides the outcome: it includes a
+write-ahead record of the second. If a process ends between the two, readers treat that record as written
+(`ledger_rows`), and the next execution writes it. So a commit applies either all of its rows or none. Shards that
+opened the same tables commit together, because a table takes only a few commits a second.
 
-Fault model: the process may end at any instruction, units may be delivered again in any batching, and
-another execution may hold the same shard (`fence.py`).
-
-What a shard has written, so that nothing is written twice.
-
-What a replay repeats is told by ids alone, never by commit numbers: epochs fall differently on a replay, so numbers
-would repeat or drop rows.
+Fault model: the process may end at any instruction, units may be delivered again in any batching, and another execution
+may hold the same shard (`FencedTables`). Repeats are recognised by ids, never by commit numbers: a replay batches units
+differently, so numbers would repeat or drop rows.
 """
 
 from __future__ import annotations
@@ -32,12 +28,11 @@ if TYPE_CHECKING:
     from gossip.schemas.memory import Outbox
 
 Key = tuple[str, str]
-"""Policy and unit; or kind and subject of a row: with the unit, what tells it from others. (`found`, occurrence id) for
-a finding."""
+"""(policy, unit id); or (kind, subject), which identifies a row within its unit: (`found`, occurrence id)."""
 
 
 class _Past(NamedTuple):
-    """What the lake holds of a unit that is not done."""
+    """The attempts and rows that the lake has for a unit that is not done."""
 
     attempts: int
     keys: set[Key]
@@ -51,12 +46,12 @@ class Written:
         self._context = context
         self._done: set[Key] = set()
         self._past: dict[Key, _Past] = {}
-        """By policy and unit; so `_done`."""
+        """Keyed by policy and unit, like `_done`."""
         self._loaded: set[str] = set()
         self._load(context.policy_hash)
 
     def accept(self, record: UnitRecord) -> Accepted | None:
-        """The rows of a record that are not written yet, and count as written from now on; None for a done unit."""
+        """Return a record's unwritten rows, which count as written from now on; None if the unit is done."""
         if self.is_done(record.unit_id, record.policy):
             return None
         unit = (record.policy or self._context.policy_hash, record.unit_id)
@@ -83,7 +78,7 @@ class Written:
         self._done.difference_update(units)
 
     def recall(self, done: Iterable[Key]) -> list[Key]:
-        """Know again the units that the ledger has as done; returns those that had been forgotten."""
+        """Restore units that the ledger has as done, and return those that had been forgotten."""
         forgotten = [unit for unit in done if unit[0] in self._loaded and unit not in self._done]
         self._done.update(forgotten)
         return forgotten
@@ -111,9 +106,9 @@ class Written:
     def _rows(
         self, table: LakeTable, policy: str, columns: tuple[str, ...], without: set[str] | None = None
     ) -> Iterator[tuple[Any, ...]]:
-        """Values of some columns in the shard's rows of this tenant and a policy, but for those of units in `without`.
+        """Yield columns of the shard's rows for this tenant and a policy, except those of the units in `without`.
 
-        What others add later is for the fence to see.
+        Rows that other writers add later are caught by the fence.
         """
         where = {"tenant": self._context.tenant, "policy_hash": policy}
         return table.rows(columns, self._tables.shard, where, without or ())
@@ -127,10 +122,10 @@ def _new(keys: set[Key], key: Key) -> bool:
 
 
 BUFFER_ROWS_MAX = 50_000
-"""Rows that wait for a snapshot at most; then they are committed under a number of their own."""
+"""Most rows that are buffered; reaching this number triggers a commit."""
 
 HOOK_POINTS = ("before-occurrences", "after-occurrences", "before-ledger", "after-ledger")
-"""Where a test may end the process."""
+"""Points at which a test may end the process."""
 
 
 class CommitShard:
@@ -153,7 +148,7 @@ class CommitShard:
         self.shard = shard
         self.outbox = outbox
         self._known: set[str] = set()
-        """Ids of buffered occurrences that are no news."""
+        """Ids of buffered occurrences that were reported before."""
         self._context = context
         self._buffer_rows = buffer_rows
         self._clock = clock
@@ -166,7 +161,7 @@ class CommitShard:
         self.written = Written(self.tables, context)
 
     def add(self, record: UnitRecord, known: Iterable[str] = ()) -> bool:
-        """Take one unit; False where it is done already and was dropped. May commit. Raises what `commit` does.
+        """Buffer one unit; return False if it is already done and was dropped. May commit, and raise as `commit` does.
 
         `known`: ids of its occurrences that the outbox need not send.
         """
@@ -186,14 +181,11 @@ class CommitShard:
         return occurrence_columns(units, Stamp(self._context, self.shard, self.tables.seq, self._clock()))
 
     def commit(self) -> int:
-        """Make all that was added durable and return the number it has; 0 where there was nothing to write.
-
-        Raises what `commit_together` does.
-        """
+        """Commit the buffer and return the commit number, or 0 if it was empty. Raises as `commit_together` does."""
         return commit_together([self]).get(self.shard, 0)
 
     def take(self) -> tuple[Columns, Columns]:
-        """What waits, as the rows of both tables, for the commit that follows at once; its news is staged."""
+        """Empty the buffer into rows of both tables and stage its new findings. The commit must follow at once."""
         units, self._buffer, self.waiting = self._buffer, [], 0
         known, self._known = self._known, set()
         stamp = Stamp(self._context, self.shard, self.tables.seq, self._clock())
@@ -203,10 +195,10 @@ class CommitShard:
 
 
 def commit_together(shards: Iterable[CommitShard]) -> dict[str, int]:
-    """Make all that was added to some shards durable, in one commit. Returns the numbers of those that had anything.
+    """Write the buffers of several shards in one commit. Returns the commit numbers of those that had any rows.
 
-    Raises FencedError; RetryableError and PermanentError of the storage. After any error the shards are of no more
-    use: build them again, and they find out what had been written.
+    Raises FencedError, and the storage's RetryableError and PermanentError. After any error the shards are unusable:
+    open them again, and they find out what was written.
     """
     due = [shard for shard in shards if shard.waiting]
     if not due:

@@ -13,18 +13,18 @@ SELECT tenant, target_id, policy_hash, rule_fingerprint,
        arg_max(kind, moment) = 'retracted' AS gone, max(moment) AS moment
 FROM history WHERE kind IN ('retracted', 'restored') GROUP BY ALL
 """
-"""The last that was said about what a rule had found in a target under a policy."""
+"""The last retraction or restoration of a rule's findings in a target under a policy."""
 
 PRESENCE = """
 SELECT tenant, occurrence_id, arg_max(kind, moment) AS presence, arg_max(commit, moment) AS presence_commit,
        max(moment) AS presence_moment, max(seen_at) AS presence_seen
 FROM history WHERE kind IN ('present', 'absent') GROUP BY ALL
 """
-"""The last that was said about an occurrence in its target's head."""
+"""The last known presence of each occurrence in its target's head."""
 
-# A row changes how many occurrences of its secret are in the head. Rows of one commit in one run hold at once: an edit
-# that moves a secret from one blob to another takes away and adds, and is no removal. Whichever rule found them counts:
-# a secret does not come or go because rules change.
+# Each row changes how many occurrences of its secret are in the head. Rows of one commit in one run apply together: an
+# edit that moves a secret from one blob to another is no removal. Occurrences of all rules count, so that a secret does
+# not come or go because rules change.
 HEADS = """
 WITH places AS (
   SELECT DISTINCT tenant, occurrence_id, secret_hash FROM occurrence_rows
@@ -51,8 +51,8 @@ SELECT tenant, target_id, secret_hash, arg_max(total, moment) > 0 AS at_head,
        arg_max(seen_at, moment) FILTER (total = 0 AND before > 0) AS removed_at
 FROM turns GROUP BY ALL
 """
-"""Of every secret whose presence in a target is known: in the head or not, whether it had been away, where it was last
-removed, and when a scan saw that: null where it had gone before the first one.
+"""For each secret whose presence in a target is known: whether it is in the head, whether it came back, the commit that
+last removed it, and when a scan saw that (null if it was gone before the first scan).
 """
 
 FOUND = """
@@ -60,7 +60,7 @@ SELECT o.* EXCLUDE (kind), coalesce(r.gone AND o.moment < r.moment, false) AS re
 FROM history o LEFT JOIN rule_events r USING (tenant, target_id, policy_hash, rule_fingerprint)
 WHERE o.kind = 'found'
 """
-"""Occurrences without what is known of the head, which costs as much again."""
+"""Occurrences without their presence in the head, which would double the cost."""
 
 OCCURRENCES = (
     "SELECT f.* EXCLUDE (moment), p.presence, p.presence_commit "
@@ -123,7 +123,7 @@ SELECT * EXCLUDE (rank, code, detail), code, detail FROM (
   QUALIFY row_number() OVER (PARTITION BY tenant, policy_hash, unit_id ORDER BY rank DESC, attempts DESC, seq DESC) = 1
 )
 """
-"""One row a unit and policy: the highest of its statuses, and of those the last."""
+"""One row per unit and policy: the latest of those with the highest status."""
 
 FORMS = """
 SELECT DISTINCT l.tenant, l.target_id, l.secret_hash, o.secret_hash AS form FROM (
@@ -133,9 +133,7 @@ SELECT DISTINCT l.tenant, l.target_id, l.secret_hash, o.secret_hash AS form FROM
   SELECT tenant, coalesce(former_id, finding_id) AS first_id, secret_hash FROM occurrence_rows WHERE kind = 'found'
 ) o USING (tenant, first_id)
 """
-"""Of every one of some secrets the texts that rules have taken for it, itself included: a rule that is changed may take
-more or less of the same place.
-"""
+"""For each of `secrets`, the hashes of all its forms: a changed rule may match more or less of the same text."""
 
 TRIAGE = """
 WITH judged AS (
@@ -161,8 +159,8 @@ SELECT tenant, coalesce(f.finding_id, l.finding_id) AS finding_id,
        CASE WHEN status = 'accepted' AND until <= now() THEN 'open' ELSE status END AS holds
 FROM last l LEFT JOIN findings f USING (tenant, target_id, secret_hash)
 """.replace("{forms}", FORMS.format(secrets="judged"))
-"""Every finding with the last verdict on its secret in its target, whichever rule's finding it was given to; `holds` is
-what it comes to now: an acceptance may be over.
+"""Each finding with the last triage decision on its secret in its target, whichever rule's finding that was made on.
+`holds` is the status in effect now, since an acceptance may have expired.
 """
 
 LIVE_SECRETS = """
@@ -178,9 +176,9 @@ FROM (
   ) r GROUP BY ALL
 )
 """
-"""One row a secret that was asked about: its last verdict, which no later `unclear` covers, and why the last asking was
-unclear, if it was. What another definition of the check has said does not count. Of the rows of one
-commit the one that was asked last holds, and of those the most alarming.
+"""One row per verified secret: its last result, which a later `unclear` does not replace, and the reason if the last
+verification was unclear. Results of another definition of the check are ignored. Within one commit the latest request
+wins, and at a tie the most alarming result.
 """
 
 VIEWS = (
@@ -197,4 +195,4 @@ VIEWS = (
     ("ledger", LEDGER),
     ("runs", "SELECT * FROM run_rows"),
 )
-"""Name and text of every view, each after those that it uses."""
+"""Name and SQL of every view, each after those that it uses."""

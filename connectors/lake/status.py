@@ -1,4 +1,4 @@
-"""What the ledger says of whole targets: how much is done, what has failed or is parked, and the last run."""
+"""The status of targets in the ledger: units that are done, failed or parked, and the last run."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from gossip.schemas.ledger import ATTEMPTS_MAX, KIND_COVERED, UNITS_WITHOUT_CONT
 
 _POLICY = """(target_id, policy_hash) IN (SELECT target_id, arg_max(policy_hash, (seq, ordinal)) FROM ledger_rows
 WHERE kind <> 'change' GROUP BY target_id, lane)"""
-"""Each target under the rules of its last scan."""
+"""Restricts each target to the policy of its last scan."""
 _CONTENT = f"kind NOT IN {UNITS_WITHOUT_CONTENT}"
 TARGETS = f"""
 SELECT target_id, arg_max(target, (seq, ordinal)) AS target, any_value(lane) AS lane,
@@ -48,7 +48,7 @@ def target_rows(lake: Location, unparked: Mapping[str, int]) -> list[Row]:
 
 
 def parked_units(lake: Location, unparked: Mapping[str, int]) -> dict[str, int]:
-    """The attempts at the units that were given up on, by id. Raises the lake's errors."""
+    """Return the number of attempts of each parked unit, by id. Raises the lake's errors."""
     return _parked(_rows(lake, FAILED), unparked)
 
 

@@ -22,7 +22,7 @@ _REASON_CHARS_MAX = 300
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _DENIED = re.compile(r"permission denied|access[ _]?denied|forbidden|unauthorized|status 40[13]", re.IGNORECASE)
 NO_BUCKET = re.compile(r"NoSuchBucket|ContainerNotFound|bucket does not exist", re.IGNORECASE)
-"""The store's own words. A bare 404 is what a gateway says of a store that is away, and a store of a lost file."""
+"""The stores' own error codes. A bare 404 may come from a gateway whose store is down, or mean a lost file."""
 _TRANSIENT = re.compile(
     r"time(?:d )?out|connect|no space left|quota|too many|slow ?down|generic \w+ error|error sending|resource busy",
     re.IGNORECASE,
@@ -36,7 +36,7 @@ class NewerFormatError(MisuseError):
 
 
 class LakeMissingError(MisuseError):
-    """There is no lake at the place named."""
+    """There is no lake at the given folder or URI."""
 
 
 class StoreClient:
@@ -76,12 +76,12 @@ class Storage(StoreOptions):
     """A file that all processes of a run can lock."""
 
     def table_uri(self, table: str) -> str:
-        """URI of one table."""
+        """Return the URI of one table."""
         return f"{self.uri}/{table}"
 
     @contextmanager
     def alone(self) -> Iterator[None]:
-        """Keep other processes of the same run waiting at this place. To spare work: it proves nothing about others."""
+        """Hold the run's lock, if any. It only avoids duplicate work: other runs are not excluded."""
         with ExitStack() as held:
             if self.lock is not None:
                 with suppress(OSError):
@@ -128,18 +128,18 @@ def as_builtin(err: Exception) -> Exception:
 
 
 def reason(err: BaseException) -> str:
-    """Why a library failed, as one short line without colours and credentials."""
+    """Return a library's error as one short line without colours and credentials."""
     return _said(err)[:_REASON_CHARS_MAX] or type(err).__name__
 
 
 def _said(err: BaseException) -> str:
-    """All of it: what matters may come last."""
+    """Return the whole message, because the decisive part may come last."""
     text = err.strerror if isinstance(err, OSError) and err.strerror else str(err)
     return without_credentials(" ".join(_ANSI.sub("", text).split()))
 
 
 def classed(err: Exception, doing: str, where: str) -> GossipError:
-    """The error of ours that tells a caller what to do about a library's."""
+    """Return the `GossipError` for a library's error; its class tells the caller whether to retry."""
     why = reason(err)
     if isinstance(err, PermissionError) or _DENIED.search(_said(err)):
         return MisuseError(f"{where}: permission denied, cannot {doing}; check who owns it and which keys are used")
@@ -150,7 +150,7 @@ def classed(err: Exception, doing: str, where: str) -> GossipError:
 
 @contextmanager
 def guarded(doing: str, where: str) -> Iterator[None]:
-    """Turn what the Delta and Arrow libraries raise into errors of ours. A lost race (CommitFailedError) passes."""
+    """Convert errors of Delta and Arrow to a `GossipError`. A lost race (CommitFailedError) passes through."""
     import pyarrow as pa
     from deltalake.exceptions import CommitFailedError, DeltaError, DeltaProtocolError, TableNotFoundError
 

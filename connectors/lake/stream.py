@@ -1,7 +1,6 @@
-"""The lake as the ledger of a stream: each run of messages of a partition is a unit, and the last one says how far.
+"""Stores a stream's progress in the lake: each batch of a partition is a unit, and the last one has the position.
 
-A unit's id holds the number of its commit: offsets alone do not tell it, for they begin again
-in a topic that is made anew or cut back.
+A unit's id includes its commit number, because offsets start again in a topic that is recreated or truncated.
 """
 
 from __future__ import annotations
@@ -27,14 +26,14 @@ _ID_CHARS = 12
 
 
 def lake_id(location: Location) -> str:
-    """The same for all who write to one lake, by whatever name; it is made if need be. Raises errors of the storage."""
+    """Return an id of the lake that does not depend on its path. Creates the lake; raises errors of the storage."""
     return " ".join(str(location.table(name, create=True).delta.metadata().id) for name in (OCCURRENCES, LEDGER))
 
 
 class StreamShard:
-    """A `StreamLedger`: the shard of one partition. `read` understands the version of its ledger rows.
+    """A `StreamLedger` for one partition. `read` parses the position in the `version` of its ledger rows.
 
-    Positions hold for every policy: with other rules a stream goes on, it does not begin again.
+    Positions apply to every policy: with other rules a stream continues instead of starting again.
     """
 
     def __init__(
@@ -52,17 +51,17 @@ class StreamShard:
         self._read = read
         self._shard: CommitShard | None = None
         self._seq = 0
-        """Of the commit that holds the position which was read."""
+        """Number of the commit whose position was read."""
 
     def resume(self) -> Stored | None:
-        """How far the partition was done; a commit that was cut off is ended. Raises errors of the storage."""
+        """Return the stored position, and complete an interrupted commit. Raises errors of the storage."""
         found = self.last()
         if half_committed(self._location, [self._name]):
             self._open()
         return found
 
     def last(self) -> Stored | None:
-        """How far the partition was done. Raises errors of the storage."""
+        """Return the stored position, if any. Raises errors of the storage."""
         with suppress(LakeMissingError):
             rows = ledger_rows(self._location, ("seq", "tenant", "version"), self._name, {"target_id": self._target_id})
             for seq, tenant, version in sorted(rows, reverse=True):

@@ -1,16 +1,4 @@
-"""One Delta table of the lake: create, append under a shard's number, read back.
-
-Finding ids of format 2 of the lake, which changed with every definition of a rule, become those that last.
-
-One commit replaces all rows of the table and brings the column that keeps the old ids. So whoever reads, or comes back
-to an earlier version because this was killed, has the table as it was, or as it is to be.
-
-Appending to a table that has no shards, beside whatever else writes to the lake.
-
-All its rows share one Delta transaction id, whose number rises by one a commit. Of two writers at once one loses the
-race, looks again and takes the next number: the rows of both are kept, and everybody sees the same last one, whatever
-their clocks say. A process that ends in the middle has either committed or not.
-"""
+"""One Delta table of the lake: open it, upgrade its format, append under a shard's commit number, and read it."""
 
 from __future__ import annotations
 
@@ -55,9 +43,10 @@ NAMING = ("finding_id", "tenant", "target_id", "rule_id", "secret_hash")
 
 
 def renamed(names: Iterable[tuple[Any, ...]], batches: Callable[[], Iterable[Any]]) -> Any:
-    """A reader of all occurrences with the ids that last, and the old ones beside them.
+    """Return a reader of all occurrences with stable finding ids, and with their ids of format 2 in `former_id`.
 
-    `names`: the columns NAMING of the rows of findings; `batches` gives all rows of the table.
+    Those changed with every definition of a rule. `names`: the columns `_ID_COLUMNS` of the rows of findings; `batches`
+    yields all rows of the table.
     """
     import pyarrow as pa
 
@@ -87,21 +76,20 @@ X = TypeVar("X")
 BATCH_ROWS = 65_536
 _APPEND_ONLY = "delta.appendOnly"
 _UPGRADES_MAX = 10
-"""Steps of an upgrade, those included that others forestalled."""
+"""Most steps of an upgrade, including those that lost a race."""
 COMMIT_RETRIES_MAX = 100
 """Other shards may take the log's next number; each of them takes a few milliseconds."""
 _RECENT_COMMITS = (8, 64, 1000, None)
-"""How far back a promise that was not kept is looked for: mostly it is among the last, and the log may be long."""
+"""How many commits are searched for a write-ahead record: it is usually recent, and the log may be long."""
 _CLEANUP_COMMITS = 100
-"""In a folder, one of so many removes entries that have expired. In a store that is left to `vacuum`: to find them, the
-whole log is listed, page by page."""
+"""In a folder, every nth commit removes expired log entries. In a store `vacuum` does, as it lists the whole log."""
 
 
 class LakeTable:
     """A table as it was when it was opened or last refreshed. Not shared between threads.
 
-    Methods raise errors of ours; `append` alone lets `deltalake.exceptions.CommitFailedError` pass, because only its
-    caller knows what a lost race means.
+    Methods raise `GossipError`. Writes let `deltalake.exceptions.CommitFailedError` pass, because only the caller knows
+    what a lost race means.
     """
 
     def __init__(self, location: Storage, name: str, delta: DeltaTable) -> None:
@@ -115,15 +103,14 @@ class LakeTable:
 
     @property
     def shown(self) -> str:
-        """What messages call it."""
+        """The table's name in messages."""
         return f"table {self.name} of the lake {self.location.shown}"
 
     @classmethod
     def open(cls, location: Storage, name: str) -> LakeTable:
-        """An existing table.
+        """Open an existing table.
 
-        Raises LakeMissingError; NewerFormatError for one that a later version wrote; PermanentError for one that is
-        not ours.
+        Raises LakeMissingError, NewerFormatError if a later version wrote it, and PermanentError if it is not Gossip's.
         """
         from deltalake import DeltaTable
 
@@ -139,14 +126,14 @@ class LakeTable:
 
     @classmethod
     def open_or_create(cls, location: Storage, name: str) -> LakeTable:
-        """The table, made first if need be; several processes may do that at once."""
+        """Open the table, creating or upgrading it first if needed. Several processes may do so at once."""
         make_table(location, name)
         found = cls.open(location, name)
         return found if found.version == TABLE_VERSION else cls._upgraded(location, name)
 
     @classmethod
     def _upgraded(cls, location: Storage, name: str) -> LakeTable:
-        """The table, brought to the present format by this process or another one of its run."""
+        """Open the table after this process, or another one of its run, has upgraded it to the current format."""
         with location.alone():
             for _ in range(_UPGRADES_MAX):
                 found = cls.open(location, name)
@@ -160,20 +147,21 @@ class LakeTable:
 
     @property
     def version(self) -> int:
-        """Format of the table as it lies there."""
+        """The format version of the stored table."""
         return int(self.delta.metadata().configuration[META_VERSION])
 
     @property
     def shards(self) -> int | None:
-        """Among how many shards targets are divided, where the table was made for a share."""
+        """The number of shards that targets are divided among, if the table was created for a shared scan."""
         said = self.delta.metadata().configuration.get(META_SHARDS)
         return None if said is None else int(said)
 
     def upgrade(self) -> None:
-        """Take one step to the present format: what it adds to the rows, then the number.
+        """Take one step towards the current format: first add its columns, then raise the version number.
 
-        Each step is a commit that is made whole, or not at all where others came first. Its columns say that the first
-        one was made. Writers of earlier formats are refused from then on: they lack these columns.
+        Each step is one commit, which is dropped if another writer came first. So a reader, or an earlier Gossip after
+        a kill, sees the table either before or after the step. The columns show whether the first step is done. From
+        then on, writers of earlier formats are refused, because they lack these columns.
         """
         from deltalake import Schema
         from deltalake.exceptions import CommitFailedError
@@ -193,19 +181,17 @@ class LakeTable:
         return sorted({column.name for column in TABLES[self.name]} - names)
 
     def refresh(self) -> None:
-        """See the commits of others."""
+        """Read the commits of other writers."""
         with guarded("read its log", self.shown):
             self.delta.update_incremental()
 
     def shard_version(self, shard: str) -> int:
-        """Number of the last commit of a shard, 0 where there is none."""
+        """Return the number of a shard's last commit, or 0 if there is none."""
         with guarded("read its log", self.shown):
             return self._numbers.of(self.delta, shard)
 
     def write(self, columns: Columns, numbers: Mapping[str, int], write_ahead: Columns | None = None) -> None:
-        """As `append`, from columns of Python values. `write_ahead`: rows that the ledger is to get under the same
-        numbers; the commit holds them too.
-        """
+        """Like `append`, from Python columns. `write_ahead`: ledger rows to store in the commit's log entry."""
         self.append(
             arrow_table(self.name, columns),
             numbers,
@@ -224,16 +210,15 @@ class LakeTable:
         return [(seq, written_ahead(found[seq], shard)) for seq in sorted(found)]
 
     def append(self, rows: Any, numbers: Mapping[str, int], said: Mapping[str, str] | None = None) -> None:
-        """Commit a `pyarrow.Table`, durably when this returns, together with a number for each of some shards, and with
-        what is `said` in the table's log.
+        """Durably commit a `pyarrow.Table`, with a commit number for each shard and with `metadata` in the log entry.
 
-        Raises CommitFailedError where another commit of one of these shards came after the last refresh.
+        Raises CommitFailedError if one of these shards had another commit since the last refresh.
         """
         import pyarrow as pa
         from deltalake import CommitProperties, PostCommitHookProperties, Transaction, WriterProperties, write_deltalake
 
-        # The library refuses columns that say something else of themselves than those of the table, which may be older.
-        # No cast: that would load Arrow's functions, which takes longer than the write.
+        # The library refuses columns whose metadata differs from the table's, which may be older. A cast would load
+        # Arrow's compute functions, which takes longer than the write.
         bare = pa.table(rows.columns, schema=pa.schema([column.remove_metadata() for column in rows.schema]))
         cleanup = self.location.local is not None and (self.delta.version() + 1) % _CLEANUP_COMMITS == 0
         with guarded("write to it", self.shown):
@@ -253,16 +238,14 @@ class LakeTable:
         self._numbers.written(self.delta.version(), numbers)
 
     def checkpoint(self) -> None:
-        """Let whoever opens the table next read one file of its log."""
+        """Write a checkpoint, so that the next reader opens one file of the log."""
         with guarded("write its checkpoint", self.shown):
             self.delta.create_checkpoint()
 
     def replace(self, rows: Any) -> None:
-        """Put these in the place of all rows that were there when the table was opened, and their columns in the place
-        of its own, durably when this returns.
+        """Durably replace all rows and the schema by those of a `pyarrow.RecordBatchReader`.
 
-        `rows`: a `pyarrow.RecordBatchReader`. Raises CommitFailedError where others have committed since, and
-        MisuseError for a table of which nothing may be removed.
+        Raises CommitFailedError if others committed since the table was opened, and MisuseError if it is append-only.
         """
         from deltalake import CommitProperties, WriterProperties, write_deltalake
 
@@ -275,21 +258,19 @@ class LakeTable:
                 mode="overwrite",
                 schema_mode="overwrite",
                 writer_properties=WriterProperties(compression="ZSTD"),
-                # The library would try again, and keep beside the new rows those that others have added meanwhile.
+                # A retry would keep the rows that others added meanwhile beside the new ones.
                 commit_properties=CommitProperties(max_commit_retries=0),
             )
 
     def sizes(self, *, shard: str | None = None) -> dict[str, int]:
-        """Bytes of the Parquet files, by their paths in the table's folder: other writers may use subfolders. Those
-        that cannot hold rows of `lane` are left out.
-        """
+        """Return the bytes of each Parquet file that may hold rows of `shard`, by its path (maybe in a subfolder)."""
         if self._listed[0] != self.delta.version():
             with guarded("list its files", self.shown):
                 self._listed = self.delta.version(), listed(self.delta)
         return {file.name: file.size for file in self._listed[1] if shard is None or file.may_hold(shard)}
 
     def files(self, *, shard: str | None = None) -> list[str]:
-        """The paths of these files."""
+        """Return the paths of the files that `sizes` lists."""
         return list(self.sizes(shard=shard))
 
     def dataset(self, *, shard: str | None = None) -> Any:
@@ -309,11 +290,11 @@ class LakeTable:
             return ds.FileSystemDataset.from_paths(paths, schema=schema, format=parquet, filesystem=system)
 
     def hold_rows(self) -> None:
-        """From now on, read the rows of a shard once."""
+        """From now on, cache the rows of each shard that is read."""
         self._held = HeldRows(self)
 
     def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
-        """The rows of some files, given with their bytes, as `pyarrow.RecordBatch`es, each after its file's name."""
+        """Yield (file name, `pyarrow.RecordBatch`) for the rows of some files, which are given with their sizes."""
         import pyarrow.dataset as ds
 
         if not sizes:
@@ -332,10 +313,9 @@ class LakeTable:
         where: Mapping[str, str | int | list[str]],
         without: Collection[str] = (),
     ) -> Iterator[tuple[Any, ...]]:
-        """Values of some columns in the rows of a shard that have what `where` says (of a list, one of it), in no
-        order; `without` units.
+        """Yield columns of a shard's rows (None: of all shards) in no order, except those of the units in `without`.
 
-        `lane` None: of all. The table is read as it was opened, or last written.
+        `where` gives each column a value, or a list of allowed values. Reads the table as last refreshed or written.
         """
         import pyarrow as pa
         import pyarrow.compute as pc
@@ -391,7 +371,7 @@ class LakeTable:
 
 
 def _check_readable(folder: str, shown: str) -> None:
-    """The Delta library calls a folder that may not be read a missing one."""
+    """Raise for a folder without read permission, which the Delta library would report as missing."""
     log = os.path.join(folder, "_delta_log")
     try:
         os.listdir(log)
@@ -402,17 +382,19 @@ def _check_readable(folder: str, shown: str) -> None:
 
 
 TURNS_MAX = 50
-"""How often a writer lets others go first. Each of them has committed then, so somebody always gets on."""
+"""Most races that a writer may lose. Each has a winner, so some writer always makes progress."""
 _BACKOFF = Backoff(0.025, 0.25, jitter=1.0)
 
 
 def append_in_turn(
     table: LakeTable, columns_of: Callable[[int], Columns], hook: Callable[[str], None] = lambda _point: None
 ) -> int:
-    """Commit the columns for the next number, and return that; durable when this returns.
+    """Durably append to a table without shards under its next commit number, and return that number.
 
-    Raises RetryableError where others kept coming first, and errors of the storage. `hook` is called at `before` and
-    `after` the commit, for tests.
+    All rows of such a table share one Delta transaction id. Of two concurrent writers one loses, refreshes, and takes
+    the next number: both keep their rows, and all readers see the same order whatever the clocks say.
+
+    Raises RetryableError if others keep winning, and errors of the storage. Tests use `hook` around the commit.
     """
     from deltalake.exceptions import CommitFailedError
 

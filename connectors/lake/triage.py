@@ -1,7 +1,4 @@
-"""Writing verdicts on findings. Append-only: of two on one finding, that of the later commit holds.
-
-What people have decided, as scans and streams ask for it.
-"""
+"""Writes and reads triage decisions. The table is append-only: of two decisions on a finding, the later commit wins."""
 
 from __future__ import annotations
 
@@ -30,9 +27,9 @@ def record_verdicts(
     tenant: str = "default",
     hook: Callable[[str], None] = lambda _point: None,
 ) -> int:
-    """Add verdicts in one commit and return its number; durable when this returns. 0 where there are none.
+    """Durably add decisions in one commit, and return its number; 0 if there are none.
 
-    The table is made if it is not there. `hook` and errors are those of `append_in_turn`.
+    Creates the table if needed. `hook` and errors are those of `append_next`.
     """
     if not verdicts:
         return 0
@@ -40,7 +37,7 @@ def record_verdicts(
 
 
 class Verdicts:
-    """What people have decided, as it stands when somebody asks, but for the last `pause`. `clock` is monotonic."""
+    """Reads triage decisions for scans and streams, and caches them for `pause`. `clock` is monotonic."""
 
     def __init__(
         self,
@@ -57,10 +54,10 @@ class Verdicts:
         self._table: LakeTable | None = None
         self._read = -1
         self._settled: defaultdict[str, dict[str, datetime | None]] = defaultdict(dict)
-        """By target and secret: until when."""
+        """By target and secret hash, when the decision expires."""
 
     def on(self, target_id: str) -> frozenset[str]:
-        """Hashes of the secrets of a target on which somebody has decided. Raises errors of the storage."""
+        """Return the hashes of a target's secrets that have a decision in effect. Raises errors of the storage."""
         if (asked := self._clock()) >= self._due:
             self._refresh()
             self._due = asked + self._pause
@@ -68,11 +65,11 @@ class Verdicts:
         return frozenset(secret for secret, until in settled.items() if until is None or until > now)
 
     def end_pause(self) -> None:
-        """Let the next question see what was decided until then."""
+        """Make the next lookup check for new decisions."""
         self._due = self._clock()
 
     def look_again(self) -> None:
-        """Forget what was read: a secret that was decided on has another form now."""
+        """Read the decisions again at the next refresh, because a decided secret has a new form."""
         self._read = -1
 
     def _refresh(self) -> None:

@@ -47,7 +47,7 @@ _LOCK = (
 
 @dataclass
 class Answer:
-    """What a query gives, read as it is asked for: by `rows` or by `arrow`, once."""
+    """The result of a query. It is streamed, and can be read once, by `rows` or by `arrow`."""
 
     columns: tuple[str, ...]
     _relation: duckdb.DuckDBPyRelation
@@ -78,7 +78,7 @@ class Answer:
             yield pa.RecordBatch.from_pylist([], reader.schema)
 
     def close(self) -> None:
-        """Let go of the lake."""
+        """Close the connection."""
         self._connection.close()
 
 
@@ -106,13 +106,13 @@ def connect(place: Location) -> duckdb.DuckDBPyConnection:
 
 
 def state_of(place: Location) -> str:
-    """Tells states of a lake apart: the last commit of each table, and the day, for acceptances end with one."""
+    """Return a version string of the lake: each table's last commit, and the date, because acceptances expire."""
     tables = (f"{name[:2]}{table.delta.version()}" for name, table in sorted(_open(place).items()))
     return "-".join((*tables, f"{datetime.now(UTC):%Y%m%d}"))
 
 
 def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
-    """The same over Arrow tables or datasets, by the name of the lake's table; one that is missing has no rows."""
+    """Like `connect`, over Arrow tables or datasets by table name. A missing table has no rows."""
     import duckdb
 
     connection = duckdb.connect(":memory:")
@@ -132,9 +132,9 @@ def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
 
 
 def _open(place: Location) -> dict[str, LakeTable]:
-    """The tables that are there: a scan that has not ended has no `runs` yet, and who judged nothing no `triage`.
+    """Open the tables that exist: `runs` is missing until a scan ends, and `triage` until the first decision.
 
-    The ledger is opened first: every unit that it names then has its occurrences.
+    The ledger is opened first, so that every unit in it has its occurrences.
     """
     found: dict[str, LakeTable] = {}
     missing: LakeMissingError | None = None
@@ -159,7 +159,7 @@ def _only_reads(connection: duckdb.DuckDBPyConnection, sql: str) -> None:
 
 
 class Explained:
-    """Turns what DuckDB raises into errors of ours, around one call."""
+    """A context manager that converts DuckDB's errors to a `GossipError`."""
 
     def __enter__(self) -> None:
         """Nothing to begin."""

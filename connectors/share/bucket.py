@@ -25,7 +25,7 @@ _NO_RECORD = re.compile(r"NoSuchKey|BlobNotFound|blob does not exist")
 
 
 class BucketStore:
-    """A `Store` whose tags are ETags, without the quotes that Azure leaves out in listings alone."""
+    """A `Store` whose tags are ETags. Their quotes are stripped, because Azure omits them in listings."""
 
     def __init__(self, place: Storage) -> None:
         self.shown = place.shown
@@ -72,8 +72,8 @@ class BucketStore:
         return said["e_tag"].strip('"')
 
     def _unchanged(self, client: Any, name: str, tag: str) -> dict[str, str]:
-        """The condition. Google's is the object's generation, which the client's listings lack: so it is asked for,
-        and tags stay comparable (https://cloud.google.com/storage/docs/request-preconditions).
+        """Return the condition "only if unchanged". Google needs the object's generation, which listings lack, so it is
+        fetched here and tags stay comparable (https://cloud.google.com/storage/docs/request-preconditions).
         """
         if not self._place.uri.startswith("gs:"):
             return {"e_tag": f'"{tag}"'}
@@ -106,7 +106,7 @@ class BucketStore:
 
 
 def _if_there(ask: Callable[[str], Any], name: str) -> Any:
-    """The answer; None where the store says that there is no such record."""
+    """Return the result of a request, or None if the store says that there is no such record."""
     try:
         return ask(name)
     except FileNotFoundError as err:

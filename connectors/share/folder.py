@@ -1,13 +1,12 @@
-"""Shared records in a folder of a file system that several machines have mounted. No locks.
+"""Shared records in a folder of a file system that several machines have mounted. It uses no locks.
 
-A record is its versions `name.1`, `name.2`, ...; who links a draft as the next one has won. Old versions are removed,
-so a writer that was stopped for long could link one a second time. Two rules keep it from that:
+A record is a series of versions `name.1`, `name.2`, ...; the writer that links its draft as the next one wins. Old
+versions are removed, so a writer that was paused for long could link one a second time. Two rules prevent that. A
+writer creates its draft, then checks that the version has not been made, then links. Cleanup first removes the drafts
+of versions that were made, and then the old versions, oldest first.
 
-- A writer makes its draft, then sees that the version is yet to be made, then links.
-- Who tidies removes the drafts of versions that were made, then the old versions, the oldest first.
-
-So a draft that passed the look is gone before its version's name is free again. `name.0` is empty, and says for good
-that there was a first version.
+So a draft that passed the check is gone before its version's name is free again. The empty file `name.0` records
+permanently that there was a first version.
 """
 
 from __future__ import annotations
@@ -29,9 +28,9 @@ from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 WAIT_SECONDS = 10.0
 _LOOKS_MAX = 100
 _ABANDONED_SECONDS = 3600
-"""A draft of this age is of a writer that was killed. If it was only stopped, its put fails."""
+"""A draft of this age belongs to a writer that was killed. If it was only paused, its put fails."""
 _UNFIT = {errno.EROFS, errno.EOPNOTSUPP, errno.ENOSYS, errno.EPERM}
-"""The last is how link(2) says that a file system has no links."""
+"""EPERM is how link(2) reports a file system without hard links."""
 _VERSION = re.compile(r"(.+)\.([0-9]+)")
 _DRAFT = re.compile(r"(.+)\.([0-9]+)\.[0-9a-f]+\.draft")
 _T = TypeVar("_T")
@@ -65,7 +64,7 @@ class FolderStore:
         self._done(f"remove {name}", lambda: _delete(os.path.join(self._root, name)))
 
     def _done(self, doing: str, work: Callable[[], _T]) -> _T:
-        """On a thread that can be left behind: a call to a mount whose server is away does not return."""
+        """Run `work` on a thread that can be abandoned: a call to a mount whose server is down never returns."""
         outcome: Future[_T] = Future()
 
         def run() -> None:
@@ -97,7 +96,7 @@ def _files(folder: str) -> list[str]:
 
 
 def _versions(files: list[str]) -> dict[str, list[int]]:
-    """The numbers of each record, ascending."""
+    """Return the version numbers of each record, ascending."""
     found: dict[str, list[int]] = {}
     for version in filter(None, map(_VERSION.fullmatch, files)):
         found.setdefault(version[1], []).append(int(version[2]))
@@ -105,8 +104,8 @@ def _versions(files: list[str]) -> dict[str, list[int]]:
 
 
 def _read(path: str, number: int) -> tuple[bytes, Listed] | None:
-    """None where others have written since the listing that named it."""
-    # NFS says ESTALE, which has no class of its own, of a file that another machine has removed.
+    """Read one version; None if other writers have removed it since it was listed."""
+    # NFS reports ESTALE, which has no exception class, for a file that another machine has removed.
     try:
         with open(f"{path}.{number}", "rb") as file:
             return (file.read(), Listed(str(number), os.fstat(file.fileno()).st_mtime)) if number else None
@@ -137,7 +136,7 @@ def _listed(folder: str) -> dict[str, Listed]:
 
 
 def _write(path: str, number: int, data: bytes) -> OSError | None:
-    """Make a version. Returns why it seems not to be made."""
+    """Write a version. Returns the error if that seems to have failed."""
     draft = f"{path}.{number}.{secrets.token_hex(8)}.draft"
     os.makedirs(os.path.dirname(path), exist_ok=True)
     try:
@@ -171,8 +170,8 @@ def _link(draft: str, version: str) -> None:
 
 
 def _is_next(path: str, number: int) -> bool:
-    """Whether a version is yet to be made. Had it been removed, the one before it would be gone too: so that is asked
-    second. Not by a listing, which may miss what is made and removed while it is read.
+    """Return whether a version is the next to be made. If it had been removed, its predecessor would be gone too, so
+    that is checked second. A listing could miss a file that is created and removed while it is read.
     """
     if _exists(f"{path}.{number}"):
         return False
@@ -180,7 +179,7 @@ def _is_next(path: str, number: int) -> bool:
 
 
 def _exists(path: str) -> bool:
-    """By opening it: for that NFS asks the server, and not its cache (nfs(5), close-to-open)."""
+    """Test by opening the file: NFS then asks the server instead of its cache (nfs(5), close-to-open)."""
     try:
         os.close(os.open(path, os.O_RDONLY))
     except FileNotFoundError:
@@ -197,7 +196,7 @@ def _sync(folder: str) -> None:
 
 
 def _tidy(path: str, number: int) -> None:
-    """After a version was made. The one before it stays, for those who are about to read it."""
+    """Remove drafts and old versions after a write. The previous version stays for readers that have listed it."""
     folder, name = os.path.split(path)
     files, now = _files(folder), os.stat(f"{path}.{number}").st_mtime
     for draft in filter(None, map(_DRAFT.fullmatch, files)):

@@ -1,8 +1,6 @@
-"""The shards of a share as one machine leases them: the transitions of `engine/shards`, stored by conditional puts.
+"""Leases and unparks the shards of a shared scan: the transitions of `engine/shards`, stored by conditional puts.
 
-A lease only avoids double work. What makes results exact is the lake's fence, whatever happens here.
-
-Giving what was parked in a share another chance: units whose attempts are forgiven, and whole targets.
+A lease only avoids duplicate work. The lake's fence keeps results exact whatever happens here.
 """
 
 from __future__ import annotations
@@ -31,15 +29,15 @@ from gossip.engine.shards.records import Lease, ParkReason, Shard, ShardStatus
 from gossip.schemas.errors import GossipError
 
 _OP = 1
-"""Of every operation: records keep no log of them, for a put that is repeated is known by its bytes."""
+"""The id of every operation. Records keep no operation log, because a repeated put is recognised by its bytes."""
 _DONE = "done"
-"""A folder with an empty record for each shard that is done: one listing spares every machine a request a shard."""
+"""A folder with an empty record for each finished shard, so that one listing replaces a request per shard."""
 
 Change = Callable[[ShardRecord], ShardRecord]
 
 
 class LostShardError(GossipError):
-    """Another machine has a shard that was this one's."""
+    """Another machine has taken over a shard that this one held."""
 
 
 class Claim(NamedTuple):
@@ -47,14 +45,15 @@ class Claim(NamedTuple):
 
     record: ShardRecord
     had: bool
-    """Some machine had it before, and may have left a commit half written."""
+    """The shard was held before, so a commit may be half written."""
     expired: bool
-    """That machine did not give it back."""
+    """Its last holder did not release it."""
 
 
 class Leases:
-    """`owner`: the machine's id. `clock`: seconds since the epoch, by the store's clock. Threads may use it at once,
-    each for another shard. Methods raise errors of ours.
+    """One machine's leases. `owner` is its id, and `clock` returns Unix time by the store's clock.
+
+    Several threads may use it at once, each for a different shard. Methods raise `GossipError`.
     """
 
     def __init__(self, store: Store, owner: int, seconds: float, clock: Callable[[], float]) -> None:
@@ -68,16 +67,16 @@ class Leases:
         self._done: set[str] = set()
 
     def look(self) -> None:
-        """Learn which records there are, which have changed, and which shards are done."""
+        """List the store, to learn which records exist or have changed, and which shards are done."""
         self._listed = {name: listed.tag for name, listed in self._store.listed(FOLDER).items()}
         self._done = set(self._store.listed(_DONE))
 
     def untouched(self, shard: int) -> bool:
-        """Whether nobody had a shard, as far as is known without a request."""
+        """Whether a shard was never held, as far as is known without a request."""
         return name_of(shard) not in self._listed
 
     def record(self, shard: int) -> ShardRecord:
-        """A shard's record, no older than the last look."""
+        """Return a shard's record, at least as recent as the last listing."""
         tag = self._listed.get(name_of(shard))
         if tag is None:
             self._read.setdefault(shard, (ShardRecord.new(shard), None))
@@ -101,7 +100,7 @@ class Leases:
         return state.available(self._now()) or (state.hold is not None and state.hold.owner == self._owner)
 
     def claim(self, shard: int, change: Change) -> Claim | None:
-        """Take a shard, and store its record with a change; None where it has ended, or another machine has it."""
+        """Claim a shard and store its record with a change; None if it has ended or another machine holds it."""
         if not self.free(shard):
             return None
         (found, tag), now = self._read[shard], self._now()
@@ -116,7 +115,7 @@ class Leases:
         return Claim(record, tag is not None, expired)
 
     def renew(self, shard: int, change: Change, cursor: bytes | None = None) -> ShardRecord:
-        """Move the deadline, and store a change and how far the shard is. Raises LostShardError, as do the next two."""
+        """Extend the lease, and store a change and the cursor. Raises LostShardError, as do the next two methods."""
 
         def step(state: Shard, lease: Lease, now: int) -> Shard:
             return transitions.renew(_at(state, lease, now, cursor), lease, now, self._duration)[0].shard
@@ -124,7 +123,7 @@ class Leases:
         return self._update(shard, change, step)
 
     def release(self, shard: int, change: Change, cursor: bytes | None = None) -> ShardRecord:
-        """Give a shard back, for whoever wants it."""
+        """Release a shard, so that any machine can claim it."""
 
         def step(state: Shard, lease: Lease, now: int) -> Shard:
             return transitions.release(_at(state, lease, now, cursor), lease, now).shard
@@ -132,7 +131,7 @@ class Leases:
         return self._update(shard, change, step)
 
     def complete(self, shard: int, change: Change, cursor: bytes | None) -> None:
-        """End a shard. One with parked targets is parked; one with targets that are to be tried again is given back."""
+        """Finish a shard. It is released if it has targets to retry, and otherwise parked if it has parked targets."""
 
         def step(state: Shard, lease: Lease, now: int) -> Shard:
             state, record = _at(state, lease, now, cursor), change(self._read[shard][0])
@@ -176,7 +175,7 @@ class Leases:
 
 
 def _at(state: Shard, lease: Lease, now: int, cursor: bytes | None) -> Shard:
-    """The shard with its cursor moved on."""
+    """Return the shard with its cursor advanced."""
     if cursor is None:
         return state
     return replace(transitions.checkpoint(state, lease, now, _OP, Cursor(cursor)).shard, ops=())
@@ -186,7 +185,7 @@ _FILE = "unparked.json"
 
 
 def read_unparked(store: Store) -> tuple[dict[str, int], str | None]:
-    """Attempts that are forgiven, by unit; and the tag of their record. Raises errors of ours."""
+    """Return the attempts that no longer count, by unit, and the tag of that record. Raises `GossipError`."""
     found = store.get(_FILE)
     if found is None:
         return {}, None
@@ -195,7 +194,7 @@ def read_unparked(store: Store) -> tuple[dict[str, int], str | None]:
 
 
 def unpark_units(store: Store, attempts: Mapping[str, int]) -> None:
-    """Forgive units their attempts so far. Raises errors of ours."""
+    """Record that these units' attempts so far no longer count. Raises `GossipError`."""
     while attempts:
         before, tag = read_unparked(store)
         with suppress(OvertakenError):

@@ -1,4 +1,4 @@
-"""The machines of a share: each writes a record of its own, as a sign of life and for `gossip status`."""
+"""The machines of a shared scan. Each writes its own record, as a heartbeat and for `gossip status`."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ FOLDER = "machines"
 FORGOTTEN_SECONDS = 86400.0
 """The record of a watch's machine that has been silent for so long is removed."""
 STAMP_SECONDS = 1.5
-"""By so much a store's time of writing may be off though its clock is ours: some tell whole seconds."""
+"""How far a store's modification time may be off even if the clocks agree: some report whole seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class MachineRecord:
-    """What a machine says of itself."""
+    """A machine's heartbeat and progress."""
 
     name: str
     lease: float
@@ -26,17 +26,17 @@ class MachineRecord:
     lanes: int
     """The number of shards, under the name that the stored format has for it."""
     targets: int
-    """These two of the whole share, by its list; the next three are its own work."""
+    """This and `lanes` describe the whole share, by this machine's list. The next three count its own work."""
     rounds: int = 0
     bytes: int = 0
     findings: int = 0
     seconds: float = 0.0
-    """Since it was started."""
+    """Time since the machine started."""
     left: bool = False
 
 
 class Presence:
-    """One machine among the others, and the store's clock. `steady` never steps. Methods raise errors of ours."""
+    """One machine's heartbeat, and its view of the others and of the store's clock. Methods raise `GossipError`."""
 
     def __init__(self, store: Store, owner: int, steady: Callable[[], float] = time.monotonic) -> None:
         self._store = store
@@ -48,11 +48,11 @@ class Presence:
         """By machine: when it last wrote."""
 
     def now(self) -> float:
-        """Seconds since the epoch, by the store's clock: that is the one which all machines have."""
+        """Return Unix time by the store's clock, the only one that all machines share."""
         return self._steady() + self._offset
 
     def write(self, record: MachineRecord) -> None:
-        """Give a sign of life, and learn of the others and of the time."""
+        """Write a heartbeat, then read the other machines' heartbeats and the store's time."""
         before = time.time()
         self._put(encoded(asdict(record)))
         after, steady = time.time(), self._steady()
@@ -61,7 +61,7 @@ class Presence:
         self._offset = (after if before - STAMP_SECONDS <= stamp <= after + STAMP_SECONDS else stamp) - steady
 
     def living(self, lease: float) -> list[str]:
-        """Ids of the machines that gave a sign of life within a lease before this one's last, sorted."""
+        """Return the sorted ids of the machines with a heartbeat at most one lease before this machine's last."""
         since = self._written.get(self.id, 0) - lease - STAMP_SECONDS
         return sorted({self.id, *(name for name, written in self._written.items() if written >= since)})
 
@@ -72,7 +72,7 @@ class Presence:
                 self._store.delete(f"{FOLDER}/{name}")
 
     def leave(self) -> None:
-        """Let the others know at once that there is one fewer."""
+        """Remove this machine's record, so that the others notice at once."""
         self._store.delete(f"{FOLDER}/{self.id}")
 
     def _put(self, data: bytes) -> None:
@@ -85,7 +85,7 @@ class Presence:
 
 
 def read_machine(store: Store, machine: str) -> MachineRecord | None:
-    """The record of a machine, by its id; None where it is gone. Raises errors of ours."""
+    """Return a machine's record by its id; None if it is gone. Raises `GossipError`."""
     name = f"{FOLDER}/{machine}"
     found = store.get(name)
     if found is None:

@@ -1,4 +1,4 @@
-"""What the machines of a share must agree on. The first one writes it down, and each later one compares."""
+"""Opens a share in a lake and checks its manifest: settings that the first machine writes and later ones must match."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gossip.schemas.errors import MisuseError
 
 FORMAT = 1
 SHARDS = 256
-"""Of a lake that a share begins. No more machines than shards have work."""
+"""Shards of a lake that a share creates. At most this many machines have work."""
 _FILE = "share.json"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _DIFFERENCES = {
@@ -30,32 +30,32 @@ _DIFFERENCES = {
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """The terms of a share. Those of a watch have no policy, targets and topic: each machine keeps to its own file."""
+    """The settings of a share. A watch has no policy, targets or topic here: each machine follows its own file."""
 
     kind: str
     """`scan` or `watch`."""
     tenant_key_id: str
     policy: str = ""
     targets: str = ""
-    """A digest."""
+    """A digest of the list of targets."""
     to: str = ""
     lanes: int = SHARDS
     """The number of shards, under the name that the stored format has for it."""
     id: str = field(default_factory=lambda: secrets.token_hex(16))
-    """Of a scan's run too."""
+    """The share's id, which is also the run id of a scan."""
     begun: str = field(default_factory=lambda: datetime.now(UTC).isoformat())
     format: int = FORMAT
 
 
 def folder_of(name: str) -> str:
-    """Where in the lake a share lies. Raises MisuseError for what is no name."""
+    """Return a share's folder in the lake. Raises MisuseError for an invalid name."""
     if not _NAME.fullmatch(name):
         raise MisuseError(f"share {name!r}: a name has 1 to 64 letters, digits, dots, dashes and underscores")
     return f"_share/{name}"
 
 
 def read_manifest(store: Store) -> Manifest | None:
-    """The terms of a share; None where there is no share. Raises errors of ours."""
+    """Return a share's manifest, or None if there is no such share. Raises `GossipError`."""
     found = store.get(_FILE)
     if found is None:
         return None
@@ -66,9 +66,7 @@ def read_manifest(store: Store) -> Manifest | None:
 
 
 def agreed(store: Store, own: Manifest, shards: Callable[[], int] = lambda: SHARDS) -> Manifest:
-    """The terms of a share: if it is new, `own` with the lake's `shards`. Raises MisuseError where they differ, and
-    errors of ours.
-    """
+    """Return the share's manifest; if it is new, store `own` with `shards`. Raises MisuseError if they differ."""
     found = read_manifest(store)
     if found is None:
         own = replace(own, lanes=shards())

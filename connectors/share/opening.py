@@ -11,7 +11,7 @@ from gossip.connectors.share.store import Store
 
 
 def store_of(lake: Storage, folder: str) -> Store:
-    """The records in a folder of a lake, such as `_share/backfill-1`. Nothing is made or asked until it is used."""
+    """Return the store of a folder in a lake, such as `_share/backfill-1`. It does no I/O until it is used."""
     if lake.local is not None:
         return FolderStore(os.path.join(lake.local, folder))
     return BucketStore(Storage(f"{lake.uri}/{folder}", lake.options))

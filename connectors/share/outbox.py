@@ -1,7 +1,7 @@
-"""The outbox of a shard that machines share: what is staged lies in the share, so that any of them can send it.
+"""The outbox of a shard in a shared scan. Events are staged in the shared store, so that any machine can send them.
 
-A machine that was taken for dead may go on at any moment. So no staging replaces another, none is removed before its
-commit is decided, and the topic's group holds the number of the last commit that was sent, whoever sent it.
+A machine that was presumed dead may resume at any moment. So a staged record is never replaced, is not removed before
+its commit is decided, and the topic's consumer group stores the number of the last commit that any machine sent.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from gossip.schemas.finding import Finding
 
 
 class SharedOutbox:
-    """An `Outbox`. `share`: its id; `written` says what the lake has of a commit. Methods raise errors of ours.
+    """An `Outbox`. `share` is the share's id; `written` returns a commit's occurrence ids. Raises `GossipError`.
 
-    It is connected only while it sends: a machine may hold hundreds of shards.
+    It is connected only while it sends, because a machine may hold hundreds of shards.
     """
 
     def __init__(
@@ -36,18 +36,19 @@ class SharedOutbox:
         self._staged: tuple[ShardSender, int, str, list[Staged]] | None = None
 
     def stage(self, seq: int, findings: Iterable[Finding]) -> None:
-        """What the lake's next commit, of this number, will add. What earlier holders left is sent first."""
+        """Stage the findings of the next commit, `seq`. Events that earlier holders left are sent first."""
         if not self._resumed:
             self.send_rest(seq)
             self._resumed = True
         if events := staged(self._to.wanted(findings)):
             name = f"{self._folder}/{seq}-{secrets.token_hex(8)}"
-            # Connected before the commit: whoever finds that in the lake and sends its events fences this sender.
+            # Connect before the commit: a machine that finds it in the lake and sends its events then fences this
+            # sender.
             self._staged = ShardSender(self._to, self._name), seq, name, events
             self._store.put(name, encoded({"events": events}), None)
 
     def publish(self) -> None:
-        """Send what was staged: its commit is in the lake."""
+        """Send the staged events, whose commit is now in the lake."""
         if self._staged is not None:
             sender, seq, name, events = self._staged
             sender.send(str(seq), events)
@@ -55,13 +56,13 @@ class SharedOutbox:
             self._store.delete(name)
 
     def close(self) -> None:
-        """Let go of the connection."""
+        """Close the connection."""
         if self._staged is not None:
             self._staged[0].close()
             self._staged = None
 
     def send_rest(self, decided_below: int = 0) -> None:
-        """Send what was staged and committed, and not sent. Commits below a number are known to be in the lake."""
+        """Send events that were committed but not sent. Commits below `decided_below` are known to be final."""
         stagings = defaultdict(list)
         for name in self._store.listed(self._folder):
             stagings[int(name.partition("-")[0])].append(f"{self._folder}/{name}")

@@ -1,4 +1,4 @@
-"""A shard's record in a share, and what all records have in common: they are JSON, and no two writes are alike."""
+"""The record of a shard in a shared scan, and the JSON encoding of all records, in which no two writes are equal."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ from gossip.schemas.errors import PermanentError
 
 FOLDER = "lanes"
 TENANT, RUN = tenant_id(b"share"), 1
-"""Of all shards: the place of a record says whose it is."""
+"""Placeholders that `engine/shards` requires. A record's location already says which share it belongs to."""
 
 
 def encoded(said: Mapping[str, Any]) -> bytes:
-    """A record's bytes. In S3 equal content has one tag, and "only if unchanged" would pass for an outdated one."""
+    """Return a record's bytes, with a nonce: in S3 equal content has equal tags, so an outdated tag would match."""
     return json.dumps({**said, "write": secrets.token_hex(8)}).encode()
 
 
 @contextmanager
 def decoded(store: Store, name: str, data: bytes) -> Iterator[dict[str, Any]]:
-    """What a record says. What is wrong with it, also in the block, is a PermanentError."""
+    """Yield a record's fields. Malformed content, even if noticed inside the block, raises PermanentError."""
     try:
         said = json.loads(data)
         said.pop("write", None)
@@ -41,25 +41,25 @@ def decoded(store: Store, name: str, data: bytes) -> Iterator[dict[str, Any]]:
 
 @dataclass(frozen=True, slots=True)
 class ShardRecord:
-    """Who has a shard, and how far it is. Targets are known by their names; the shard's cursor is one of them."""
+    """A shard's holder and progress. Targets are identified by name, and the shard's cursor is such a name."""
 
     shard: Shard
     under_way: tuple[str, ...] = ()
-    """Written down before they begin."""
+    """Targets that are being scanned; recorded before they start."""
     deaths: Mapping[str, int] = field(default_factory=dict)
-    """Targets that are to be scanned whatever the cursor says, and how many machines died while they were under way."""
+    """Targets to scan regardless of the cursor, each with the number of machines that died while scanning it."""
     tried: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """More of these: targets that could not be read in full, and the machines that have tried."""
+    """Further targets to scan: those that could not be read in full, with the machines that have tried."""
     parked: Mapping[str, str] = field(default_factory=dict)
     """Targets that are left out until somebody unparks them, and why."""
 
     @classmethod
     def new(cls, shard: int) -> ShardRecord:
-        """Of a shard that nobody had yet."""
+        """Return the record of a shard that was never held."""
         return cls(Shard(TENANT, RUN, shard, ShardSpec(EVERYTHING)))
 
     def after_death(self) -> ShardRecord:
-        """Its holder has died: that counts against all that was under way."""
+        """Return the record after its holder died, which counts against every target that was under way."""
         counted = {name: self.deaths.get(name, 0) + 1 for name in self.under_way}
         return replace(self, under_way=(), deaths={**self.deaths, **counted})
 
@@ -72,12 +72,12 @@ class ShardRecord:
         return self.deaths.get(name, 0) >= FAILURES_BEFORE_PARK
 
     def leaves_to_others(self, machine: str, living: Collection[str]) -> bool:
-        """Whether a machine has tried all that could not be read, and another has not: the fault may be its own."""
+        """Whether `machine` has tried every unreadable target and a living one has not: the fault may be local."""
         have = {each for each in (machine, *living) if all(each in machines for machines in self.tried.values())}
         return machine in have and not have.issuperset(living)
 
     def data(self) -> bytes:
-        """As it is stored."""
+        """Return the bytes to store."""
         shard, hold = self.shard, self.shard.hold
         return encoded(
             {
@@ -95,22 +95,22 @@ class ShardRecord:
 
 
 def name_of(shard: int) -> str:
-    """What a shard's record is called in its folder."""
+    """Return the name of a shard's record within its folder."""
     return f"{shard:04d}"
 
 
 def machine_id(owner: int) -> str:
-    """What records call a machine."""
+    """Return a machine's id as records write it."""
     return f"{owner:016x}"
 
 
 def key_of(name: str) -> bytes:
-    """A target's place among those of its shard."""
+    """Return the key that orders a target within its shard."""
     return name.encode("utf-8", "surrogateescape")
 
 
 def read_shard(store: Store, shard: int) -> tuple[ShardRecord, str | None]:
-    """A shard's record with its tag; None for that of a shard that nobody had yet. Raises errors of ours."""
+    """Return a shard's record and its tag, which is None if the shard was never held. Raises `GossipError`."""
     name = f"{FOLDER}/{name_of(shard)}"
     found = store.get(name)
     if found is None:
@@ -130,5 +130,5 @@ def read_shard(store: Store, shard: int) -> tuple[ShardRecord, str | None]:
 
 
 def write_shard(store: Store, record: ShardRecord, tag: str | None) -> str:
-    """Store a record if the one there still has the tag; returns the new tag. Raises OvertakenError, errors of ours."""
+    """Store a record if the stored one still has `tag`, and return the new tag. Raises as `Store.put` does."""
     return store.put(f"{FOLDER}/{name_of(record.shard.id)}", record.data(), tag)

@@ -1,4 +1,4 @@
-"""What a store of shared records promises, and the proof that one keeps it."""
+"""The contract of a store of shared records, and the test that a store meets it."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from gossip.schemas.errors import GossipError, RetryableError
 
 
 class OvertakenError(RetryableError):
-    """The condition of a put did not hold: somebody else wrote first."""
+    """The condition of a put failed, because another writer was first."""
 
 
 class Listed(NamedTuple):
-    """What a listing says of a record."""
+    """A record's entry in a listing."""
 
     tag: str
     modified: float
@@ -21,41 +21,42 @@ class Listed(NamedTuple):
 
 
 class Record(NamedTuple):
-    """What lies under a name, and the tag with which it can be replaced."""
+    """A record's content, and the tag that is needed to replace it."""
 
     data: bytes
     tag: str
 
 
 class Store(Protocol):
-    """Records by names such as `lanes/0007`. For several threads at once; raises only errors of ours.
+    """Stores records under names such as `lanes/0007`. Thread-safe; methods raise only `GossipError`.
 
-    Every write of a name must differ from all others, whoever makes them: S3's tag is a digest of the content, and a
-    writer whose answer was lost knows its write by the bytes.
+    Every write of a name must have different bytes, whoever makes it: S3's tag is a digest of the content, and a writer
+    whose response was lost recognises its write by the bytes.
     """
 
     shown: str
-    """What messages call it: no credentials."""
+    """The store's name in messages, without credentials."""
 
     def get(self, name: str) -> Record | None:
-        """The record as it is now; None where there is none."""
+        """Return the current record, or None if there is none."""
 
     def put(self, name: str, data: bytes, tag: str | None) -> str:
-        """Write a record if it still has that tag (None: if it is absent), and return its new one.
+        """Write a record if it still has that tag (None: if it is absent), and return its new tag.
 
-        Raises OvertakenError. After another error it may have been written or not: the same call again tells.
+        Raises OvertakenError. After any other error the outcome is unknown; repeating the call finds it out.
         """
 
     def listed(self, folder: str) -> dict[str, Listed]:
-        """The records directly in a folder, by their names in it."""
+        """Return the records directly in a folder, by their names within it."""
 
     def delete(self, name: str) -> None:
         """Remove a record that is never written again, if it is there."""
 
 
 def tag_after_failure(store: Store, name: str, data: bytes, tag: str | None, failure: GossipError) -> str:
-    """The new tag, where a put that seemed to fail was carried out: a client that gets no answer asks again, and is
-    refused for its own write. Raises OvertakenError, or `failure` where the record is as it was.
+    """Return the new tag if a put that seemed to fail was applied: a client's retry is refused for its own write.
+
+    Raises `failure` if the record is unchanged, and OvertakenError if another writer changed it.
     """
     found = store.get(name)
     if found is not None and found.data == data:
