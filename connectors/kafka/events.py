@@ -159,7 +159,7 @@ class ShardSender:
         address = self._to.topic.address
         outgoing = [Outgoing(key.encode(), value.encode(), EVENT_HEADERS, -1) for _, key, value in events]
         # The offset is meaningless; only the token beside it counts. Each shard has its own group.
-        position = {self._place(): OffsetAndMetadata(0, token, -1)}
+        position = {self._partition(): OffsetAndMetadata(0, token, -1)}
         with self._to.kafka_errors():
             self._hook("before-send")
             self._producer.begin_transaction()
@@ -174,7 +174,7 @@ class ShardSender:
         with self._to.kafka_errors():
             consumer = self._to.client.consumer(self._name)
             try:
-                found = consumer.committed(self._place(), metadata=True, timeout_ms=BLOCK_MS)
+                found = consumer.committed(self._partition(), metadata=True, timeout_ms=BLOCK_MS)
             finally:
                 consumer.close(autocommit=False)
         return found.metadata if found is not None else ""
@@ -185,7 +185,7 @@ class ShardSender:
             let_go(self._producer)
             self._producer = None
 
-    def _place(self) -> Any:
+    def _partition(self) -> Any:
         from kafka import TopicPartition
 
         return TopicPartition(self._to.topic.address.topic, 0)
@@ -248,13 +248,13 @@ class Outbox:
         """Send what was staged if the lake has it and the topic has not."""
         try:
             with open(self._path, encoding="utf-8") as file:
-                said = json.load(file)
+                stored = json.load(file)
         except FileNotFoundError:
             return
-        there = written(self._shard, said["seq"])
-        events = [event for event in said["events"] if event[0] in there]
-        if events and self._sender.last_token() != said["token"]:
-            self._sender.send(said["token"], events)
+        there = written(self._shard, stored["seq"])
+        events = [event for event in stored["events"] if event[0] in there]
+        if events and self._sender.last_token() != stored["token"]:
+            self._sender.send(stored["token"], events)
         os.unlink(self._path)
 
 

@@ -16,8 +16,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Self
 
-from gossip.connectors.lake.sql import FORMS
-from gossip.connectors.lake.views import ROWS_PER_BATCH, Explained, connect
+from gossip.connectors.lake.views import FORMS, ROWS_PER_BATCH, Explained, connect
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import RANKS
 
@@ -191,7 +190,7 @@ class Findings:
             counts = self._connection.execute("SELECT said, count(*) FROM wanted WHERE said NOTNULL GROUP BY said")
             return dict(counts.fetchall())
 
-    def asking(self, tenant: str, secret_hash: str) -> dict[str, Any] | None:
+    def verification(self, tenant: str, secret_hash: str) -> dict[str, Any] | None:
         """Return `rule_id`, `endpoint`, `asked_at` and `due_at` of a secret's verification; None if there was none."""
         with Explained():
             found = self._connection.sql(

@@ -12,7 +12,7 @@ from gossip.connectors.lake.found import ID_CHARS_MIN, Wanted, choose, id_range
 from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, needs_compaction
 from gossip.connectors.lake.merging import merge_files
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.table import append_in_turn
+from gossip.connectors.lake.table import append_next
 from gossip.connectors.lake.views import Explained, connect, connect_rows
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Facts, Known, Liveness, Said, SecretPlace, iso
@@ -117,7 +117,7 @@ def verdict_counts(place: Location) -> dict[str, int]:
     try:
         place.table(LIVENESS)
     except LakeMissingError:
-        return {}  # spares a lake in which nobody asks the view of all its findings
+        return {}  # nothing was verified, so the expensive view is not needed
     with closing(connect(place)) as connection:
         rows = _rows(connection, _COUNTS, {"statuses": list(OPEN_STATUSES), "states": list(KNOWN_STATES)})
         return {row["live"]: row["secrets"] for row in rows}
@@ -137,20 +137,20 @@ class LivenessTable:
 
     def known(self) -> dict[str, Known]:
         """Return the results by secret hash, as of when the table was opened or last written."""
-        return {row["secret_hash"]: _known(row) for row in self._asked(_KNOWN)}
+        return {row["secret_hash"]: _known(row) for row in self._select(_KNOWN)}
 
     def rests(self) -> dict[str, datetime]:
         """Return the endpoints that must get no requests now, each with the end of its pause."""
         sql = "SELECT endpoint, max(rests_until) AS until FROM liveness_rows WHERE tenant = $tenant GROUP BY ALL"
         now = datetime.now(UTC)
-        return {row["endpoint"]: row["until"] for row in self._asked(sql) if (row["until"] or now) > now}
+        return {row["endpoint"]: row["until"] for row in self._select(sql) if (row["until"] or now) > now}
 
     def rows_of(self, column: str, value: str) -> list[dict[str, Any]]:
         """`secret_hash`, `status` and `run_id` of the rows with a value, in the order of their commits."""
         sql = f"SELECT secret_hash, status, run_id FROM liveness_rows WHERE tenant = $tenant AND {column} = $value"
-        return list(self._asked(f"{sql} ORDER BY seq", value=value))
+        return list(self._select(f"{sql} ORDER BY seq", value=value))
 
-    def _asked(self, sql: str, **values: str) -> Iterator[dict[str, Any]]:
+    def _select(self, sql: str, **values: str) -> Iterator[dict[str, Any]]:
         if self._table is None:
             return iter(())
         with closing(connect_rows({LIVENESS: self._table.dataset()})) as connection:
@@ -168,8 +168,8 @@ class LivenessTable:
 
         if rows:
             table = self.make()
-            append_in_turn(table, partial(liveness_columns, rows))
-            if needs_compaction(table):  # an hour of asking is over a thousand commits
+            append_next(table, partial(liveness_columns, rows))
+            if needs_compaction(table):  # an hour of verification makes over a thousand commits
                 with suppress(CommitFailedError):
                     merge_files(table, COMPACT_TARGET_BYTES)
 

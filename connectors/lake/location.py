@@ -15,6 +15,8 @@ from gossip.schemas.errors import MisuseError
 
 LAKE_FOLDER = "lake"
 """Name of the lake inside a state folder."""
+VIEW_SECONDS_MAX = 600.0
+"""A cached table is refreshed after this time, because its files may be merged and later removed."""
 
 
 class Location(Storage):
@@ -48,10 +50,6 @@ def find_location(place: str, options: Mapping[str, str] | None = None) -> Locat
     return location(inside, options) if os.path.isdir(inside) else found
 
 
-VIEW_SECONDS_MAX = 600.0
-"""A cached table is refreshed after this time, because its files may be merged and later removed."""
-
-
 class Tables(Protocol):
     """A source of tables: `Location` opens them on each call, and `OpenedTables` caches them."""
 
@@ -73,17 +71,17 @@ class OpenedTables:
     def table(self, name: str, *, create: bool = False) -> LakeTable:
         """Return a table as last read; with `create`, refreshed. Raises the errors of opening it."""
         if create or time.monotonic() > self._until.get(name, 0):
-            self._look(name, create=create)
+            self._refresh(name, create=create)
             self._until[name] = time.monotonic() + VIEW_SECONDS_MAX
         if name not in self._tables:
             raise self._missing[name].with_traceback(None)
         return self._tables[name]
 
-    def look_again(self) -> None:
+    def invalidate(self) -> None:
         """Refresh each table at its next use, because other processes may have committed."""
         self._until.clear()
 
-    def _look(self, name: str, *, create: bool) -> None:
+    def _refresh(self, name: str, *, create: bool) -> None:
         if name in (self._writable if create else self._tables):
             self._tables[name].refresh()
             return
@@ -94,6 +92,6 @@ class OpenedTables:
                 raise
             self._missing[name] = err
             return
-        self._tables[name].hold_rows()
+        self._tables[name].cache_rows()
         if create:
             self._writable.add(name)

@@ -28,6 +28,15 @@ if TYPE_CHECKING:
 CHECKPOINT_COMMITS = 20
 """Commits between two checkpoints of a new table. Opening a table reads every commit after the last checkpoint."""
 _READS_AT_ONCE = 16
+SHARD_BYTES_MAX = 32 << 20
+"""Most bytes of one shard's rows that are cached. A larger shard is read for each lookup, a few columns at a time."""
+CACHE_BYTES_MAX = 64 << 20
+"""Most bytes cached of a table's shards, and again of its small files. The least recently used go first."""
+SMALL_FILE_BYTES = 1 << 20
+"""A file up to this size is read and cached whole, for all of its shards."""
+_SHARDS, _WRITE_AHEAD = "gossip.lanes", "gossip.promise"
+_SHARD, _SEQ = "gossip.lane", "gossip.seq"
+"""Used instead of `_SHARDS` by versions that committed one shard at a time."""
 
 
 class DataFile(NamedTuple):
@@ -91,7 +100,7 @@ class ShardNumbers:
                 for entry in (map if self._location.local else pool.map)(self._entry, later):
                     numbers |= entry
         except (OSError, ValueError, KeyError, pa.ArrowException):
-            return None  # the library reads checkpoints in parts, and says why a store does not answer
+            return None  # the library reads checkpoints in parts, and reports a store's failures
         return numbers
 
     def _last_checkpoint(self) -> int:
@@ -116,14 +125,6 @@ class ShardNumbers:
         return system.open_input_file(f"{folder}_delta_log/{name}")
 
 
-SHARD_BYTES_MAX = 32 << 20
-"""Most bytes of one shard's rows that are cached. A larger shard is read for each lookup, a few columns at a time."""
-HELD_BYTES_MAX = 64 << 20
-"""Most bytes cached of a table's shards, and again of its small files. The least recently used go first."""
-SMALL_FILE_BYTES = 1 << 20
-"""A file up to this size is read and cached whole, for all of its shards."""
-
-
 class Files(Protocol):
     """The files of a table."""
 
@@ -134,7 +135,7 @@ class Files(Protocol):
         """Yield (file name, batch) for the rows of some files."""
 
 
-class _Held(NamedTuple):
+class _Cached(NamedTuple):
     number: int
     """The shard's last commit. Its rows stay the same until that changes, even if files are merged."""
     files: frozenset[str]
@@ -142,29 +143,29 @@ class _Held(NamedTuple):
     """None if the shard is too large to cache."""
 
 
-class HeldRows:
+class RowCache:
     """A cache of one table's rows by shard: a scan makes several lookups for each of a shard's targets."""
 
     def __init__(self, table: Files) -> None:
         self._table = table
-        self._shards: OrderedDict[str, tuple[int, _Held]] = OrderedDict()
+        self._shards: OrderedDict[str, tuple[int, _Cached]] = OrderedDict()
         self._files: OrderedDict[str, tuple[int, list[Any]]] = OrderedDict()
         """The values of both begin with their size in bytes."""
 
     def of(self, shard: str, number: int) -> list[Any] | None:
         """Return a shard's rows as of a commit number, as `pyarrow.RecordBatch`es; None if they are too many."""
-        size, held = self._shards.pop(shard, (0, _Held(-1, frozenset(), [])))
-        if held.number != number and held.batches is not None:
+        size, cached = self._shards.pop(shard, (0, _Cached(-1, frozenset(), [])))
+        if cached.number != number and cached.batches is not None:
             files = self._table.sizes(shard=shard)
-            read, batches = (held.files, held.batches) if held.files <= files.keys() else (frozenset(), [])
+            read, batches = (cached.files, cached.batches) if cached.files <= files.keys() else (frozenset(), [])
             new = {name: size for name, size in files.items() if name not in read}
-            held = _Held(number, frozenset(files), self._with(batches, new, shard))
-            size = _bytes(held.batches or ())
-        self._shards[shard] = size, held
+            cached = _Cached(number, frozenset(files), self._extended(batches, new, shard))
+            size = _bytes(cached.batches or ())
+        self._shards[shard] = size, cached
         _trim(self._shards)
-        return held.batches
+        return cached.batches
 
-    def _with(self, batches: list[Any], files: dict[str, int], shard: str) -> list[Any] | None:
+    def _extended(self, batches: list[Any], files: dict[str, int], shard: str) -> list[Any] | None:
         """Return `batches` and the shard's rows in `files` as one batch; None if they are too many."""
         import pyarrow as pa
         import pyarrow.compute as pc
@@ -187,7 +188,7 @@ class HeldRows:
             self._files.move_to_end(name)
             yield from ((name, batch) for batch in self._files[name][1])
         fresh: dict[str, list[Any]] = {name: [] for name in unread}
-        room = HELD_BYTES_MAX
+        room = CACHE_BYTES_MAX
         for name, batch in self._table.read(unread):
             yield name, batch
             if (room := room - batch.nbytes) > 0:
@@ -201,15 +202,10 @@ def _bytes(batches: Iterable[Any]) -> int:
     return sum(batch.nbytes for batch in batches)
 
 
-def _trim(things: OrderedDict[str, tuple[int, Any]]) -> None:
-    over = sum(size for size, _ in things.values()) - HELD_BYTES_MAX
+def _trim(entries: OrderedDict[str, tuple[int, Any]]) -> None:
+    over = sum(size for size, _ in entries.values()) - CACHE_BYTES_MAX
     while over > 0:
-        over -= things.popitem(last=False)[1][0]
-
-
-_SHARDS, _WRITE_AHEAD = "gossip.lanes", "gossip.promise"
-_SHARD, _SEQ = "gossip.lane", "gossip.seq"
-"""Used instead of `_SHARDS` by versions that committed one shard at a time."""
+        over -= entries.popitem(last=False)[1][0]
 
 
 def write_ahead_metadata(rows: Columns, numbers: Mapping[str, int]) -> dict[str, str]:
@@ -222,17 +218,17 @@ def write_ahead_metadata(rows: Columns, numbers: Mapping[str, int]) -> dict[str,
     return {_SHARDS: json.dumps(numbers), _WRITE_AHEAD: b64encode(sink.getvalue()).decode()}
 
 
-def number_in(said: Mapping[str, Any], shard: str) -> int:
+def number_in(metadata: Mapping[str, Any], shard: str) -> int:
     """Return a shard's commit number in the metadata of a commit; 0 if the shard has no write-ahead record there."""
-    if said.get(_SHARD) == shard:
-        return int(said[_SEQ])
-    return int(json.loads(said.get(_SHARDS, "{}")).get(shard, 0))
+    if metadata.get(_SHARD) == shard:
+        return int(metadata[_SEQ])
+    return int(json.loads(metadata.get(_SHARDS, "{}")).get(shard, 0))
 
 
-def written_ahead(said: Mapping[str, Any], shard: str) -> Columns:
+def written_ahead(metadata: Mapping[str, Any], shard: str) -> Columns:
     """Return a shard's ledger rows from the write-ahead record in the metadata of a commit."""
     import pyarrow as pa
 
-    columns = pa.ipc.open_stream(b64decode(said[_WRITE_AHEAD])).read_all().to_pydict()
+    columns = pa.ipc.open_stream(b64decode(metadata[_WRITE_AHEAD])).read_all().to_pydict()
     own = [at for at, name in enumerate(columns["lane"]) if name == shard]
     return {name: [values[at] for at in own] for name, values in columns.items()}

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.merging import merge_files
-from gossip.connectors.lake.storage import LakeMissingError, guarded
+from gossip.connectors.lake.storage import guarded
 from gossip.connectors.lake.table import LakeTable
-from gossip.connectors.lake.views import Explained, connect
+from gossip.connectors.lake.views import Explained, connect, open_tables
 from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.tables import LEDGER, OCCURRENCES, TABLES
 
@@ -24,7 +24,7 @@ _UNIT = "tenant, policy_hash, unit_id"
 CHECKS: tuple[tuple[str, str, str], ...] = (
     (
         "unit-missing",
-        "an occurrence's unit is not in the ledger (after a scan was killed, any next one mends it)",
+        "an occurrence's unit is not in the ledger (after a scan was killed, the next scan repairs it)",
         (
             f"SELECT unit_id || '/' || coalesce(occurrence_id, rule_fingerprint, '') AS id FROM occurrence_rows "
             f"ANTI JOIN ledger_rows USING ({_UNIT})"
@@ -64,9 +64,9 @@ CHECKS: tuple[tuple[str, str, str], ...] = (
         "the ledger counts other occurrences of a unit than there are",
         (
             f"SELECT unit_id AS id FROM "
-            f"(SELECT {_UNIT}, arg_max(findings, attempts) AS told FROM ledger_rows GROUP BY ALL) "
+            f"(SELECT {_UNIT}, arg_max(findings, attempts) AS counted FROM ledger_rows GROUP BY ALL) "
             f"LEFT JOIN (SELECT {_UNIT}, count(*) AS found FROM occurrence_rows WHERE kind = 'found' GROUP BY ALL) "
-            f"USING ({_UNIT}) WHERE told <> coalesce(found, 0)"
+            f"USING ({_UNIT}) WHERE counted <> coalesce(found, 0)"
         ),
     ),
     (
@@ -201,16 +201,7 @@ class Verified:
 
 def tables(place: Location) -> list[LakeTable]:
     """Open the tables that exist. Raises LakeMissingError if there is none."""
-    found: list[LakeTable] = []
-    missing: LakeMissingError | None = None
-    for name in sorted(TABLES):
-        try:
-            found.append(LakeTable.open(place, name))
-        except LakeMissingError as err:
-            missing = missing or err
-    if not found and missing is not None:
-        raise LakeMissingError(f"{place.shown}: no lake there; `gossip scan --state DIR` makes one") from missing
-    return found
+    return [table for _, table in sorted(open_tables(place).items())]
 
 
 def needs_compaction(table: LakeTable) -> bool:
@@ -279,7 +270,7 @@ def verify(place: Location, holds_secret: Callable[[str], bool] | None = None) -
     found = {table.name: table for table in tables(place)}
     damaged = [_files_damaged(table, names) for table in found.values() if (names := _damaged(table))]
     if damaged:
-        return Verified(0, 0, 1, tuple(damaged))  # no more can be asked of rows that are not there
+        return Verified(0, 0, 1, tuple(damaged))  # the other checks need all rows
     violations: list[Violation] = [_columns_unknown(table) for table in found.values() if _extra_columns(table)]
     with closing(connect(place)) as connection, Explained():
         for check, meaning, text in CHECKS:

@@ -76,7 +76,7 @@ def _one_loses(uri: str, options: dict[str, str], shown: str) -> bool:
     first: list[Future[DeltaTable]] = []
 
     def no_rows() -> Iterator[Any]:
-        with ThreadPoolExecutor(1) as beside:  # the library cannot be called on a thread of its own
+        with ThreadPoolExecutor(1) as beside:  # the library cannot be called from one of its own threads
             first.append(beside.submit(DeltaTable.create, uri, schema, **how))
         first[0].result()
         yield from ()
@@ -87,7 +87,7 @@ def _one_loses(uri: str, options: dict[str, str], shown: str) -> bool:
                 write_deltalake(uri, pa.RecordBatchReader.from_batches(schema, no_rows()), **how)
             finally:
                 for made in first:
-                    made.result()  # its own error, of which the library keeps only some words
+                    made.result()  # raises the original error, of which the library keeps only the text
     except CommitFailedError:
         return True
     return False
@@ -101,7 +101,7 @@ def make_table(location: Storage, name: str, shards: int | None = None) -> None:
     from deltalake import CommitProperties, DeltaTable
     from deltalake.exceptions import CommitFailedError
 
-    def there(table: str) -> bool:
+    def exists(table: str) -> bool:
         return DeltaTable.is_deltatable(location.table_uri(table), location.for_delta())
 
     settings = {META_TABLE: name, META_VERSION: str(TABLE_VERSION), "delta.checkpointInterval": str(CHECKPOINT_COMMITS)}
@@ -109,9 +109,9 @@ def make_table(location: Storage, name: str, shards: int | None = None) -> None:
     with suppress(CommitFailedError), guarded("create it", f"{location.shown}/{name}"):
         if location.local is not None:
             os.makedirs(os.path.join(location.local, name), exist_ok=True)
-        if there(name):
+        if exists(name):
             return
-        if location.local is None and not any(there(other) for other in TABLES if other != name):
+        if location.local is None and not any(exists(other) for other in TABLES if other != name):
             _require_conditional_writes(location)
         DeltaTable.create(
             location.table_uri(name),

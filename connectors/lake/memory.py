@@ -11,9 +11,8 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, cast
 
-from gossip.connectors.lake.fence import half_committed, ledger_rows
 from gossip.connectors.lake.location import OpenedTables
-from gossip.connectors.lake.shard import CommitShard, commit_together
+from gossip.connectors.lake.shard import CommitShard, commit_together, half_committed, ledger_rows
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.triage import Verdicts
 from gossip.engine.identity import match_id, tenant_id
@@ -66,7 +65,7 @@ class LakeMemory:
         self.verdicts = Verdicts(location, context.tenant, _VERDICTS_PAUSE)
         self._tables: dict[int, OpenedTables] = {}
         """Open tables by thread id."""
-        self._asked: set[str] = set()
+        self._planned: set[str] = set()
         """Targets that were planned here."""
 
     @property
@@ -76,13 +75,13 @@ class LakeMemory:
 
     def look_again(self) -> None:
         """Refresh the tables at their next use, because other processes have committed."""
-        self.tables.look_again()
+        self.tables.invalidate()
 
     def known(self, target_id: str, shard: int) -> LedgerState:
         """Return a target's state in the ledger under this run's rules; empty if there is no lake yet."""
-        if target_id in self._asked:  # its last round was committed by whatever process
+        if target_id in self._planned:  # another process may have committed its last round
             self.look_again()
-        self._asked.add(target_id)
+        self._planned.add(target_id)
         stands, rows = self.stands(target_id, shard)
         return ledger_state(rows, stands, self._unparked)
 
@@ -114,16 +113,16 @@ class LakeMemory:
         columns = (*named, "rule_fingerprint", "secret_hash", "kind", "seq", "ordinal")
         tenant, item = tenant_id(self.context.tenant.encode()), bytes.fromhex(target_id)
         later = zip(*(buffered[name] for name in columns), strict=True)
-        told: dict[str, tuple[tuple[int, int], bool]] = {}
+        presence: dict[str, tuple[tuple[int, int], bool]] = {}
         found: dict[str, tuple[Any, ...]] = {}
         for *where, kind, seq, ordinal in chain(self.found(target_id, shard, columns), later):
             if kind == KIND_FOUND:
                 found[where[0]] = tuple(where)
             elif kind in (KIND_PRESENT, KIND_ABSENT):
-                said = ((seq, ordinal), kind == KIND_PRESENT)
-                told[where[0]] = max(told.get(where[0], said), said)
+                event = ((seq, ordinal), kind == KIND_PRESENT)
+                presence[where[0]] = max(presence.get(where[0], event), event)
         for name, (*place, container, mark, secret) in sorted(found.items()):
-            present = told[name][1] if name in told else None
+            present = presence[name][1] if name in presence else None
             match = match_id(tenant, item, bytes.fromhex(mark), bytes.fromhex(secret))
             yield Seen._make((*place, tuple(container or ()), present, match))
 
@@ -152,14 +151,14 @@ class LakeMemory:
     def written(self, number: int, seq: int) -> set[str]:
         """Ids of the occurrences of a shard's commit; none where it is not there."""
         with suppress(LakeMissingError):
-            found = self.location.table(OCCURRENCES)  # opened anew: a shard may be between its look and its write
+            found = self.location.table(OCCURRENCES)  # not cached: a shard may be between its check and its write
             where: dict[str, str | int] = {"seq": seq, "kind": KIND_FOUND}
             return {name for (name,) in found.rows(("occurrence_id",), shard_name(number), where)}
         return set()
 
 
 def shard_name(number: int) -> str:
-    """What the lake's rows call a shard."""
+    """Return a shard's name in the lake's rows."""
     return f"lane-{number:04d}"
 
 
@@ -169,7 +168,7 @@ class LakeShard:
     def __init__(self, memory: LakeMemory, number: int) -> None:
         self._memory = memory
         self._number = number
-        outbox = memory.outbox(number)  # first: what it has to send is of the lake as earlier runs left it
+        outbox = memory.outbox(number)  # first: it must see the lake as earlier runs left it
         self.commits = CommitShard(memory.tables, shard_name(number), memory.context, outbox=outbox)
         if (shards := self.commits.tables.occurrences.shards) not in (None, memory.shards):
             raise MisuseError(
@@ -194,7 +193,7 @@ class LakeShard:
             return None
         record.findings = target.news.named(target.claim(record))
         if any(finding.former_id for finding in record.findings):
-            self._memory.verdicts.look_again()
+            self._memory.verdicts.invalidate()
         news = target.news.take(record.findings)
         self._units[record.target_id].append((record.policy, record.unit_id))
         new = {finding.occurrence_id for finding in news.findings}

@@ -23,6 +23,14 @@ RUN_ROWS = 32_768
 """Rows that are sorted at once. Sorting holds several copies of them."""
 PIECE_ROWS = 512
 """Rows that are read at once from each sorted run during the merge. Up to twice as many are in memory."""
+_TRANSACTION = "compaction"
+_ORDER = ("lane", "target_id")
+"""Sort order of a merged file, so that row group statistics lead a reader to one shard's rows."""
+_GROUPS = 128
+"""Row groups per file, within the limits below. More would skip few rows, and every reader reads the list of all."""
+_GROUP_ROWS_MIN, _GROUP_ROWS_MAX = 2048, 16_384
+_FOOTERS_AT_ONCE = 8
+_T = TypeVar("_T")
 
 
 def in_tables(batches: Iterable[Any], rows: int) -> Iterator[Any]:
@@ -89,16 +97,6 @@ class _Run:
         if len(self.keys) < PIECE_ROWS and (piece := next(self._pieces, None)) is not None:
             self._rows = pa.Table.from_batches([*self._rows.to_batches(), piece])
             self.keys += zip(*(piece[name].to_pylist() for name in self._columns), strict=True)
-
-
-_TRANSACTION = "compaction"
-_ORDER = ("lane", "target_id")
-"""Sort order of a merged file, so that row group statistics lead a reader to one shard's rows."""
-_GROUPS = 128
-"""Row groups per file, within the limits below. More would skip few rows, and every reader reads the list of all."""
-_GROUP_ROWS_MIN, _GROUP_ROWS_MAX = 2048, 16_384
-_FOOTERS_AT_ONCE = 8
-_T = TypeVar("_T")
 
 
 def merge_files(table: LakeTable, target_bytes: int) -> None:

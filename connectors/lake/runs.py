@@ -32,7 +32,7 @@ def write_run(location: Location, run: RunRecord, summary: Summary) -> bool:
 
 
 def has_run(location: Location, run_id: str) -> bool:
-    """Whether the row of a run is there. Raises errors of ours."""
+    """Whether the row of a run is there. Raises `GossipError`."""
     try:
         return bool(location.table(RUNS).shard_version(_app_id(run_id)))
     except LakeMissingError:
@@ -41,21 +41,11 @@ def has_run(location: Location, run_id: str) -> bool:
 
 def add_ledger_totals(location: Tables, run_id: str, summary: Summary) -> None:
     """Add a run's ledger rows to a summary, counting only each unit's last attempt. Raises `GossipError`."""
-    columns = (
-        "seq",
-        "ordinal",
-        "unit_id",
-        "kind",
-        "documents",
-        "bytes",
-        "findings",
-        "skipped",
-        "suppressed",
-        "loss_counts",
-    )
+    totals = ("kind", "documents", "bytes", "findings", "skipped", "suppressed", "loss_counts")
+    columns = ("status", "attempts", "seq", "ordinal", "unit_id", *totals)
     retried: dict[str, tuple[Any, ...]] = {}
     ledger = location.table(LEDGER)
-    for status, attempts, *row in ledger.rows(("status", "attempts", *columns), None, {"run_id": run_id}):
+    for status, attempts, *row in ledger.rows(columns, None, {"run_id": run_id}):
         if attempts == 1 and STATUS_OF_LABEL[status].done:
             _add(summary, *row[3:])
         else:

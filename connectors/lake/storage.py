@@ -82,10 +82,10 @@ class Storage(StoreOptions):
     @contextmanager
     def alone(self) -> Iterator[None]:
         """Hold the run's lock, if any. It only avoids duplicate work: other runs are not excluded."""
-        with ExitStack() as held:
+        with ExitStack() as stack:
             if self.lock is not None:
                 with suppress(OSError):
-                    held.enter_context(locked(self.lock, create=False))
+                    stack.enter_context(locked(self.lock, create=False))
             yield
 
     def filesystem(self, table: str, sizes: Mapping[str, int] | None = None) -> tuple[Any, str]:
@@ -129,10 +129,10 @@ def as_builtin(err: Exception) -> Exception:
 
 def reason(err: BaseException) -> str:
     """Return a library's error as one short line without colours and credentials."""
-    return _said(err)[:_REASON_CHARS_MAX] or type(err).__name__
+    return _message(err)[:_REASON_CHARS_MAX] or type(err).__name__
 
 
-def _said(err: BaseException) -> str:
+def _message(err: BaseException) -> str:
     """Return the whole message, because the decisive part may come last."""
     text = err.strerror if isinstance(err, OSError) and err.strerror else str(err)
     return without_credentials(" ".join(_ANSI.sub("", text).split()))
@@ -141,9 +141,9 @@ def _said(err: BaseException) -> str:
 def classed(err: Exception, doing: str, where: str) -> GossipError:
     """Return the `GossipError` for a library's error; its class tells the caller whether to retry."""
     why = reason(err)
-    if isinstance(err, PermissionError) or _DENIED.search(_said(err)):
+    if isinstance(err, PermissionError) or _DENIED.search(_message(err)):
         return MisuseError(f"{where}: permission denied, cannot {doing}; check who owns it and which keys are used")
-    if isinstance(err, OSError) or _TRANSIENT.search(_said(err)):
+    if isinstance(err, OSError) or _TRANSIENT.search(_message(err)):
         return RetryableError(f"{where}: cannot {doing}: {why}; try again")
     return PermanentError(f"{where}: cannot {doing}: {why}")
 
@@ -159,12 +159,12 @@ def guarded(doing: str, where: str) -> Iterator[None]:
     except CommitFailedError:
         raise
     except TableNotFoundError as err:
-        if _DENIED.search(_said(err)):
+        if _DENIED.search(_message(err)):
             raise classed(err, doing, where) from err
         raise LakeMissingError(f"{where}: no lake there; `gossip scan --state DIR` makes one") from err
     except DeltaProtocolError as err:
         raise NewerFormatError(f"{where}: its Delta format is not supported ({reason(err)}); upgrade Gossip") from err
     except (DeltaError, OSError, pa.ArrowException) as err:
-        if NO_BUCKET.search(_said(err)):
+        if NO_BUCKET.search(_message(err)):
             raise LakeMissingError(f"{where}: no lake there, and no such bucket; check the name") from err
         raise classed(err, doing, where) from err

@@ -9,8 +9,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gossip.connectors.lake.fence import half_committed, ledger_rows
-from gossip.connectors.lake.shard import CommitShard
+from gossip.connectors.lake.shard import CommitShard, half_committed, ledger_rows
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.engine.identity import unit_id
 from gossip.schemas.tables import LEDGER, OCCURRENCES

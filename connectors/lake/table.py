@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from gossip.connectors.lake.log import (
     DataFile,
-    HeldRows,
+    RowCache,
     ShardNumbers,
     listed,
     number_in,
@@ -39,39 +39,7 @@ from gossip.schemas.tables import (
 if TYPE_CHECKING:
     from deltalake import DeltaTable
 
-NAMING = ("finding_id", "tenant", "target_id", "rule_id", "secret_hash")
-
-
-def renamed(names: Iterable[tuple[Any, ...]], batches: Callable[[], Iterable[Any]]) -> Any:
-    """Return a reader of all occurrences with stable finding ids, and with their ids of format 2 in `former_id`.
-
-    Those changed with every definition of a rule. `names`: the columns `_ID_COLUMNS` of the rows of findings; `batches`
-    yields all rows of the table.
-    """
-    import pyarrow as pa
-
-    found: dict[str, str] = {}
-    for old, tenant, target, rule, secret in names:
-        if old not in found:
-            item, hashed = bytes.fromhex(target), bytes.fromhex(secret)
-            found[old] = finding_id(tenant_id(tenant.encode()), item, rule, hashed).hex()
-    old_ids, new_ids = pa.array(found, pa.string()), pa.array(found.values(), pa.string())
-    del found  # it is as large as all that follows
-    return pa.RecordBatchReader.from_batches(arrow_schema(OCCURRENCES), _renamed(batches, old_ids, new_ids))
-
-
-def _renamed(batches: Callable[[], Iterable[Any]], old_ids: Any, new_ids: Any) -> Iterator[Any]:
-    import pyarrow.compute as pc
-
-    schema = arrow_schema(OCCURRENCES)
-    id_at, former_at = schema.get_field_index("finding_id"), schema.get_field_index(FORMER_ID)
-    for batch in batches():
-        former = batch["finding_id"]
-        changed = batch.set_column(id_at, schema.field(id_at), new_ids.take(pc.index_in(former, value_set=old_ids)))
-        yield changed.set_column(former_at, schema.field(former_at), former)
-
-
-X = TypeVar("X")
+_T = TypeVar("_T")
 
 BATCH_ROWS = 65_536
 _APPEND_ONLY = "delta.appendOnly"
@@ -83,6 +51,10 @@ _RECENT_COMMITS = (8, 64, 1000, None)
 """How many commits are searched for a write-ahead record: it is usually recent, and the log may be long."""
 _CLEANUP_COMMITS = 100
 """In a folder, every nth commit removes expired log entries. In a store `vacuum` does, as it lists the whole log."""
+_RACES_MAX = 50
+"""Most races that a writer may lose. Each has a winner, so some writer always makes progress."""
+_BACKOFF = Backoff(0.025, 0.25, jitter=1.0)
+_ID_COLUMNS = ("finding_id", "tenant", "target_id", "rule_id", "secret_hash")
 
 
 class LakeTable:
@@ -97,7 +69,7 @@ class LakeTable:
         self.name = name
         self.delta = delta
         self._numbers = ShardNumbers(location, name)
-        self._held: HeldRows | None = None
+        self._cache: RowCache | None = None
         self._listed: tuple[int, list[DataFile]] = -1, []
         """A version of the table, and its files."""
 
@@ -153,8 +125,8 @@ class LakeTable:
     @property
     def shards(self) -> int | None:
         """The number of shards that targets are divided among, if the table was created for a shared scan."""
-        said = self.delta.metadata().configuration.get(META_SHARDS)
-        return None if said is None else int(said)
+        value = self.delta.metadata().configuration.get(META_SHARDS)
+        return None if value is None else int(value)
 
     def upgrade(self) -> None:
         """Take one step towards the current format: first add its columns, then raise the version number.
@@ -169,7 +141,7 @@ class LakeTable:
         missing = self._missing()
         with contextlib.suppress(CommitFailedError):
             if FORMER_ID in missing:
-                self.replace(renamed(self.rows(NAMING, None, {"kind": KIND_FOUND}), self.batches))
+                self.replace(_with_stable_ids(self.rows(_ID_COLUMNS, None, {"kind": KIND_FOUND}), self.batches))
             elif missing:
                 fields = Schema.from_arrow(arrow_schema(self.name)).fields
                 self.delta.alter.add_columns([field for field in fields if field.name in missing])
@@ -206,10 +178,10 @@ class LakeTable:
             for limit in _RECENT_COMMITS:
                 if len(found) < len(wanted):
                     log = self.delta.history(limit)
-                    found = {seq: said for said in log if (seq := number_in(said, shard)) in wanted}
+                    found = {seq: entry for entry in log if (seq := number_in(entry, shard)) in wanted}
         return [(seq, written_ahead(found[seq], shard)) for seq in sorted(found)]
 
-    def append(self, rows: Any, numbers: Mapping[str, int], said: Mapping[str, str] | None = None) -> None:
+    def append(self, rows: Any, numbers: Mapping[str, int], metadata: Mapping[str, str] | None = None) -> None:
         """Durably commit a `pyarrow.Table`, with a commit number for each shard and with `metadata` in the log entry.
 
         Raises CommitFailedError if one of these shards had another commit since the last refresh.
@@ -228,7 +200,7 @@ class LakeTable:
                 mode="append",
                 writer_properties=WriterProperties(compression="ZSTD"),
                 commit_properties=CommitProperties(
-                    custom_metadata=dict(said or {}),
+                    custom_metadata=dict(metadata or {}),
                     app_transactions=[Transaction(shard, seq) for shard, seq in numbers.items()],
                     max_commit_retries=COMMIT_RETRIES_MAX,
                 ),
@@ -289,9 +261,9 @@ class LakeTable:
             paths, parquet = [folder + name for name in names], self.location.parquet_format()
             return ds.FileSystemDataset.from_paths(paths, schema=schema, format=parquet, filesystem=system)
 
-    def hold_rows(self) -> None:
+    def cache_rows(self) -> None:
         """From now on, cache the rows of each shard that is read."""
-        self._held = HeldRows(self)
+        self._cache = RowCache(self)
 
     def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
         """Yield (file name, `pyarrow.RecordBatch`) for the rows of some files, which are given with their sizes."""
@@ -332,24 +304,24 @@ class LakeTable:
         self, columns: Sequence[str] | None = None, shard: str | None = None, condition: Any = None
     ) -> Iterator[Any]:
         """The rows that meet a condition (default: all) as `pyarrow.RecordBatch`es of some columns (default: all)."""
-        held = None if shard is None or self._held is None else self._held.of(shard, self.shard_version(shard))
-        if held is None:
+        cached = None if shard is None or self._cache is None else self._cache.of(shard, self.shard_version(shard))
+        if cached is None:
             found = self._guarded(
                 self.dataset(shard=shard).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS)
             )
         else:
-            found = (batch.filter(condition).select(columns) for batch in held)
+            found = (batch.filter(condition).select(columns) for batch in cached)
         return (batch for batch in found if batch.num_rows)
 
-    def _guarded(self, read: Iterable[X]) -> Iterator[X]:
+    def _guarded(self, read: Iterable[_T]) -> Iterator[_T]:
         import pyarrow as pa
 
         try:
             yield from read
         except (OSError, pa.ArrowException) as err:
-            raise self._lost(err) from err
+            raise self._read_error(err) from err
 
-    def _lost(self, err: Exception) -> GossipError:
+    def _read_error(self, err: Exception) -> GossipError:
         if isinstance(err, FileNotFoundError):
             verify = f"gossip lake verify {shlex.quote(self.location.shown)}"
             return PermanentError(f"{self.shown}: one of its files is gone; run `{verify}`")
@@ -370,6 +342,35 @@ class LakeTable:
             raise PermanentError(f"{self.shown}: it lacks the columns {', '.join(missing)}; choose another folder")
 
 
+def _with_stable_ids(names: Iterable[tuple[Any, ...]], batches: Callable[[], Iterable[Any]]) -> Any:
+    """Return a reader of all occurrences with stable finding ids, and with their ids of format 2 in `former_id`.
+
+    Those changed with every definition of a rule. `names`: the columns `_ID_COLUMNS` of the rows of findings; `batches`
+    yields all rows of the table.
+    """
+    import pyarrow as pa
+
+    found: dict[str, str] = {}
+    for old, tenant, target, rule, secret in names:
+        if old not in found:
+            item, hashed = bytes.fromhex(target), bytes.fromhex(secret)
+            found[old] = finding_id(tenant_id(tenant.encode()), item, rule, hashed).hex()
+    old_ids, new_ids = pa.array(found, pa.string()), pa.array(found.values(), pa.string())
+    del found  # it is as large as all that follows
+    return pa.RecordBatchReader.from_batches(arrow_schema(OCCURRENCES), _replace_ids(batches, old_ids, new_ids))
+
+
+def _replace_ids(batches: Callable[[], Iterable[Any]], old_ids: Any, new_ids: Any) -> Iterator[Any]:
+    import pyarrow.compute as pc
+
+    schema = arrow_schema(OCCURRENCES)
+    id_at, former_at = schema.get_field_index("finding_id"), schema.get_field_index(FORMER_ID)
+    for batch in batches():
+        former = batch["finding_id"]
+        changed = batch.set_column(id_at, schema.field(id_at), new_ids.take(pc.index_in(former, value_set=old_ids)))
+        yield changed.set_column(former_at, schema.field(former_at), former)
+
+
 def _check_readable(folder: str, shown: str) -> None:
     """Raise for a folder without read permission, which the Delta library would report as missing."""
     log = os.path.join(folder, "_delta_log")
@@ -381,12 +382,7 @@ def _check_readable(folder: str, shown: str) -> None:
         raise classed(err, "read it", shown) from err
 
 
-TURNS_MAX = 50
-"""Most races that a writer may lose. Each has a winner, so some writer always makes progress."""
-_BACKOFF = Backoff(0.025, 0.25, jitter=1.0)
-
-
-def append_in_turn(
+def append_next(
     table: LakeTable, columns_of: Callable[[int], Columns], hook: Callable[[str], None] = lambda _point: None
 ) -> int:
     """Durably append to a table without shards under its next commit number, and return that number.
@@ -398,7 +394,7 @@ def append_in_turn(
     """
     from deltalake.exceptions import CommitFailedError
 
-    for attempt in range(1, TURNS_MAX + 1):
+    for attempt in range(1, _RACES_MAX + 1):
         seq = table.shard_version(table.name) + 1
         columns = columns_of(seq)
         hook("before")
@@ -410,4 +406,4 @@ def append_in_turn(
             continue
         hook("after")
         return seq
-    raise RetryableError(f"{table.shown}: other writers came first {TURNS_MAX} times; try again")
+    raise RetryableError(f"{table.shown}: other writers came first {_RACES_MAX} times; try again")

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.table import append_in_turn
+from gossip.connectors.lake.table import append_next
 from gossip.schemas.rows import triage_columns
 from gossip.schemas.tables import TRIAGE
 
@@ -33,7 +33,7 @@ def record_verdicts(
     """
     if not verdicts:
         return 0
-    return append_in_turn(place.table(TRIAGE, create=True), partial(triage_columns, verdicts, tenant), hook)
+    return append_next(place.table(TRIAGE, create=True), partial(triage_columns, verdicts, tenant), hook)
 
 
 class Verdicts:
@@ -53,22 +53,22 @@ class Verdicts:
         self._due = clock()
         self._table: LakeTable | None = None
         self._read = -1
-        self._settled: defaultdict[str, dict[str, datetime | None]] = defaultdict(dict)
+        self._decided: defaultdict[str, dict[str, datetime | None]] = defaultdict(dict)
         """By target and secret hash, when the decision expires."""
 
     def on(self, target_id: str) -> frozenset[str]:
         """Return the hashes of a target's secrets that have a decision in effect. Raises errors of the storage."""
-        if (asked := self._clock()) >= self._due:
+        if (started := self._clock()) >= self._due:
             self._refresh()
-            self._due = asked + self._pause
-        settled, now = self._settled.get(target_id, {}), datetime.now(UTC)
-        return frozenset(secret for secret, until in settled.items() if until is None or until > now)
+            self._due = started + self._pause
+        decided, now = self._decided.get(target_id, {}), datetime.now(UTC)
+        return frozenset(secret for secret, until in decided.items() if until is None or until > now)
 
     def end_pause(self) -> None:
         """Make the next lookup check for new decisions."""
         self._due = self._clock()
 
-    def look_again(self) -> None:
+    def invalidate(self) -> None:
         """Read the decisions again at the next refresh, because a decided secret has a new form."""
         self._read = -1
 
@@ -88,9 +88,9 @@ class Verdicts:
     def _load(self) -> None:
         from gossip.connectors.lake.views import query
 
-        asked = "SELECT DISTINCT target_id, secret_hash, until FROM triage WHERE tenant = $tenant AND status <> 'open'"
-        answer = query(self._location, asked, {"tenant": self._tenant})
-        self._settled.clear()
+        sql = "SELECT DISTINCT target_id, secret_hash, until FROM triage WHERE tenant = $tenant AND status <> 'open'"
+        answer = query(self._location, sql, {"tenant": self._tenant})
+        self._decided.clear()
         for target, secret, until in answer.rows():
-            self._settled[target][secret] = until
+            self._decided[target][secret] = until
         answer.close()

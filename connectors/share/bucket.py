@@ -66,10 +66,10 @@ class BucketStore:
         with self._client(f"remove {name}") as client:
             _if_there(client.delete, name)
 
-    def _tag(self, said: Any) -> str:
-        if not said["e_tag"]:
+    def _tag(self, meta: Any) -> str:
+        if not meta["e_tag"]:
             raise MisuseError(f"{self.shown}: the store gives no ETags, without which machines cannot share work")
-        return said["e_tag"].strip('"')
+        return meta["e_tag"].strip('"')
 
     def _unchanged(self, client: Any, name: str, tag: str) -> dict[str, str]:
         """Return the condition "only if unchanged". Google needs the object's generation, which listings lack, so it is
@@ -91,9 +91,9 @@ class BucketStore:
             with self._connection.use(doing) as client:
                 yield client
         except (BaseError, OSError, ValueError) as err:
-            raise self._ours(err, doing) from err
+            raise self._converted(err, doing) from err
 
-    def _ours(self, err: Exception, doing: str) -> GossipError:
+    def _converted(self, err: Exception, doing: str) -> GossipError:
         from obstore import exceptions
 
         if NO_BUCKET.search(str(err)):
@@ -105,10 +105,10 @@ class BucketStore:
         return classed(as_builtin(err), doing, self.shown)
 
 
-def _if_there(ask: Callable[[str], Any], name: str) -> Any:
+def _if_there(request: Callable[[str], Any], name: str) -> Any:
     """Return the result of a request, or None if the store says that there is no such record."""
     try:
-        return ask(name)
+        return request(name)
     except FileNotFoundError as err:
         if not _NO_RECORD.search(str(err)):
             raise

@@ -26,7 +26,7 @@ from gossip.connectors.share.store import Listed, Record, tag_after_failure
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 
 WAIT_SECONDS = 10.0
-_LOOKS_MAX = 100
+_LISTINGS_MAX = 100
 _ABANDONED_SECONDS = 3600
 """A draft of this age belongs to a writer that was killed. If it was only paused, its put fails."""
 _UNFIT = {errno.EROFS, errno.EOPNOTSUPP, errno.ENOSYS, errno.EPERM}
@@ -44,26 +44,26 @@ class FolderStore:
 
     def get(self, name: str) -> Record | None:
         """See `Store`."""
-        found = self._done(f"read {name}", lambda: _newest(os.path.join(self._root, name)))
+        found = self._run(f"read {name}", lambda: _newest(os.path.join(self._root, name)))
         return None if found is None else Record(found[0], found[1].tag)
 
     def put(self, name: str, data: bytes, tag: str | None) -> str:
         """See `Store`."""
         number = int(tag or 0) + 1
-        failure = self._done(f"write {name}", lambda: _write(os.path.join(self._root, name), number, data))
+        failure = self._run(f"write {name}", lambda: _write(os.path.join(self._root, name), number, data))
         if failure is None:
             return str(number)
-        return tag_after_failure(self, name, data, tag, self._ours(failure, f"write {name}"))
+        return tag_after_failure(self, name, data, tag, self._converted(failure, f"write {name}"))
 
     def listed(self, folder: str) -> dict[str, Listed]:
         """See `Store`."""
-        return self._done(f"list {folder or 'it'}", lambda: _listed(os.path.join(self._root, folder)))
+        return self._run(f"list {folder or 'it'}", lambda: _listed(os.path.join(self._root, folder)))
 
     def delete(self, name: str) -> None:
         """See `Store`."""
-        self._done(f"remove {name}", lambda: _delete(os.path.join(self._root, name)))
+        self._run(f"remove {name}", lambda: _delete(os.path.join(self._root, name)))
 
-    def _done(self, doing: str, work: Callable[[], _T]) -> _T:
+    def _run(self, doing: str, work: Callable[[], _T]) -> _T:
         """Run `work` on a thread that can be abandoned: a call to a mount whose server is down never returns."""
         outcome: Future[_T] = Future()
 
@@ -79,9 +79,9 @@ class FolderStore:
         try:
             return outcome.result()
         except OSError as err:
-            raise self._ours(err, doing) from err
+            raise self._converted(err, doing) from err
 
-    def _ours(self, err: OSError, doing: str) -> GossipError:
+    def _converted(self, err: OSError, doing: str) -> GossipError:
         if err.errno in _UNFIT:
             return MisuseError(f"{self.shown}: cannot {doing}: {reason(err)}; it must be writable and have hard links")
         return classed(err, doing, self.shown)
@@ -117,7 +117,7 @@ def _read(path: str, number: int) -> tuple[bytes, Listed] | None:
 
 def _newest(path: str) -> tuple[bytes, Listed] | None:
     folder, name = os.path.split(path)
-    for _ in range(_LOOKS_MAX):
+    for _ in range(_LISTINGS_MAX):
         numbers = _versions(_files(folder)).get(name)
         if numbers is None:
             return None

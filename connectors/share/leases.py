@@ -32,6 +32,7 @@ _OP = 1
 """The id of every operation. Records keep no operation log, because a repeated put is recognised by its bytes."""
 _DONE = "done"
 """A folder with an empty record for each finished shard, so that one listing replaces a request per shard."""
+_UNPARKED = "unparked.json"
 
 Change = Callable[[ShardRecord], ShardRecord]
 
@@ -66,7 +67,7 @@ class Leases:
         self._listed: dict[str, str] = {}
         self._done: set[str] = set()
 
-    def look(self) -> None:
+    def refresh(self) -> None:
         """List the store, to learn which records exist or have changed, and which shards are done."""
         self._listed = {name: listed.tag for name, listed in self._store.listed(FOLDER).items()}
         self._done = set(self._store.listed(_DONE))
@@ -110,7 +111,7 @@ class Leases:
         try:
             self._keep(shard, record, write_shard(self._store, record, tag))
         except OvertakenError:
-            self.look()
+            self.refresh()
             return None
         return Claim(record, tag is not None, expired)
 
@@ -150,17 +151,17 @@ class Leases:
         while True:
             (found, tag), now = self._read[shard], self._now()
             state = found.shard
-            if state.hold is None and state.fence == fence:  # let go by a put of ours that had no answer
+            if state.hold is None and state.fence == fence:  # released by our own put, whose response was lost
                 return found
             if state.hold is None or state.hold.owner != self._owner:
                 raise LostShardError(f"shard {shard} was taken over by another machine")
-            if not state.leased(now):  # too late, but if the put passes, nobody has made use of that
+            if not state.leased(now):  # expired, but if the put succeeds, nobody else has claimed it
                 state = transitions.acquire(state, TENANT, self._owner, now, self._duration)[0].shard
             lease = Lease(TENANT, RUN, shard, self._owner, state.fence, now + self._duration)
             record = replace(change(found), shard=step(state, lease, now))
             try:
                 self._keep(shard, record, write_shard(self._store, record, tag))
-            except OvertakenError:  # by a new holder, by who unparks, or by a put of ours whose answer was lost
+            except OvertakenError:  # by a new holder, by `unpark`, or by our own put whose response was lost
                 self._keep(shard, *read_shard(self._store, shard))
             else:
                 return record
@@ -181,16 +182,13 @@ def _at(state: Shard, lease: Lease, now: int, cursor: bytes | None) -> Shard:
     return replace(transitions.checkpoint(state, lease, now, _OP, Cursor(cursor)).shard, ops=())
 
 
-_FILE = "unparked.json"
-
-
 def read_unparked(store: Store) -> tuple[dict[str, int], str | None]:
     """Return the attempts that no longer count, by unit, and the tag of that record. Raises `GossipError`."""
-    found = store.get(_FILE)
+    found = store.get(_UNPARKED)
     if found is None:
         return {}, None
-    with decoded(store, _FILE, found.data) as said:
-        return dict(said["units"]), found.tag
+    with decoded(store, _UNPARKED, found.data) as fields:
+        return dict(fields["units"]), found.tag
 
 
 def unpark_units(store: Store, attempts: Mapping[str, int]) -> None:
@@ -198,12 +196,12 @@ def unpark_units(store: Store, attempts: Mapping[str, int]) -> None:
     while attempts:
         before, tag = read_unparked(store)
         with suppress(OvertakenError):
-            store.put(_FILE, encoded({"units": {**before, **attempts}}), tag)
+            store.put(_UNPARKED, encoded({"units": {**before, **attempts}}), tag)
             return
 
 
 def unpark_targets(store: Store, shard: int, names: Collection[str]) -> None:
-    """Let targets of a shard be scanned again, by its holder or by the next one. Raises errors of ours."""
+    """Let targets of a shard be scanned again, by its holder or by the next one. Raises `GossipError`."""
     while True:
         record, tag = read_shard(store, shard)
         chosen = [name for name in record.parked if name in names]

@@ -90,5 +90,5 @@ def read_machine(store: Store, machine: str) -> MachineRecord | None:
     found = store.get(name)
     if found is None:
         return None
-    with decoded(store, name, found.data) as said:
-        return MachineRecord(**said)
+    with decoded(store, name, found.data) as fields:
+        return MachineRecord(**fields)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import secrets
 from collections.abc import Callable
@@ -10,6 +11,9 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 
+from gossip.connectors.lake.storage import Storage
+from gossip.connectors.share.bucket import BucketStore
+from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.records import decoded
 from gossip.connectors.share.store import OvertakenError, Store, require_conditions
 from gossip.schemas.errors import MisuseError
@@ -54,15 +58,24 @@ def folder_of(name: str) -> str:
     return f"_share/{name}"
 
 
+def store_of(lake: Storage, folder: str) -> Store:
+    """Return the store of a folder in a lake, such as `_share/backfill-1`. It does no I/O until it is used."""
+    if lake.local is not None:
+        return FolderStore(os.path.join(lake.local, folder))
+    return BucketStore(Storage(f"{lake.uri}/{folder}", lake.options))
+
+
 def read_manifest(store: Store) -> Manifest | None:
     """Return a share's manifest, or None if there is no such share. Raises `GossipError`."""
     found = store.get(_FILE)
     if found is None:
         return None
-    with decoded(store, _FILE, found.data) as said:
-        if said["format"] > FORMAT:
-            raise MisuseError(f"{store.shown}: format {said['format']} is newer than this Gossip knows; update Gossip")
-        return Manifest(**said)
+    with decoded(store, _FILE, found.data) as fields:
+        if fields["format"] > FORMAT:
+            raise MisuseError(
+                f"{store.shown}: format {fields['format']} is newer than this Gossip knows; update Gossip"
+            )
+        return Manifest(**fields)
 
 
 def agreed(store: Store, own: Manifest, shards: Callable[[], int] = lambda: SHARDS) -> Manifest:

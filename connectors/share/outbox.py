@@ -79,5 +79,5 @@ class SharedOutbox:
         found = self._store.get(name)
         if found is None:
             return []  # its holder has sent it meanwhile
-        with decoded(self._store, name, found.data) as said:
-            return [(occurrence, key, value) for occurrence, key, value in said["events"]]
+        with decoded(self._store, name, found.data) as fields:
+            return [(occurrence, key, value) for occurrence, key, value in fields["events"]]

@@ -23,18 +23,18 @@ TENANT, RUN = tenant_id(b"share"), 1
 """Placeholders that `engine/shards` requires. A record's location already says which share it belongs to."""
 
 
-def encoded(said: Mapping[str, Any]) -> bytes:
+def encoded(fields: Mapping[str, Any]) -> bytes:
     """Return a record's bytes, with a nonce: in S3 equal content has equal tags, so an outdated tag would match."""
-    return json.dumps({**said, "write": secrets.token_hex(8)}).encode()
+    return json.dumps({**fields, "write": secrets.token_hex(8)}).encode()
 
 
 @contextmanager
 def decoded(store: Store, name: str, data: bytes) -> Iterator[dict[str, Any]]:
     """Yield a record's fields. Malformed content, even if noticed inside the block, raises PermanentError."""
     try:
-        said = json.loads(data)
-        said.pop("write", None)
-        yield said
+        fields = json.loads(data)
+        fields.pop("write", None)
+        yield fields
     except (ValueError, KeyError, TypeError, AttributeError) as err:
         raise PermanentError(f"{store.shown}: {name} is damaged; go on under another name: nothing is lost") from err
 
@@ -115,18 +115,18 @@ def read_shard(store: Store, shard: int) -> tuple[ShardRecord, str | None]:
     found = store.get(name)
     if found is None:
         return ShardRecord.new(shard), None
-    with decoded(store, name, found.data) as said:
-        status = ShardStatus[said["status"].upper()]
+    with decoded(store, name, found.data) as fields:
+        status = ShardStatus[fields["status"].upper()]
         state = replace(
             ShardRecord.new(shard).shard,
             status=status,
             park_reason=ParkReason.TOO_MANY_ERRORS if status is ShardStatus.PARKED else None,
-            fence=int(said["fence"]),
-            hold=said["holder"] and Hold(int(said["holder"], 16), int(said["deadline"])),
-            cursor=Cursor(said["cursor"] and key_of(said["cursor"])),
+            fence=int(fields["fence"]),
+            hold=fields["holder"] and Hold(int(fields["holder"], 16), int(fields["deadline"])),
+            cursor=Cursor(fields["cursor"] and key_of(fields["cursor"])),
         )
-        targets = (dict(said[part]) for part in ("deaths", "tried", "parked"))
-        return ShardRecord(state, tuple(said["under_way"]), *targets), found.tag
+        targets = (dict(fields[part]) for part in ("deaths", "tried", "parked"))
+        return ShardRecord(state, tuple(fields["under_way"]), *targets), found.tag
 
 
 def write_shard(store: Store, record: ShardRecord, tag: str | None) -> str:

@@ -192,7 +192,7 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
     with Findings(place, Wanted(ids=(finding,))) as found:
         row = next(iter(found.rows()))
         row["also"] = found.also(finding)
-        last_check = found.asking(tenant, row["secret_hash"]) if row["live"] else None
+        last_check = found.verification(tenant, row["secret_hash"]) if row["live"] else None
     references, checks = advice(Path(values["rules_file"]) if values["rules_file"] else None)
     row["references"] = list(references.get(row["rule_id"], ()))
     # The rule whose check got an answer identifies the provider, even if this finding comes from a generic rule.

@@ -368,7 +368,7 @@ class LeaseManager:
         shard = next(self._free, None)
         if shard is None and now >= self._refresh_due:
             self._refresh_due = now + min(REFRESH_SECONDS, self._work.lease / RENEWALS)
-            self._leases.look()
+            self._leases.refresh()
             self._free = self._candidates()
             shard = next(self._free, None)
         if shard is None:

@@ -15,8 +15,7 @@ from gossip.connectors.lake.status import parked_units
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.share import machines, records
 from gossip.connectors.share.leases import read_unparked, unpark_targets, unpark_units
-from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest
-from gossip.connectors.share.opening import store_of
+from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of
 from gossip.flows.process.command_line import command
 from gossip.flows.share.session import SCAN
 from gossip.schemas.errors import MisuseError

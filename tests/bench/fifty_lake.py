@@ -102,7 +102,7 @@ class Log:
 
 
 class View:
-    """A table as one process has opened it: `LakeTable` with its `ShardNumbers` and `HeldRows`."""
+    """A table as one process has opened it: `LakeTable` with its `ShardNumbers` and `RowCache`."""
 
     def __init__(self, world: World, log: Log) -> None:
         self.version = -1
@@ -144,7 +144,7 @@ class View:
         yield self._world.ask(purpose, serial + 2 * ceil(entries / _READS_AT_ONCE), gets=serial + 2 * entries)
 
     def rows(self, shard: int) -> Steps:
-        """`HeldRows.of`: files that may hold a shard and were not read yet. A merged one is read for each shard."""
+        """`RowCache.of`: files that may hold a shard and were not read yet. A merged one is read for each shard."""
         read = self._shards.get(shard, -1)
         if read >= 0 and not read < self._log.last.get(shard, -1) <= self.version:
             return

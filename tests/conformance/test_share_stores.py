@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from gossip.connectors.lake.storage import Storage
-from gossip.connectors.share.opening import store_of
+from gossip.connectors.share.manifest import store_of
 from gossip.connectors.share.store import OvertakenError, Record, Store, require_conditions
 from tests.support import s3
 from tests.support.lake_store import BUCKET, LakeStore, options_of
@@ -30,7 +30,7 @@ SHARE, SHARD = "_share/a b", "lanes/0007"
 COUNTING = """
 import json, os, sys
 from gossip.connectors.lake.storage import Storage
-from gossip.connectors.share.opening import store_of
+from gossip.connectors.share.manifest import store_of
 from gossip.connectors.share.store import OvertakenError
 store, won = store_of(Storage(*json.loads(sys.argv[1])), sys.argv[2]), []
 print(flush=True)

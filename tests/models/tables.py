@@ -149,7 +149,7 @@ def in_memory() -> Iterator[None]:
         mock.patch("deltalake.DeltaTable", _open),
         mock.patch("deltalake.write_deltalake", _write),
         mock.patch.object(LakeTable, "dataset", lambda self, **_: self.delta),
-        mock.patch.object(LakeTable, "hold_rows"),
+        mock.patch.object(LakeTable, "cache_rows"),
         mock.patch.object(ShardNumbers, "of", lambda _self, delta, name: delta.transaction_version(name) or 0),
         mock.patch.object(Verdicts, "on", return_value=frozenset()),  # nobody decides anything
         mock.patch.object(shard, "datetime", SimpleNamespace(now=lambda _zone: START)),

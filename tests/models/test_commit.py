@@ -12,9 +12,8 @@ import pytest
 from deltalake.exceptions import CommitFailedError
 
 from gossip.connectors.lake import shard
-from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.shard import CommitShard
+from gossip.connectors.lake.shard import CommitShard, FencedTables
 from gossip.connectors.lake.table import LakeTable
 from gossip.engine.incremental.order import TargetProgress
 from gossip.engine.incremental.target import TargetMemory

@@ -87,7 +87,7 @@ class MemoryTable:
         self.seen = len(self._log)
         """How much of the log this sees."""
 
-    def hold_rows(self) -> None:
+    def cache_rows(self) -> None:
         """All are in memory."""
 
     def refresh(self) -> None:

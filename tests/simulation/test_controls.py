@@ -12,9 +12,8 @@ import pytest
 
 from gossip.connectors.kafka.events import Outbox
 from gossip.connectors.lake import shard
-from gossip.connectors.lake.fence import FencedTables
 from gossip.connectors.lake.memory import LakeMemory
-from gossip.connectors.lake.shard import Written
+from gossip.connectors.lake.shard import FencedTables, Written
 from gossip.engine.incremental import plan, target
 from gossip.engine.incremental.decision import Decided, Decision
 from gossip.engine.incremental.head import HeadVersion

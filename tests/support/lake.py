@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.shard import CommitShard
-from gossip.connectors.lake.table import append_in_turn
+from gossip.connectors.lake.table import append_next
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import ShardContext, UnitRecord
 from gossip.schemas.live import CheckRow, Said
@@ -102,7 +102,7 @@ def asking(secret: int, said: Said, hour: int = 0, **changes: Any) -> CheckRow:
 
 def record_askings(folder: Path, *rows: CheckRow) -> None:
     """One commit to the table `liveness` of the lake at a folder."""
-    append_in_turn(location(str(folder)).table(LIVENESS, create=True), partial(liveness_columns, rows))
+    append_next(location(str(folder)).table(LIVENESS, create=True), partial(liveness_columns, rows))
 
 
 class Clock:

@@ -10,12 +10,11 @@ from types import SimpleNamespace
 import pytest
 
 from gossip.connectors.lake import log, making, table
-from gossip.connectors.lake.fence import half_committed
 from gossip.connectors.lake.location import Location, OpenedTables, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
 from gossip.connectors.lake.maintain import compact, vacuum, verify
 from gossip.connectors.lake.memory import LakeMemory, shard_name
-from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, commit_together
+from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, commit_together, half_committed
 from gossip.schemas.errors import FencedError
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.support.lake import context, finding, unit
@@ -145,7 +144,7 @@ def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None
         assert asked() == ([count // 2 + 1, *[count + 1] * 7, 0], 4)
 
 
-@pytest.mark.parametrize("limit", [None, "SHARD_BYTES_MAX", "HELD_BYTES_MAX", "SMALL_FILE_BYTES"])
+@pytest.mark.parametrize("limit", [None, "SHARD_BYTES_MAX", "CACHE_BYTES_MAX", "SMALL_FILE_BYTES"])
 def test_held_rows_are_those_of_the_table(limit: str | None, place: Location, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also after a compaction, and where they are too many to hold."""
     if limit:

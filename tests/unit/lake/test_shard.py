@@ -5,10 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from gossip.connectors.lake.fence import half_committed, ledger_rows
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
-from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard
+from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, half_committed, ledger_rows
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import FencedError, MisuseError
 from gossip.schemas.ledger import Event

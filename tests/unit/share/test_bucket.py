@@ -11,7 +11,7 @@ import pytest
 
 from gossip.connectors.lake.making import UnfitStoreError
 from gossip.connectors.lake.storage import LakeMissingError, Storage
-from gossip.connectors.share.opening import store_of
+from gossip.connectors.share.manifest import store_of
 from gossip.connectors.share.store import OvertakenError, Store, require_conditions
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 from tests.support import s3
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 FORKING = """
 import os, signal
 from gossip.connectors.lake.storage import Storage
-from gossip.connectors.share.opening import store_of
+from gossip.connectors.share.manifest import store_of
 def child():
     if not os.fork():
         signal.alarm(20)

@@ -30,8 +30,8 @@ class Pair:
     def later(self, seconds: float) -> None:
         """Time passes, and both look."""
         self.now += seconds
-        self.a.look()
-        self.b.look()
+        self.a.refresh()
+        self.b.refresh()
 
     def stored(self) -> ShardRecord:
         """The record of shard 7."""
@@ -101,7 +101,7 @@ def test_puts_whose_answers_are_lost(pair: Pair, monkeypatch: pytest.MonkeyPatch
         monkeypatch.setattr(pair.store, "put", unheard)
         with pytest.raises(RetryableError):
             call()
-        pair.a.look()
+        pair.a.refresh()
         call()
     pair.later(1)
     assert (pair.stored().shard.status, pair.stored().deaths, pair.b.ended(7)) == (ShardStatus.DONE, {}, True)
