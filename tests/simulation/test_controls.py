@@ -48,14 +48,14 @@ def numbers(patch: Patch) -> None:
 
 def write_ahead(patch: Patch) -> None:
     """A ledger that gets other rows than were promised."""
-    write = shard.write
+    write = shard._write
 
     def worse(seqs: Any, table: Any, rows: Any, *rest: Any, **more: Any) -> None:
         if table.name == LEDGER:
             rows = rows | {"findings": [count + 1 for count in rows["findings"]]}
         write(seqs, table, rows, *rest, **more)
 
-    patch.setattr(shard, "write", worse)
+    patch.setattr(shard, "_write", worse)
 
 
 def zombie(patch: Patch) -> None:

@@ -113,7 +113,7 @@ def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: p
         if point == "before-ledger":
             raise KilledError
 
-    monkeypatch.setattr(table, "promising", earlier)
+    monkeypatch.setattr(table, "write_ahead_metadata", earlier)
     with pytest.raises(KilledError):
         commit(machine(place, 0, hook=killed), 0)
     recover(place, 0, 1)
