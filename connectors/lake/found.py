@@ -106,8 +106,7 @@ class Wanted:
     paths: tuple[str, ...] = ()
     """Globs, files or folders, of which at least one occurrence must match one."""
     authors: tuple[str, ...] = ()
-    """Globs or substrings of a committer's name or address, in any case. With `paths`, one occurrence must match both.
-    """
+    """Globs or parts of a committer's name or address, in any case. With `paths`, one occurrence must match both."""
     since: datetime | None = None
     """Introduced then or later."""
     until: datetime | None = None

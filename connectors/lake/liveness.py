@@ -9,8 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.found import ID_CHARS_MIN, Wanted, choose, id_range
-from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, needs_compaction
-from gossip.connectors.lake.merging import merge_files
+from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, merge_files, needs_compaction
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.table import append_next
 from gossip.connectors.lake.views import Explained, connect, connect_rows

@@ -84,10 +84,7 @@ def _check_fence(shards: Sequence[FencedTables], table: LakeTable) -> None:
 def _write(
     seqs: Mapping[FencedTables, int], table: LakeTable, rows: Columns, write_ahead: Columns | None = None
 ) -> None:
-    """Append rows to one of the two tables for several shards atomically, each under its commit number.
-
-    Raises FencedError, and errors of the storage.
-    """
+    """Atomically append rows for several shards, each under its number. Raises FencedError and storage errors."""
     from deltalake.exceptions import CommitFailedError
 
     try:
@@ -207,10 +204,7 @@ class Written:
     def _rows(
         self, table: LakeTable, policy: str, columns: tuple[str, ...], without: set[str] | None = None
     ) -> Iterator[tuple[Any, ...]]:
-        """Yield columns of the shard's rows for this tenant and a policy, except those of the units in `without`.
-
-        Rows that other writers add later are caught by the fence.
-        """
+        """Yield columns of the shard's rows for this tenant and a policy. Later writers are caught by the fence."""
         where = {"tenant": self._context.tenant, "policy_hash": policy}
         return table.rows(columns, self._tables.shard, where, without or ())
 
@@ -223,10 +217,7 @@ def _new(keys: set[Key], key: Key) -> bool:
 
 
 class CommitShard:
-    """Commits the units of one shard. Not shared between threads; one execution at a time may hold a shard.
-
-    Loading reads the shard's part of both tables.
-    """
+    """Commits the units of one shard, which one execution at a time may hold. Not shared between threads."""
 
     def __init__(  # noqa: PLR0913 - one more than usual, each with a default
         self,

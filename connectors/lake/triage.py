@@ -27,10 +27,7 @@ def record_verdicts(
     tenant: str = "default",
     hook: Callable[[str], None] = lambda _point: None,
 ) -> int:
-    """Durably add decisions in one commit, and return its number; 0 if there are none.
-
-    Creates the table if needed. `hook` and errors are those of `append_next`.
-    """
+    """Add decisions with `append_next`, creating the table if needed. Returns the commit number; 0 for no decisions."""
     if not verdicts:
         return 0
     return append_next(place.table(TRIAGE, create=True), partial(triage_columns, verdicts, tenant), hook)

@@ -1,15 +1,16 @@
-"""The record of a shard in a shared scan, and the JSON encoding of all records, in which no two writes are equal."""
+"""The JSON records of a shared scan's shards and machines. A machine's record is its heartbeat and its status."""
 
 from __future__ import annotations
 
 import json
 import secrets
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from gossip.connectors.share.store import Store
+from gossip.connectors.share.store import OvertakenError, Store
 from gossip.engine.identity import tenant_id
 from gossip.engine.limits import FAILURES_BEFORE_PARK
 from gossip.engine.shards.cursor import Cursor
@@ -21,6 +22,11 @@ from gossip.schemas.errors import PermanentError
 FOLDER = "lanes"
 TENANT, RUN = tenant_id(b"share"), 1
 """Placeholders that `engine/shards` requires. A record's location already says which share it belongs to."""
+MACHINES = "machines"
+FORGOTTEN_SECONDS = 86400.0
+"""The record of a watch's machine that has been silent for so long is removed."""
+STAMP_SECONDS = 1.5
+"""How far a store's modification time may be off even if the clocks agree: some report whole seconds."""
 
 
 def encoded(fields: Mapping[str, Any]) -> bytes:
@@ -132,3 +138,81 @@ def read_shard(store: Store, shard: int) -> tuple[ShardRecord, str | None]:
 def write_shard(store: Store, record: ShardRecord, tag: str | None) -> str:
     """Store a record if the stored one still has `tag`, and return the new tag. Raises as `Store.put` does."""
     return store.put(f"{FOLDER}/{name_of(record.shard.id)}", record.data(), tag)
+
+
+@dataclass(frozen=True, slots=True)
+class MachineRecord:
+    """A machine's heartbeat and progress."""
+
+    name: str
+    lease: float
+    """Seconds after which it counts as gone, unless it has written again."""
+    lanes: int
+    """The number of shards, under the name that the stored format has for it."""
+    targets: int
+    """This and `lanes` describe the whole share, by this machine's list. The next three count its own work."""
+    rounds: int = 0
+    bytes: int = 0
+    findings: int = 0
+    seconds: float = 0.0
+    """Time since the machine started."""
+    left: bool = False
+
+
+class Presence:
+    """One machine's heartbeat, and its view of the others and of the store's clock. Methods raise `GossipError`."""
+
+    def __init__(self, store: Store, owner: int, steady: Callable[[], float] = time.monotonic) -> None:
+        self._store = store
+        self.id = machine_id(owner)
+        self._steady = steady
+        self._offset = time.time() - steady()
+        self._tag: str | None = None
+        self._written: dict[str, float] = {}
+        """By machine: when it last wrote."""
+
+    def now(self) -> float:
+        """Return Unix time by the store's clock, the only one that all machines share."""
+        return self._steady() + self._offset
+
+    def write(self, record: MachineRecord) -> None:
+        """Write a heartbeat, then read the other machines' heartbeats and the store's time."""
+        before = time.time()
+        self._put(encoded(asdict(record)))
+        after, steady = time.time(), self._steady()
+        self._written = {name: listed.modified for name, listed in self._store.listed(MACHINES).items()}
+        stamp = self._written.get(self.id, after)
+        self._offset = (after if before - STAMP_SECONDS <= stamp <= after + STAMP_SECONDS else stamp) - steady
+
+    def living(self, lease: float) -> list[str]:
+        """Return the sorted ids of the machines with a heartbeat at most one lease before this machine's last."""
+        since = self._written.get(self.id, 0) - lease - STAMP_SECONDS
+        return sorted({self.id, *(name for name, written in self._written.items() if written >= since)})
+
+    def forget_the_dead(self) -> None:
+        """Remove the records of machines that are long gone."""
+        for name, written in self._written.items():
+            if written < self.now() - FORGOTTEN_SECONDS:
+                self._store.delete(f"{MACHINES}/{name}")
+
+    def leave(self) -> None:
+        """Remove this machine's record, so that the others notice at once."""
+        self._store.delete(f"{MACHINES}/{self.id}")
+
+    def _put(self, data: bytes) -> None:
+        name = f"{MACHINES}/{self.id}"
+        try:
+            self._tag = self._store.put(name, data, self._tag)
+        except OvertakenError:  # by this machine's last cluster
+            found = self._store.get(name)
+            self._tag = self._store.put(name, data, found.tag if found else None)
+
+
+def read_machine(store: Store, machine: str) -> MachineRecord | None:
+    """Return a machine's record by its id; None if it is gone. Raises `GossipError`."""
+    name = f"{MACHINES}/{machine}"
+    found = store.get(name)
+    if found is None:
+        return None
+    with decoded(store, name, found.data) as fields:
+        return MachineRecord(**fields)

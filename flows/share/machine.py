@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.connectors.lake.making import make_table
 from gossip.connectors.report.display import counted
 from gossip.connectors.share.leases import Leases, LostShardError, read_unparked
-from gossip.connectors.share.machines import MachineRecord, Presence
 from gossip.connectors.share.manifest import SHARDS, Manifest, agreed, folder_of, store_of
+from gossip.connectors.share.records import MachineRecord, Presence
 from gossip.connectors.share.store import Store
 from gossip.connectors.state import folder
 from gossip.engine.identity import tenant_key_id

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.status import parked_units
 from gossip.connectors.report.display import counted, size_of, visible
-from gossip.connectors.share import machines, records
+from gossip.connectors.share import records
 from gossip.connectors.share.leases import read_unparked, unpark_targets, unpark_units
 from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of
 from gossip.flows.process.command_line import command
@@ -31,9 +31,9 @@ _REQUESTS_AT_ONCE = 16
 def read_share(lake: Location, name: str) -> dict[str, Any]:
     """The status of a share as a JSON-compatible dict. Raises MisuseError and the store's errors."""
     store, manifest = _opened(lake, name)
-    shards, listed = _shards(store), store.listed(machines.FOLDER)
+    shards, listed = _shards(store), store.listed(records.MACHINES)
     with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
-        found = dict(zip(listed, pool.map(partial(machines.read_machine, store), listed), strict=True))
+        found = dict(zip(listed, pool.map(partial(records.read_machine, store), listed), strict=True))
     now = time.time()
     holders = Counter(
         records.machine_id(r.shard.hold.owner) for r in shards if r.shard.hold and r.shard.leased(int(now * 1000))
@@ -56,8 +56,8 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
     }
 
 
-def _machine(key: str, record: machines.MachineRecord, shards: int, written: float, now: float) -> dict[str, Any]:
-    silent = now - written > record.lease + machines.STAMP_SECONDS
+def _machine(key: str, record: records.MachineRecord, shards: int, written: float, now: float) -> dict[str, Any]:
+    silent = now - written > record.lease + records.STAMP_SECONDS
     return {
         "id": key,
         "name": record.name,

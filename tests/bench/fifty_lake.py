@@ -17,8 +17,7 @@ from typing import NamedTuple
 
 from gossip.connectors.lake.location import VIEW_SECONDS_MAX
 from gossip.connectors.lake.log import _READS_AT_ONCE, CHECKPOINT_COMMITS
-from gossip.connectors.lake.maintain import SMALL_FILES_MAX
-from gossip.connectors.lake.merging import _FOOTERS_AT_ONCE
+from gossip.connectors.lake.maintain import _FOOTERS_AT_ONCE, SMALL_FILES_MAX
 
 CHECKPOINT_GETS = 11
 """To load a checkpoint; one after the other."""

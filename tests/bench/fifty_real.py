@@ -16,9 +16,8 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.location import Location, OpenedTables, location
-from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES
+from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, merge_files
 from gossip.connectors.lake.memory import shard_name
-from gossip.connectors.lake.merging import merge_files
 from gossip.schemas.tables import LEDGER
 from tests.bench.fifty_lake import PLANNERS, Log, Steps, View, World, commit, compact
 from tests.support.lake import finding, shard, unit

@@ -10,10 +10,9 @@ import pytest
 from deltalake import DeltaTable, TableFeatures
 from deltalake.exceptions import CommitFailedError
 
-from gossip.connectors.lake import merging
+from gossip.connectors.lake import maintain
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.maintain import verify
-from gossip.connectors.lake.merging import merge_files
+from gossip.connectors.lake.maintain import merge_files, verify
 from gossip.schemas.tables import LEDGER
 from tests.support.lake import shard, unit
 
@@ -97,7 +96,7 @@ def test_a_table_with_features_is_left_to_the_library(place: Location) -> None:
 
 def test_a_shard_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Of 256 that were mixed in every file; and a shard that the file lacks does not open it."""
-    monkeypatch.setattr(merging, "RUN_ROWS", 7000)
+    monkeypatch.setattr(maintain, "RUN_ROWS", 7000)
     commit(tmp_path, 0)
     table = location(str(tmp_path)).table(LEDGER)
     made = table.dataset().to_table().take([0] * 10_000)
@@ -121,9 +120,9 @@ def test_a_shard_is_read_from_few_row_groups(tmp_path: Path, monkeypatch: pytest
 @pytest.mark.parametrize("count", [0, 1, 16, 17, 200])
 def test_rows_are_ordered_across_runs(count: int, kinds: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also where equal keys fill whole pieces and runs."""
-    monkeypatch.setattr(merging, "RUN_ROWS", 16)
-    monkeypatch.setattr(merging, "PIECE_ROWS", 4)
+    monkeypatch.setattr(maintain, "RUN_ROWS", 16)
+    monkeypatch.setattr(maintain, "PIECE_ROWS", 4)
     given = pa.table({"key": pa.array([str(n * 7919 % kinds) for n in range(count)], pa.string()), "n": range(count)})
-    found = pa.Table.from_batches(merging.ordered(given.to_batches(5), given.schema, ["key"]), given.schema)
+    found = pa.Table.from_batches(maintain.ordered(given.to_batches(5), given.schema, ["key"]), given.schema)
     assert found["key"].to_pylist() == sorted(given["key"].to_pylist())
     assert sorted(found.to_pylist(), key=lambda row: row["n"]) == given.to_pylist()

@@ -11,9 +11,8 @@ import pytest
 
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.leases import Leases, LostShardError, unpark_targets
-from gossip.connectors.share.machines import MachineRecord, Presence
 from gossip.connectors.share.manifest import Manifest, agreed, read_manifest
-from gossip.connectors.share.records import ShardRecord, machine_id, read_shard
+from gossip.connectors.share.records import MachineRecord, Presence, ShardRecord, machine_id, read_shard
 from gossip.engine.shards.records import ShardStatus
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
 
