@@ -468,12 +468,8 @@ def _damaged(table: LakeTable) -> list[str]:
 
 
 def _files_damaged(table: LakeTable, names: list[str]) -> Violation:
-    return Violation(
-        "file-damaged",
-        f"files of {table.name} are gone or were cut short; put them back from a backup",
-        len(names),
-        tuple(names[:IDS_NAMED_MAX]),
-    )
+    meaning = f"files of {table.name} are gone or were cut short; put them back from a backup"
+    return Violation("file-damaged", meaning, len(names), tuple(names[:IDS_NAMED_MAX]))
 
 
 def _extra_columns(table: LakeTable) -> list[str]:
@@ -482,12 +478,8 @@ def _extra_columns(table: LakeTable) -> list[str]:
 
 def _columns_unknown(table: LakeTable) -> Violation:
     extra = _extra_columns(table)
-    return Violation(
-        "column-unknown",
-        f"{table.name} has columns that Gossip does not write and cannot vouch for",
-        len(extra),
-        tuple(extra[:IDS_NAMED_MAX]),
-    )
+    meaning = f"{table.name} has columns that Gossip does not write and cannot vouch for"
+    return Violation("column-unknown", meaning, len(extra), tuple(extra[:IDS_NAMED_MAX]))
 
 
 def _texts_with_secrets(connection: Any, holds_secret: Callable[[str], bool]) -> list[Violation]:

@@ -110,7 +110,7 @@ class Session:
 
     def write_run(self, summary: Summary) -> None:
         """Write the run row, unless it exists. Raises storage errors."""
-        from gossip.connectors.lake.runs import write_run
+        from gossip.connectors.lake.status import write_run
 
         config = replace(self._config, tenant_key=_NO_KEY, cache_folder=None)
         run = RunRecord(

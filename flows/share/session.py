@@ -10,7 +10,7 @@ from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gossip.connectors.lake.runs import add_ledger_totals, has_run
+from gossip.connectors.lake.status import add_ledger_totals, has_run
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.flows.run.session import Session
 from gossip.schemas.errors import FencedError, GossipError

@@ -14,7 +14,7 @@ import pyarrow.parquet as pq
 
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.overview import overview
-from gossip.connectors.lake.runs import write_run
+from gossip.connectors.lake.status import write_run
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import connect
 from gossip.connectors.report.page.building import About, build_page

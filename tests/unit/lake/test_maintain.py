@@ -9,7 +9,7 @@ import pytest
 from gossip.connectors.lake import maintain
 from gossip.connectors.lake.location import Location, find_location, location
 from gossip.connectors.lake.maintain import Compacted, Verified, Violation, compact, needs_compaction, vacuum, verify
-from gossip.connectors.lake.runs import write_run
+from gossip.connectors.lake.status import write_run
 from gossip.connectors.lake.storage import LakeMissingError, NewerFormatError, classed
 from gossip.connectors.lake.table import LakeTable
 from gossip.connectors.lake.views import query
