@@ -93,9 +93,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers() -> int:
-    """One more than there are processors: a fifth of the time, tests wait for brokers, timers and signals."""
-    return usable_cpus() + 1
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
+    """Return more workers than processors, because tests also wait. Slow tests wait most: for brokers, leases, signals."""
+    return usable_cpus() + (1 if _selected_tier(config) == tiers.QUICK else 2)
 
 
 def pytest_sessionstart() -> None:
