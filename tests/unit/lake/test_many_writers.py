@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip.connectors.lake import log, making, table
+from gossip.connectors.lake import log, table
 from gossip.connectors.lake.location import Location, OpenedTables, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
 from gossip.connectors.lake.maintain import compact, vacuum, verify
@@ -120,10 +120,8 @@ def test_a_promise_of_an_earlier_version_is_kept(place: Location, monkeypatch: p
     assert units(place) == [("lane-0000", 1, "unit-0")]
 
 
-def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_numbers_and_rows_are_read_once() -> None:
     """Across a checkpoint; a shard that has moved costs the new entries and files, not the old ones."""
-    # The trial's removal keeps the interpreter's lock while it waits, and the store is a thread of this process.
-    monkeypatch.setattr(making, "_require_conditional_writes", lambda _place: None)
     with LakeStore() as store:
         place = location(f"s3://{BUCKET}/lake", options_of(store.port))
         shards, count = machine(place, *range(8)), CHECKPOINT_COMMITS + 2
@@ -138,10 +136,10 @@ def test_numbers_and_rows_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None
             return rows[:9], len(store.requests)
 
         rows, requests = asked()
-        assert (rows, requests <= 2 * count + 15, asked()) == ([count // 2, *[count] * 7, 0], True, (rows, 0))
+        assert (rows, requests <= count + 15, asked()) == ([count // 2, *[count] * 7, 0], True, (rows, 0))
         commit(shards, 9000)
         ledger.refresh()
-        assert asked() == ([count // 2 + 1, *[count + 1] * 7, 0], 4)
+        assert asked() == ([count // 2 + 1, *[count + 1] * 7, 0], 2)
 
 
 @pytest.mark.parametrize("limit", [None, "SHARD_BYTES_MAX", "CACHE_BYTES_MAX", "SMALL_FILE_BYTES"])
