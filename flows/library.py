@@ -89,7 +89,7 @@ class Scanner:
         _check_type(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
         for name, value in settings.items():
             _check_setting(name, value)
-        path = None if rules is None else os.fspath(rules)
+        path = os.fspath(rules) if rules else None
         detection = Detection(
             rules=path, enabled_rules=_names(enable_rules), disabled_rules=_names(disable_rules), **settings
         )

@@ -92,7 +92,7 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
 
     `mode`, `since`, `refs` and `excluded_refs` apply to Git targets.
     """
-    refuse_empty_rules(detection.get("rules"))
+    _refuse_empty_rules(detection.get("rules"))
     switches = {"gitignore": gitignore, "ignored": ignored or no_git, "verify": verify_packs}
     switches |= {"all_refs": all_refs, "whole_files": whole_files, "no_git": no_git}
     options = {name: "yes" for name, on in switches.items() if on} | ({"since": since} if since else {})
@@ -112,7 +112,7 @@ def config_of(detection: Detection, *targets: Target, tenant_key: bytes | None =
     return ScanConfig(targets, checked_key(tenant_key), cache_folder=default_cache_folder(), **detection.detection())
 
 
-def refuse_empty_rules(rules: str | None) -> None:
+def _refuse_empty_rules(rules: str | None) -> None:
     """Raise MisuseError for an empty rule file name, which would otherwise select the built-in rules."""
     if rules == "":
         raise MisuseError("--rules: needs a file, not an empty text (is a variable unset?)")

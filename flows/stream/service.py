@@ -26,7 +26,7 @@ from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.process.tuning import release_free_memory, tune_stream_worker
-from gossip.flows.run.report import RunReport
+from gossip.flows.run.scan import Scan
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log
 from gossip.flows.service.loop import Service
@@ -135,14 +135,11 @@ class StreamService(Service):
         self._membership = Membership(None if plan.once or plan.alone else self._member, self._log_topic)
         self._logged = _ALL
         """This machine's partitions, as last logged."""
-        self.report = RunReport(plan.config, self.reporters, detector.rule_set)
+        self.report = Scan(plan.config, session, detector=detector).report(self.reporters)
 
     def run(self) -> Summary:
         """Run and return the totals of all clusters. Raises ClusterError if restarts do not help, and output errors."""
         self.take_signals()
-        if self._session is not None:
-            self._session.begin(self._plan.config, self._detector)
-            self.report.summary.policy_hash = self._session.context.policy_hash
         self.say(self._beginning())
         try:
             self.loop()

@@ -15,7 +15,7 @@ from gossip.connectors.objects.access import use_options
 from gossip.connectors.report.base import Output
 from gossip.connectors.state.folder import State, is_state, open_state
 from gossip.flows.process.stdio import is_terminal, say, say_compiling, silence
-from gossip.flows.run.config import config_of, refuse_empty_rules
+from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.lake_names import storage_options
 from gossip.flows.verify.reading import Targets
@@ -40,7 +40,6 @@ def run_verify(options: VerifyOptions) -> int:
     fmt = options.fmt or ("table" if is_terminal(sys.stdout) else "jsonl")
     if fmt not in FORMATS:
         raise MisuseError(f"--format {fmt}: must be table or jsonl; `gossip findings` and `gossip report` have more")
-    refuse_empty_rules(options.rules)
     state = _state(options)
     config = config_of(Detection(rules=options.rules), tenant_key=state.tenant_key)
     permits = replace(options, level="low") if options.secrets else options

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -15,7 +16,7 @@ from gossip.flows.run.scan import Scan
 from gossip.flows.targets.sources import open_source
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.summary import Loss
-from tests.support.cli import TOKEN_RULES, Ran, environment, gossip, scan
+from tests.support.cli import ROOT, TOKEN_RULES, Ran, environment, gossip, scan
 from tests.support.repos import BUILDERS, plain_token
 
 IN_PROCESS = """
@@ -97,3 +98,10 @@ def test_a_plan_that_fails_is_a_loss(tmp_path: Path, monkeypatch: pytest.MonkeyP
     summary = Scan(config, sources=lambda _target: source).run(collected := Collected())
     assert [finding.rule_id for finding in collected.findings] == ["token"]
     assert summary.losses_named == [Loss("unreadable", config.targets[0].name, "the disk is gone")]
+
+
+def test_only_scan_assembles_a_scan() -> None:
+    """No other module builds a worker or a report."""
+    files = (file for name in ("connectors", "flows", "operators") for file in (ROOT / name).rglob("*.py"))
+    builders = [file for file in files if re.search(r"\b(?:Worker|RunReport)\(", file.read_text("utf-8"))]
+    assert builders == [ROOT / "flows" / "run" / "scan.py"]
