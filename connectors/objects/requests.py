@@ -1,4 +1,4 @@
-"""Runs requests to a store: limits their concurrency, retries them, and provides threads for them.
+"""Runs requests to a store: limits their concurrency and retries them.
 
 Retries use exponential back-off with jitter. A request fails at once if the server wants a wait beyond the retry
 deadline. It releases its permit while it waits.
@@ -9,13 +9,10 @@ from __future__ import annotations
 import random
 import threading
 import time
-from collections import deque
 from collections.abc import Callable
-from concurrent.futures import Executor, Future
 from contextlib import AbstractContextManager, nullcontext
-from functools import partial
 from itertools import count
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from gossip.connectors.objects.failures import Problem, judged
 from gossip.connectors.objects.retry_deadline import VARIABLE, RetryPolicy, announce, server_at
@@ -117,39 +114,3 @@ class Asking:
             )
         self._sleep(wait)
         return True
-
-
-class Threads(Executor):
-    """A pool of at most `most` daemon threads, which start when there is work and end when there is none.
-
-    The standard pool joins its threads at exit, so after Ctrl-C a request that waits for its server would delay it.
-    """
-
-    def __init__(self, most: int) -> None:
-        self._free = most
-        self._todo: deque[tuple[Future[Any], Callable[[], Any]]] = deque()
-        self._lock = threading.Lock()
-
-    def submit(self, work: Callable[..., Any], /, *given: Any, **named: Any) -> Future[Any]:
-        """Queue a call, and return its future."""
-        future: Future[Any] = Future()
-        with self._lock:
-            self._todo.append((future, partial(work, *given, **named)))
-            if not self._free:
-                return future
-            self._free -= 1
-        threading.Thread(target=self._work, name="objects", daemon=True).start()
-        return future
-
-    def _work(self) -> None:
-        while True:
-            with self._lock:
-                if not self._todo:
-                    self._free += 1
-                    return
-                future, work = self._todo.popleft()
-            if future.set_running_or_notify_cancel():
-                try:
-                    future.set_result(work())
-                except BaseException as err:  # whoever waits for the result gets it
-                    future.set_exception(err)

@@ -20,11 +20,11 @@ from gossip.connectors.objects.gcs import GcsStore
 from gossip.connectors.objects.github import GithubStore
 from gossip.connectors.objects.names import Place, check_protocol, parse_url
 from gossip.connectors.objects.reading import Reader
-from gossip.connectors.objects.requests import Threads
 from gossip.connectors.objects.retry_deadline import RetryPolicy, usual_policy
 from gossip.connectors.objects.s3 import S3Store
 from gossip.connectors.objects.sftp import SftpStore
 from gossip.connectors.objects.stores import Store
+from gossip.connectors.objects.threads import Threads
 from gossip.connectors.objects.web import WebStore
 from gossip.schemas.errors import GossipError
 from gossip.schemas.summary import Loss

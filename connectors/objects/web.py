@@ -24,8 +24,8 @@ from gossip.connectors.objects.failures import (
     judged,
     lowered,
 )
-from gossip.connectors.objects.requests import Threads
 from gossip.connectors.objects.stores import FOLDERS_DEEP_MAX, WholeOnlyError
+from gossip.connectors.objects.threads import Threads
 from gossip.schemas.errors import GossipError, PermanentError
 
 PROBES_AT_ONCE = 16

@@ -10,10 +10,11 @@ from importlib import import_module
 from typing import Any, cast, get_args
 
 from gossip.engine.identity import TAG_CHECK, derive, var
+from gossip.engine.live.hosts import is_host, is_pattern
 from gossip.engine.live.model import SECRET, Answer, Basis, Check, Companion, Condition, Effect, Example, Revoking
 from gossip.engine.live.requests import HTTPS
 from gossip.engine.live.signed import KINDS
-from gossip.engine.live.templates import FILTERS, NAME, has_control, is_host, is_pattern, slots
+from gossip.engine.live.templates import FILTERS, NAME, has_control, slots
 from gossip.engine.tomltable import Table
 from gossip.schemas.live import LIVE_STATUSES, REASONS, LiveStatus
 

@@ -12,9 +12,10 @@ from functools import partial
 from importlib import import_module
 from urllib.parse import quote, urlencode
 
+from gossip.engine.live.hosts import is_host
 from gossip.engine.live.model import SECRET, Check, Request, Unasked
 from gossip.engine.live.signed import KINDS
-from gossip.engine.live.templates import filled, is_host
+from gossip.engine.live.templates import filled
 
 HTTPS = "https://"
 _PREFIX_CHARS_MAX = 10

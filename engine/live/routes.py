@@ -8,9 +8,9 @@ from difflib import get_close_matches
 from typing import Literal, NamedTuple
 from urllib.parse import urlsplit
 
+from gossip.engine.live.hosts import bare, fits, is_pattern
 from gossip.engine.live.model import Check, Unasked
 from gossip.engine.live.requests import host_of
-from gossip.engine.live.templates import bare, fits, is_pattern
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.permits import Permits
 

@@ -1,9 +1,7 @@
-"""One verification run. `Verifier` holds its settings, `Run` verifies what is due, `Recorder` stores the results."""
+"""One verification run. `Verifier` holds its settings, and `Run` verifies the secrets that are due."""
 
 from __future__ import annotations
 
-import threading
-import time
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from contextlib import nullcontext
@@ -15,7 +13,6 @@ from typing import TYPE_CHECKING, NamedTuple
 import gossip
 from gossip.connectors.lake.liveness import LivenessTable
 from gossip.connectors.live.client import Client
-from gossip.connectors.state.asked import Asked
 from gossip.engine.identity import TenantKey
 from gossip.engine.live.due import due_after, holds, liveness_after
 from gossip.engine.live.routes import Routes
@@ -30,6 +27,7 @@ from gossip.flows.verify.candidates import (
     unsent_plan,
 )
 from gossip.flows.verify.reading import PLACES_MAX, Reader
+from gossip.flows.verify.recorder import Recorder
 from gossip.flows.verify.sending import Sender
 from gossip.schemas.detection import DETECTION_OPTIONS, DecodeMode
 from gossip.schemas.ledger import new_run_id
@@ -45,58 +43,8 @@ if TYPE_CHECKING:
     from gossip.schemas.live import SecretPlace
     from gossip.schemas.permits import Permits
 
-COMMIT_SECONDS = 2.0
-Publish = Callable[[list[CheckRow]], None]
-"""Receives rows once they are in the lake. After a run was killed, it may receive some of them again."""
 _NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
 """Reasons that say nothing about the secret, and are not written to the lake."""
-
-
-class Recorder:
-    """Stores results from any thread: at once in a journal file, then in batches in the lake. Raises GossipError."""
-
-    def __init__(self, table: LivenessTable, journal: Asked, publish: Publish) -> None:
-        self.table = table
-        self._journal = journal
-        self._publish = publish
-        self._waiting: list[CheckRow] = []
-        self._published: set[CheckRow] = set()
-        self._lock, self._writing = threading.Lock(), threading.Lock()
-        self._due = time.monotonic() + COMMIT_SECONDS
-
-    def add(self, row: CheckRow) -> None:
-        """Write a row to the journal, so that it survives a crash, and queue it for the lake."""
-        with self._lock:
-            self._waiting.append(row)
-            self._journal.add(row)
-
-    def claim(self, row: CheckRow, last: CheckRow | None) -> bool:
-        """Commit a row with the status `asking`. Returns False if another run wrote one since `last`, and so wins."""
-        with self._writing:
-            self.table.append([row])
-            runs = [one["run_id"] for one in self.table.rows_of("secret_hash", row.secret_hash)]
-        before = runs[: runs.index(row.run_id)]
-        return before[-1:] == ([] if last is None else [last.run_id])
-
-    def commit_if_due(self) -> None:
-        """Commit and publish the queued rows, at most once in COMMIT_SECONDS."""
-        if time.monotonic() >= self._due:
-            with self._lock:
-                rows, self._waiting = self._waiting, []
-            with self._writing:
-                self.table.append(rows)
-            self._publish(rows)
-            self._published.update(rows)
-            self._due = time.monotonic() + COMMIT_SECONDS
-
-    def recover(self) -> None:
-        """Commit the journal's rows that the lake lacks, then clear it. No thread may add rows meanwhile."""
-        rows = self._journal.left()
-        runs = (one for run in {row.run_id for row in rows} for one in self.table.rows_of("run_id", run))
-        written = {(one["run_id"], one["secret_hash"]) for one in runs if one["status"] != "asking"}
-        self.table.append([row for row in rows if (row.run_id, row.secret_hash) not in written])
-        self._publish([row for row in rows if row not in self._published])
-        self._journal.clear()
 
 
 class Verifier:

@@ -11,7 +11,8 @@ from gossip.connectors.lake.liveness import LivenessTable
 from gossip.connectors.state.asked import held_asked
 from gossip.flows.process.errors import Interrupted, interruptible
 from gossip.flows.process.stdio import is_terminal, say
-from gossip.flows.verify.run import Recorder, Run
+from gossip.flows.verify.recorder import Recorder
+from gossip.flows.verify.run import Run
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic

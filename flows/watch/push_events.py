@@ -111,7 +111,7 @@ def follow_pushes(settings: WatchSettings, targets: tuple[Target, ...], rounds: 
 def _follow(url: str, kafka: dict[str, str], rounds: Rounds, directory: Directory) -> None:
     from gossip.connectors.kafka.address import parse_address
     from gossip.connectors.kafka.client import Client
-    from gossip.connectors.kafka.lookout import bodies
+    from gossip.connectors.kafka.following import bodies
     from gossip.connectors.kafka.security import security_of
     from gossip.connectors.kafka.webhooks import repository_names
 

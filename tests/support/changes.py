@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
 from gossip.flows.run.baseline import Collected
-from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.cache_folder import default_cache_folder
 from gossip.flows.run.scan import Scan
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.units import Target

@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.cache_folder import default_cache_folder
 from tests.support.cli import ROOT, TIMEOUT_SECONDS
 
 SHOWN_FOLDER = "/home/ada/dev"

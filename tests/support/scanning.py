@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.cache_folder import default_cache_folder
 from gossip.flows.run.detector import build_detector
 from gossip.flows.targets.sources import open_source
 from gossip.operators.content import scan_unit

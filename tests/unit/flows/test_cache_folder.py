@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.cache_folder import default_cache_folder
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,7 +14,7 @@ from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import GENERIC_TAG, Rule, RuleSet
 from gossip.engine.structure.readers import READERS
-from gossip.flows.run.config import default_cache_folder
+from gossip.flows.run.cache_folder import default_cache_folder
 
 FORMATS = {
     # Their secrets are told by the file around them, which is a surrounding of its own.
