@@ -56,7 +56,8 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
 
 
 def config_of(detection: Detection, *targets: Target, tenant_key: bytes | None = None) -> ScanConfig:
-    """Return the settings of a run whose targets are already resolved. Raises MisuseError for an invalid key."""
+    """Return the settings of a run whose targets are already resolved. Raises MisuseError for a wrong setting."""
+    _refuse_empty_rules(detection.rules)
     return ScanConfig(targets, checked_key(tenant_key), cache_folder=default_cache_folder(), **detection.detection())
 
 
