@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.content import Content, Text
 from gossip.engine.identity import TenantKey, norm_hash
-from gossip.engine.live.model import SECRET, Companion, Unasked
+from gossip.engine.live.model import SECRET, Companion, NoResponse
 from gossip.engine.live.near import REACH_BYTES, Near
 from gossip.engine.rules.companions import Value, value_near
 
@@ -121,7 +121,7 @@ def _values(secret: bytes, companions: tuple[Companion, ...], near: Near, parts:
         part = parts.get(companion.rule, b"").decode("utf-8", "surrogateescape")
         try:
             values[companion.name] = Value(part) if part else value_near(companion, near)
-        except Unasked as err:
+        except NoResponse as err:
             return Reading({}, err.reason)
     return Reading({name: one.text for name, one in values.items()}, sure=all(one.sure for one in values.values()))
 

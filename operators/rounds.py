@@ -168,7 +168,7 @@ class Assignments:
         """Whether a target may be polled, and its round begin."""
         return self._assignments[target] != Assignment.NONE and self._alone[0] in (0, target + 1)
 
-    def change_hands(self, shard: int) -> None:
+    def release_shard(self, shard: int) -> None:
         """Record that this machine releases a shard, so that the rows it has read of it may be out of date."""
         self._lease_generations[shard] += 1
 

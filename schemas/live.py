@@ -75,7 +75,7 @@ _ON_PURPOSE = frozenset({"alone", "canary", "other kind"})
 Facts = tuple[tuple[str, str], ...]
 
 
-class Said(NamedTuple):
+class VerificationResult(NamedTuple):
     """Result of one verification."""
 
     status: LiveStatus
@@ -91,10 +91,10 @@ class Said(NamedTuple):
         return self.status == "unclear" and self.reason not in UNDECIDED and self.reason not in _ON_PURPOSE
 
 
-def unclear(reason: str, code: int | None = None) -> Said:
+def unclear(reason: str, code: int | None = None) -> VerificationResult:
     """Return an `unclear` result. `reason` must be a key of REASONS."""
     assert reason in REASONS, "never free text"
-    return Said("unclear", reason, code=code)
+    return VerificationResult("unclear", reason, code=code)
 
 
 class Liveness(NamedTuple):
@@ -125,7 +125,7 @@ class CheckRow:
     rule_id: str
     check_digest: str
     endpoint: str
-    said: Said
+    said: VerificationResult
     asked_at: datetime
     due_at: datetime
     rests_until: datetime | None = None
@@ -135,7 +135,7 @@ class CheckRow:
         record: dict[str, object] = {"type": "liveness"}
         for name in (each.name for each in fields(self)):
             value = getattr(self, name)
-            if isinstance(value, Said):
+            if isinstance(value, VerificationResult):
                 record |= value._asdict() | {"reason": value.reason or None, "facts": dict(value.facts)}
             else:
                 record[name] = iso(value) if isinstance(value, datetime) else value
@@ -144,7 +144,9 @@ class CheckRow:
     @classmethod
     def of(cls, record: Mapping[str, Any]) -> CheckRow:
         """The inverse of `to_record`. Raises LookupError, TypeError or ValueError for anything else."""
-        said = Said(record["status"], record["reason"] or "", tuple(dict(record["facts"]).items()), record["code"])
+        said = VerificationResult(
+            record["status"], record["reason"] or "", tuple(dict(record["facts"]).items()), record["code"]
+        )
         times: dict[str, Any] = {name: record[name] and datetime.fromisoformat(record[name]) for name in _TIMES}
         own = {each.name: record[each.name] for each in fields(cls) if each.name != "said"}
         return cls(said=said, **own | times)

@@ -8,11 +8,10 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.kafka.client import kafka_errors
-from gossip.connectors.kafka.lookout import CHECK_SECONDS, Lookout
+from gossip.connectors.kafka.monitor import CHECK_SECONDS, TopicMonitor
 
 if TYPE_CHECKING:
-    from gossip.connectors.kafka.lookout import CHECK_SECONDS, Lookout
-from gossip.connectors.kafka.client import Client, Topic
+    from gossip.connectors.kafka.client import Client, Topic
 
 _POLL_MS = 500
 
@@ -27,7 +26,7 @@ def bodies(client: Client) -> Iterator[bytes]:
     while True:
         with closing(client.consumer(None)) as consumer, kafka_errors(client.address, client.security):
             parts = _assigned(consumer, topic, offsets)
-            yield from _until_changed(consumer, Lookout(client, [topic]))
+            yield from _until_changed(consumer, TopicMonitor(client, [topic]))
             offsets = {part: consumer.position(part, timeout_ms=0) for part in parts}
         before, topic = topic, client.topic(client.address)
         if topic.id != before.id:
@@ -46,17 +45,17 @@ def _assigned(consumer: Any, topic: Topic, offsets: dict[Any, int] | None) -> li
     return parts
 
 
-def _until_changed(consumer: Any, lookout: Lookout) -> Iterator[bytes]:
+def _until_changed(consumer: Any, monitor: TopicMonitor) -> Iterator[bytes]:
     from kafka.errors import OffsetOutOfRangeError
 
-    with closing(lookout):
-        while not lookout.changed():
+    with closing(monitor):
+        while not monitor.changed():
             due = time.monotonic() + CHECK_SECONDS
             while time.monotonic() < due:
                 try:
                     polled = consumer.poll(timeout_ms=_POLL_MS)
                 except OffsetOutOfRangeError:
-                    if lookout.changed():
+                    if monitor.changed():
                         return
                     raise
                 for messages in polled.values():

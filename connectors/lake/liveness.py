@@ -14,7 +14,7 @@ from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.table import append_next
 from gossip.connectors.lake.views import Explained, connect, connect_rows
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.live import CheckRow, Facts, Known, Liveness, Said, SecretPlace, iso
+from gossip.schemas.live import CheckRow, Facts, Known, Liveness, SecretPlace, VerificationResult, iso
 from gossip.schemas.rows import liveness_columns
 from gossip.schemas.tables import LIVENESS
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
@@ -174,7 +174,7 @@ class LivenessTable:
 
 
 def _known(row: dict[str, Any]) -> Known:
-    said = Said(row["status"], row["reason"] or "", _facts(row["facts"]), row["code"])
+    said = VerificationResult(row["status"], row["reason"] or "", _facts(row["facts"]), row["code"])
     last = CheckRow(said=said, **{name: row[name] for name in CheckRow.__slots__ if name != "said"})
     if row["live"] is None:
         return Known(last, None)

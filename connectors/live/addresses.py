@@ -9,7 +9,7 @@ import threading
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from gossip.engine.live.model import Unasked
+from gossip.engine.live.model import NoResponse
 
 if TYPE_CHECKING:
     from gossip.engine.live.routes import Reach
@@ -73,7 +73,7 @@ def addresses_of(host: str, port: int, reach: Reach, seconds: float) -> list[str
     except queue.Empty:
         addresses = []
     if not addresses:
-        raise Unasked("offline")
+        raise NoResponse("offline")
     if not all(is_within(address, reach) for address in addresses):
-        raise Unasked("private address")
+        raise NoResponse("private address")
     return addresses

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from gossip.connectors.live.addresses import addresses_of, is_loopback, is_within, spelled_address
-from gossip.engine.live.model import Answer, Request, Unasked
+from gossip.engine.live.model import Answer, NoResponse, Request
 from gossip.engine.live.routes import Server
 from gossip.engine.usertext import text_of
 from gossip.schemas.errors import MisuseError
@@ -123,7 +123,7 @@ def _certificates(data: bytes, name: str) -> str | bytes:
     return text_of(data, f"--ca {name}").encode("ascii", "ignore").decode()
 
 
-class Silence(Unasked):
+class Silence(NoResponse):
     """No byte of a response has arrived, so the request may be sent once more."""
 
 
@@ -154,9 +154,9 @@ class Client:
                 found = None
         # A response without a length looks complete when the deadline cuts it off.
         if time.monotonic() >= end:
-            raise (Unasked if heard else Silence)("timeout")
+            raise (NoResponse if heard else Silence)("timeout")
         if found is None:
-            raise (Unasked if heard else Silence)("cut off")
+            raise (NoResponse if heard else Silence)("cut off")
         return found
 
     def _connected(self, server: Server, end: float, held: ExitStack) -> socket.socket:
@@ -164,7 +164,7 @@ class Client:
         proxy = self._proxies.of(server)
         address = spelled_address(server.host)
         if address is not None and not is_within(address, server.reach):
-            raise Unasked("private address")
+            raise NoResponse("private address")
         plain = held.enter_context(_opened(server, proxy, end))
         # The timer needs a duplicate of the socket, because wrapping it in TLS detaches the original.
         handle = held.enter_context(plain.dup())
@@ -179,7 +179,7 @@ class Client:
         try:
             return held.enter_context(self._tls.wrap_socket(plain, server_hostname=server.host))
         except ssl.SSLCertVerificationError:
-            raise Unasked("certificate") from None
+            raise NoResponse("certificate") from None
         except (OSError, ValueError):
             raise Silence("offline") from None
 
@@ -199,7 +199,7 @@ def _opened(server: Server, proxy: Proxy | None, end: float) -> socket.socket:
     failure = "offline" if proxy is None else "proxy"
     try:
         addresses = addresses_of(host, port, server.reach if proxy is None else "any", _left(end))
-    except Unasked as err:
+    except NoResponse as err:
         raise (Silence(failure) if err.reason == "offline" else err) from None
     for tried, address in enumerate(addresses):
         with suppress(OSError):
@@ -219,7 +219,7 @@ def _tunnel(connection: socket.socket, server: Server, proxy: Proxy) -> None:
     except (OSError, http.client.HTTPException, ValueError):
         raise Silence("proxy") from None
     if not 200 <= status < 300:
-        raise Unasked("proxy")
+        raise NoResponse("proxy")
 
 
 def _head(start: str, headers: dict[str, str]) -> bytes:

@@ -26,7 +26,7 @@ SILENT_SECONDS = 1.0
 T = TypeVar("T")
 
 
-class Asking:
+class Requester:
     """Makes requests to one server. Safe to use from several threads."""
 
     def __init__(

@@ -14,7 +14,7 @@ from gossip.connectors.objects.access import endpoint_of, storage_options
 from gossip.connectors.objects.entries import Entry, Listed, size_of, version_of
 from gossip.connectors.objects.failures import CHANGED, ChangedError, CutShortError, GoneError, judged
 from gossip.connectors.objects.names import Place
-from gossip.connectors.objects.requests import Asking
+from gossip.connectors.objects.requests import Requester
 from gossip.connectors.objects.retry_deadline import REQUESTS_AT_ONCE, RetryPolicy
 from gossip.schemas.errors import GossipError, PermanentError, RetryableError
 from gossip.schemas.summary import Loss
@@ -50,7 +50,7 @@ class Store:
         self._lock = threading.Lock()
         self._opened: tuple[Any, str] | None = None
         self._alone = place.protocol not in SHARED_BY_THREADS or "::" in place.url
-        self._asking = Asking(
+        self._asking = Requester(
             f"{place.protocol}://{endpoint_of(place)}/{place.url.partition('://')[2].partition('/')[0]}",
             policy,
             one_at_a_time=self._alone,

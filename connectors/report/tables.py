@@ -8,7 +8,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from gossip.schemas.ledger import RunRecord, ShardContext, Status, UnitRecord
-from gossip.schemas.live import CheckRow, Said
+from gossip.schemas.live import CheckRow, VerificationResult
 from gossip.schemas.rows import (
     Accepted,
     Stamp,
@@ -53,6 +53,9 @@ def _check_rows(findings: list[Finding], tenant: str) -> list[CheckRow]:
     rows = {}
     for finding in findings:
         if known := finding.liveness:
-            said, at = Said(known.live, known.live_reason, known.live_facts), datetime.fromisoformat(known.live_at)
+            said, at = (
+                VerificationResult(known.live, known.live_reason, known.live_facts),
+                datetime.fromisoformat(known.live_at),
+            )
             rows[finding.secret_hash] = CheckRow(tenant, finding.secret_hash, _SCAN, "", "", "", "", "", said, at, at)
     return list(rows.values())

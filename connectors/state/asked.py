@@ -20,7 +20,7 @@ from gossip.schemas.live import CheckRow
 _FILE = "asked.jsonl"
 
 
-class Asked:
+class VerificationJournal:
     """The journal file, locked by one run."""
 
     def __init__(self, path: str, file: FileIO) -> None:
@@ -57,7 +57,7 @@ class Asked:
 
 
 @contextlib.contextmanager
-def held_asked(folder: str, waiting: Callable[[], None]) -> Iterator[Asked]:
+def held_asked(folder: str, waiting: Callable[[], None]) -> Iterator[VerificationJournal]:
     """Lock the journal of a state folder, calling `waiting` first if another run holds it. Raises MisuseError."""
     path = os.path.join(folder, _FILE)
     with explained(folder):
@@ -66,5 +66,5 @@ def held_asked(folder: str, waiting: Callable[[], None]) -> Iterator[Asked]:
         except BlockingIOError:
             waiting()
             file = locked(path, permissions=0o644)
-    with contextlib.closing(Asked(path, file)) as asked:
+    with contextlib.closing(VerificationJournal(path, file)) as asked:
         yield asked

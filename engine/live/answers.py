@@ -13,7 +13,7 @@ from pydantic_core import from_json
 
 from gossip.engine.live.model import ANY, HEADER, Answer, Check, Condition
 from gossip.engine.live.templates import has_control
-from gossip.schemas.live import WORKING, Facts, Said, unclear
+from gossip.schemas.live import WORKING, Facts, VerificationResult, unclear
 
 FACT_CHARS_MAX = 200
 SHARED_CHARS = 8
@@ -32,7 +32,7 @@ class _ParsedAnswer(NamedTuple):
     document: Any
 
 
-def judge(check: Check, answer: Answer, withheld: Iterable[str] = ()) -> Said:
+def judge(check: Check, answer: Answer, withheld: Iterable[str] = ()) -> VerificationResult:
     """Return the verdict for a response. `withheld`: the secret and its companions, which no fact may reveal."""
     status = answer.status
     text = answer.body.decode("utf-8", "replace").removeprefix("\ufeff").strip()
@@ -46,7 +46,7 @@ def judge(check: Check, answer: Answer, withheld: Iterable[str] = ()) -> Said:
     for condition in check.conditions:
         if _applies_to(condition, status) and _holds(condition, read):
             facts = _facts(check, read, tuple(withheld)) if condition.gives in WORKING else ()
-            return Said(condition.gives, condition.reason, facts, status)
+            return VerificationResult(condition.gives, condition.reason, facts, status)
     return _by_default(check, read)
 
 
@@ -109,10 +109,10 @@ def _at(document: Any, path: str) -> list[Any]:
     return found
 
 
-def _by_default(check: Check, read: _ParsedAnswer) -> Said:
+def _by_default(check: Check, read: _ParsedAnswer) -> VerificationResult:
     status = read.answer.status
     if status == 401 and _is_json_or_empty(read) and not any(one.gives == "revoked" for one in check.conditions):
-        return Said("revoked", code=status)
+        return VerificationResult("revoked", code=status)
     reason = {403: "forbidden", 407: "proxy", 429: "throttled"}.get(status, "odd answer")
     return unclear(reason if read.answer.whole else "too long", status)
 
@@ -145,7 +145,7 @@ def _shares(text: str, secret: str) -> bool:
     return size > 0 and any(low[at : at + size] in other for at in range(len(low) - size + 1))
 
 
-def spelled(said: Said) -> str:
+def spelled(said: VerificationResult) -> str:
     """Return a verdict in the notation of `gives`."""
     return f"{said.status}: {said.reason}" if said.reason else said.status
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from gossip.engine.live.model import Check
-from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said, iso
+from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, VerificationResult, iso
 
 REVOKED = timedelta(days=30)
 UNCLEAR_FIRST = timedelta(hours=1)
 DAY = timedelta(days=1)
 
 
-def due_after(check: Check, said: Said, last: CheckRow | None) -> timedelta:
+def due_after(check: Check, said: VerificationResult, last: CheckRow | None) -> timedelta:
     """Return how long a verdict is valid. `unclear` backs off exponentially; a counted request waits at least a day."""
     ttl = timedelta(days=check.ttl_days)
     if said.status in WORKING:
@@ -35,7 +35,7 @@ def holds(last: CheckRow | None, check_key: str, now: datetime, *, patient: bool
     return patient or last.said.reason not in UNSENT
 
 
-def liveness_after(known: Known | None, check: Check, said: Said, at: datetime) -> Liveness:
+def liveness_after(known: Known | None, check: Check, said: VerificationResult, at: datetime) -> Liveness:
     """Return the liveness after one more verdict, as the view `live_secrets` does: `unclear` hides no older verdict."""
     before = known.liveness if known is not None and known.last.check_digest == check.digest else None
     if said.status == "unclear" and before is not None and before.live != "unclear":

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 from gossip.schemas.live import LiveStatus
 
 
-class Unasked(Exception):
+class NoResponse(Exception):
     """No response can be obtained. `reason` is one of `schemas.live.REASONS`; no other detail is reported."""
 
     def __init__(self, reason: str) -> None:

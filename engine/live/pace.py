@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from datetime import datetime
 
 from gossip.engine.retry import Backoff, retry_after
-from gossip.schemas.live import WORKING, Said, unclear
+from gossip.schemas.live import WORKING, VerificationResult, unclear
 
 REFUSALS_MAX = 5
 """After this many refusals in a row, requests are SLOWER times as far apart, until a secret works."""
@@ -49,7 +49,7 @@ class Pace:
         self._last = now
         return 0.0
 
-    def heard(self, said: Said, pause: float | None, now: float) -> Said:
+    def heard(self, said: VerificationResult, pause: float | None, now: float) -> VerificationResult:
         """Adjust the pace to a response and return its final status. `pause`: the wait that the provider requested."""
         self._failures = self._failures + 1 if said.reason == "throttled" or said.reason in _SILENT else 0
         if said.status in WORKING:

@@ -13,7 +13,7 @@ from importlib import import_module
 from urllib.parse import quote, urlencode
 
 from gossip.engine.live.hosts import is_host
-from gossip.engine.live.model import SECRET, Check, Request, Unasked
+from gossip.engine.live.model import SECRET, Check, NoResponse, Request
 from gossip.engine.live.signed import KINDS
 from gossip.engine.live.templates import filled
 
@@ -28,7 +28,7 @@ def host_of(check: Check, values: Mapping[str, str]) -> str:
     host: str = filled(check.host, values) if check.host else _address(values[SECRET])[0]
     host = host.lower().removesuffix(":443")
     if not is_host(host):
-        raise Unasked("unfit value")
+        raise NoResponse("unfit value")
     return host
 
 
@@ -37,7 +37,7 @@ def request_of(check: Check, values: Mapping[str, str], host: str, now: datetime
     path = filled(check.path, values, partial(quote, safe=":")) if check.host else _address(values[SECRET])[1]
     headers: dict[str, str] = filled(check.headers, values)
     if not all(map(str.isascii, headers.values())) or {".", ".."} & set(path.partition("?")[0].split("/")):
-        raise Unasked("unfit value")
+        raise NoResponse("unfit value")
     own, body = {"Accept": "application/json"}, b""
     if check.basic is not None:
         own["Authorization"] = f"Basic {base64.b64encode(filled(check.basic, values).encode()).decode()}"
@@ -56,7 +56,7 @@ def _address(secret: str) -> tuple[str, str]:
     rest = secret.removeprefix(HTTPS).removeprefix("http://").partition("#")[0]
     host, _, path = rest.partition("/")
     if not rest.isascii() or not rest.isprintable() or " " in rest:
-        raise Unasked("unfit value")
+        raise NoResponse("unfit value")
     return host, f"/{path}"
 
 

@@ -9,7 +9,7 @@ from typing import Literal, NamedTuple
 from urllib.parse import urlsplit
 
 from gossip.engine.live.hosts import bare, fits, is_pattern
-from gossip.engine.live.model import Check, Unasked
+from gossip.engine.live.model import Check, NoResponse
 from gossip.engine.live.requests import host_of
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.permits import Permits
@@ -50,7 +50,7 @@ class Route(NamedTuple):
     """The server that receives the request instead, with `--endpoint '*=URL'`."""
 
 
-class Refused(Unasked):
+class Refused(NoResponse):
     """The user has not allowed the host."""
 
     def __init__(self, host: str) -> None:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from gossip.engine.live.model import Unasked
+from gossip.engine.live.model import NoResponse
 
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,39}")
 _SLOT = re.compile(r"\{([A-Za-z][A-Za-z0-9_]{0,39})(?:\|([a-z]{1,20}):([^{}]{1,20}))?\}")
@@ -43,9 +43,9 @@ def filled(template: Any, values: Mapping[str, str], escape: Callable[[str], str
             return found[0]
         value = values[name]
         if has_control(value):
-            raise Unasked("unfit value")
+            raise NoResponse("unfit value")
         if side and mark not in value:
-            raise Unasked("other kind")
+            raise NoResponse("other kind")
         return escape(value.rpartition(mark)[2] if side == "after" else value.partition(mark)[0] if side else value)
 
     return _SLOT.sub(value_of, template)

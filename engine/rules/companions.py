@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from gossip.engine.live.model import Check, Companion, Unasked
+from gossip.engine.live.model import Check, Companion, NoResponse
 from gossip.engine.live.near import Near
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.patterns import Pattern, byte_form
@@ -43,7 +43,7 @@ def value_near(companion: Companion, near: Near) -> Value:
     close = [one for one in found if low <= one.start < high]
     if companion.use == "guard" and companion.default is None:
         if not close:
-            raise Unasked("other kind")
+            raise NoResponse("other kind")
         return Value("")
     # A secret that is commented out goes with values that are commented out, and the reverse.
     alike = [one for one in found if near.is_comment(one.start) == near.is_comment(near.start)]
@@ -54,7 +54,7 @@ def value_near(companion: Companion, near: Near) -> Value:
     if close and companion.default != "":
         return _only(close, near, sure=False)
     if companion.default is None:
-        raise Unasked("alone" if companion.pair else "incomplete")
+        raise NoResponse("alone" if companion.pair else "incomplete")
     return Value(companion.default)
 
 
@@ -67,14 +67,14 @@ def _chosen(companion: Companion, near: Near, close: list[_Found], scope: list[_
         return _only(close, near, sure=not rivalled or first <= close[0].start < last)
     namesakes = [one for one in close if near.first_word(one.start) == near.first_word(near.start)]
     if companion.use == "host" and not namesakes:
-        raise Unasked("ambiguous")
+        raise NoResponse("ambiguous")
     return _only(namesakes or close, near, sure=False)
 
 
 def _only(found: list[_Found], near: Near, *, sure: bool) -> Value:
     first = found[0]
     if any(other.text != first.text for other in found):
-        raise Unasked("ambiguous")
+        raise NoResponse("ambiguous")
     # A companion may be the rest of a secret that is longer than its rule matches.
     whole = not near.goes_on(first.start, first.end) and (
         first.start == near.end or not near.goes_on(near.start, near.end)
@@ -105,5 +105,5 @@ def companion_problems(check: Check, *, strict: bool = False) -> Iterator[str]:
             try:
                 text = expand(companion.example, companion.name).encode()
                 value_near(companion._replace(default=None, within_lines=len(text)), Near(text, 0, 0))
-            except (Unasked, ValueError):
+            except (NoResponse, ValueError):
                 yield f"with.{companion.name} finds no one value in its example"

@@ -317,7 +317,7 @@ class LeaseManager:
         else:
             return
         del self.held[shard]
-        work.assignments.change_hands(shard)
+        work.assignments.release_shard(shard)
         if not self.held:
             self._refresh_due = 0.0
 

@@ -20,7 +20,7 @@ from bytewax.dataflow import Dataflow
 from gossip.connectors.kafka.channel import KafkaChannel
 from gossip.connectors.kafka.client import NoTopicError
 from gossip.connectors.kafka.group import Member
-from gossip.connectors.kafka.lookout import Lookout
+from gossip.connectors.kafka.monitor import TopicMonitor
 from gossip.connectors.kafka.positions import PositionStore, read_version
 from gossip.connectors.report.display import counted
 from gossip.engine.findings import FindingMaker
@@ -76,16 +76,16 @@ class Changes:
         self._waiting = False
         self.answered()
 
-    def follow(self, lookout: Lookout, rounds: Rounds) -> None:
+    def follow(self, monitor: TopicMonitor, rounds: Rounds) -> None:
         """In one worker: stop the rounds once a topic has changed."""
 
         def run() -> None:
             try:
-                lookout.await_change(self.answered)
+                monitor.await_change(self.answered)
             finally:
                 rounds.stop()
 
-        threading.Thread(target=run, name="lookout", daemon=True).start()
+        threading.Thread(target=run, name="topic-monitor", daemon=True).start()
 
     def answered(self) -> None:
         """Record that the brokers have just answered."""
@@ -250,10 +250,10 @@ class StreamService(Service):
 
         def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
             tune_stream_worker()
-            lookout = Lookout(plan.route.client, [plan.route.source, *plan.route.outputs])
+            monitor = TopicMonitor(plan.route.client, [plan.route.source, *plan.route.outputs])
             if number == 0:
-                self._changes.follow(lookout, rounds)
-            channel = partial(KafkaChannel, replace(plan.route, confirm=lookout.confirm))
+                self._changes.follow(monitor, rounds)
+            channel = partial(KafkaChannel, replace(plan.route, confirm=monitor.confirm))
             streaming = Streaming(mine, rounds, channel, judge, writer().failed, once=plan.once)
             streaming.took = partial(commits.add, number)
             return build_flow(streaming, writer)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.listing import commit_time
 from gossip.engine.live.form import check_of
-from gossip.engine.live.model import Request, Unasked
+from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.requests import request_of
 from gossip.engine.live.routes import Refused, Route, Routes
 from gossip.schemas.finding import LEVELS, Level, level_of
@@ -150,7 +150,7 @@ def request_plan_of(
         try:
             found = routes.of(check, values, built_in=candidate.rule.built_in)
             request_for(check, values, found[0])
-        except Unasked as err:
+        except NoResponse as err:
             held_back, refused = err.reason, err.host if isinstance(err, Refused) else ""
         else:
             proves = routes.proves_revoked(check, found, homes)

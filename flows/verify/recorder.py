@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 
 from gossip.connectors.lake.liveness import LivenessTable
-from gossip.connectors.state.asked import Asked
+from gossip.connectors.state.asked import VerificationJournal
 from gossip.schemas.live import CheckRow
 
 COMMIT_SECONDS = 2.0
@@ -18,7 +18,7 @@ Publish = Callable[[list[CheckRow]], None]
 class Recorder:
     """Stores results from any thread: at once in a journal file, then in batches in the lake. Raises GossipError."""
 
-    def __init__(self, table: LivenessTable, journal: Asked, publish: Publish) -> None:
+    def __init__(self, table: LivenessTable, journal: VerificationJournal, publish: Publish) -> None:
         self.table = table
         self._journal = journal
         self._publish = publish

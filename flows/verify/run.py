@@ -31,7 +31,7 @@ from gossip.flows.verify.recorder import Recorder
 from gossip.flows.verify.sending import Sender
 from gossip.schemas.detection import DETECTION_OPTIONS, DecodeMode
 from gossip.schemas.ledger import new_run_id
-from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, Said, unclear
+from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, VerificationResult, unclear
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.found import Wanted
@@ -89,7 +89,7 @@ class Outcome(NamedTuple):
     """The final result of a run for one secret."""
 
     candidate: Candidate
-    said: Said
+    said: VerificationResult
     """The answer from this run, or the previous one if that has not expired."""
     liveness: Liveness
     endpoint: str
@@ -173,20 +173,20 @@ class Run:
 
     def may_count(self, plan: RequestPlan) -> bool:
         """Record the intent to make a request that the provider counts. Returns False if another run did so first."""
-        row = self._row(plan, plan.endpoint, Said("asking"))
+        row = self._row(plan, plan.endpoint, VerificationResult("asking"))
         if self._recorder is not None and not self._recorder.claim(row, self._last(plan.candidate)):
             return False
         self._claimed.add(row.secret_hash)
         return True
 
-    def answered(self, plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
+    def answered(self, plan: RequestPlan, endpoint: str, said: VerificationResult, rest: float) -> None:
         """Record the answer for a plan, and for all plans that would make the same request."""
         if rest:
             self.paused_until[endpoint] = datetime.now(UTC) + timedelta(seconds=rest)
         for one in self._duplicates[_request_of(plan)]:
             self._finish(one, endpoint, said)
 
-    def _finish(self, plan: RequestPlan, endpoint: str, said: Said) -> None:
+    def _finish(self, plan: RequestPlan, endpoint: str, said: VerificationResult) -> None:
         candidate, row = plan.candidate, self._row(plan, endpoint, said)
         liveness = liveness_after(self.known.get(candidate.secret_hash), candidate.check, said, row.asked_at)
         self.outcomes[candidate.secret_hash] = Outcome(candidate, said, liveness, endpoint, said.reason not in UNSENT)
@@ -237,7 +237,7 @@ class Run:
             liveness = liveness_after(known, candidate.check, said, known.last.asked_at)
         self.outcomes[candidate.secret_hash] = Outcome(candidate, said, liveness, known.last.endpoint, asked=False)
 
-    def _row(self, plan: RequestPlan, endpoint: str, said: Said) -> CheckRow:
+    def _row(self, plan: RequestPlan, endpoint: str, said: VerificationResult) -> CheckRow:
         candidate, now = plan.candidate, datetime.now(UTC)
         return CheckRow(
             tenant=self.verifier.tenant,

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from gossip.connectors.live.client import Silence
 from gossip.engine.live.answers import judge
-from gossip.engine.live.model import SECRET, Answer, Check, Request, Unasked
+from gossip.engine.live.model import SECRET, Answer, Check, NoResponse, Request
 from gossip.engine.live.pace import Pace, pause_of
 from gossip.engine.live.requests import made_up
 from gossip.flows.verify.candidates import Attempt, RequestPlan, request_for
 from gossip.schemas.errors import GossipError
-from gossip.schemas.live import UNSENT, WORKING, Said, unclear
+from gossip.schemas.live import UNSENT, WORKING, VerificationResult, unclear
 
 if TYPE_CHECKING:
     from gossip.engine.live.routes import Route, Server
@@ -74,13 +74,13 @@ class Endpoints:
         with self._lock:
             pace = self._paces[name]
             if pace.closed or self.stop.is_set():
-                raise Unasked(pace.closed or "not reached")
+                raise NoResponse(pace.closed or "not reached")
             if name not in self._tried and len(self._offline) >= OFFLINE_MAX and not self._answered:
-                raise Unasked("offline")
+                raise NoResponse("offline")
             self._tried.add(name)
             return pace.take(time.monotonic())
 
-    def heard(self, name: str, said: Said, pause: float | None, *, fixed: bool) -> Said:
+    def heard(self, name: str, said: VerificationResult, pause: float | None, *, fixed: bool) -> VerificationResult:
         """Pass a result to `Pace.heard`. Only `fixed` hosts show that we are offline: a scanned host may be gone."""
         with self._lock:
             self._answered |= said.reason not in UNSENT
@@ -99,7 +99,7 @@ class Listener(Protocol):
     def may_count(self, plan: RequestPlan) -> bool:
         """Return whether this run may make a request that the provider counts."""
 
-    def answered(self, plan: RequestPlan, endpoint: str, said: Said, rest: float) -> None:
+    def answered(self, plan: RequestPlan, endpoint: str, said: VerificationResult, rest: float) -> None:
         """Receive the result of a plan. `rest` is the seconds for which the endpoint must not be contacted."""
 
 
@@ -117,7 +117,7 @@ class Sender:
         self._listener = listener
         self._rate = rate
         self._endpoints = Endpoints(paused)
-        self._controls: dict[tuple[Server, str], Said | None] = {}
+        self._controls: dict[tuple[Server, str], VerificationResult | None] = {}
         self._control_locks: dict[tuple[Server, str], threading.Lock] = {}
         self._failures: list[BaseException] = []
 
@@ -162,9 +162,9 @@ class Sender:
         finally:
             done.set()
 
-    def _carry_out(self, plan: RequestPlan) -> tuple[str, Said]:
+    def _carry_out(self, plan: RequestPlan) -> tuple[str, VerificationResult]:
         """Return the deciding endpoint and its result. Revoked means that all servers refused all sets of values."""
-        results: list[tuple[str, Said]] = []
+        results: list[tuple[str, VerificationResult]] = []
         claims = [plan] if plan.candidate.check.effect == "counts" else []
         try:
             for attempt in plan.attempts:
@@ -180,8 +180,8 @@ class Sender:
         name, said = _combined(results)
         return name, unclear("other values", said.code) if plan.held_back and said.status == "revoked" else said
 
-    def _attempt(self, check: Check, attempt: Attempt, claims: list[RequestPlan]) -> tuple[str, Said]:
-        results: list[tuple[str, Said]] = []
+    def _attempt(self, check: Check, attempt: Attempt, claims: list[RequestPlan]) -> tuple[str, VerificationResult]:
+        results: list[tuple[str, VerificationResult]] = []
         for route in attempt.routes:
             doubt = self._control(check, attempt.values, route) if check.needs_control else None
             said = doubt or self._request(check, attempt.values, route, claims)
@@ -191,7 +191,7 @@ class Sender:
         name, said = _combined(results)
         return name, unclear(attempt.doubt, said.code) if said.status == "revoked" and attempt.doubt else said
 
-    def _control(self, check: Check, values: Mapping[str, str], route: Route) -> Said | None:
+    def _control(self, check: Check, values: Mapping[str, str], route: Route) -> VerificationResult | None:
         """Send a made-up secret as a control. Returns None if the server refuses it, else why its answers are void."""
         key = route.server, check.digest
         with self._control_locks.setdefault(key, threading.Lock()):
@@ -204,7 +204,9 @@ class Sender:
                 self._controls[key] = None
             return self._controls.get(key, said)
 
-    def _request(self, check: Check, values: Mapping[str, str], route: Route, claims: list[RequestPlan]) -> Said:
+    def _request(
+        self, check: Check, values: Mapping[str, str], route: Route, claims: list[RequestPlan]
+    ) -> VerificationResult:
         """Return one server's result. Retries once after silence or a short throttle, unless requests are counted."""
         name, said = route.server.name, None
         for again in (check.effect != "counts", False):
@@ -215,7 +217,7 @@ class Sender:
                     said, pause, silent = self._exchange(check, values, route)
                     if not (silent and again):
                         said = self._endpoints.heard(name, said, pause, fixed=bool(check.fixed_host))
-            except Unasked as err:
+            except NoResponse as err:
                 return said or unclear(err.reason)
             if not again or not (silent or said.reason == "throttled"):
                 break
@@ -223,11 +225,13 @@ class Sender:
         assert said is not None
         return said
 
-    def _exchange(self, check: Check, values: Mapping[str, str], route: Route) -> tuple[Said, float | None, bool]:
+    def _exchange(
+        self, check: Check, values: Mapping[str, str], route: Route
+    ) -> tuple[VerificationResult, float | None, bool]:
         """Send one request. Returns its result, the pause that the server requested, and whether no byte arrived."""
         try:
             answer = self._send(route, request_for(check, values, route))
-        except Unasked as err:
+        except NoResponse as err:
             return unclear(err.reason), None, isinstance(err, Silence)
         return judge(check, answer, values.values()), pause_of(answer.headers, datetime.now(UTC)), False
 
@@ -242,7 +246,7 @@ def _next(queue: deque[T]) -> T | None:
     return None
 
 
-def _combined(results: list[tuple[str, Said]]) -> tuple[str, Said]:
+def _combined(results: list[tuple[str, VerificationResult]]) -> tuple[str, VerificationResult]:
     """Return the first unclear answer, else the first refusal; `not all asked` if only some requests were sent."""
     name, said = next((one for one in results if one[1].status == "unclear"), results[0])
     partly = said.reason in UNSENT and any(other.reason not in UNSENT for _, other in results)

@@ -10,7 +10,7 @@ import pytest
 
 from gossip.connectors.kafka.channel import KafkaChannel, Route
 from gossip.connectors.kafka.delivery import Delivery, Outputs
-from gossip.connectors.kafka.lookout import Lookout
+from gossip.connectors.kafka.monitor import TopicMonitor
 from gossip.connectors.kafka.positions import read_version
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.stream import StreamShard
@@ -101,10 +101,10 @@ def test_a_new_topic_is_an_answer(apache: Kafka, monkeypatch: pytest.MonkeyPatch
     """As a deleted one is: the cluster is not asked again, while a drain waits for it."""
     name = apache.topic("source")
     source = topic_of(apache, name)
-    monkeypatch.setattr("gossip.connectors.kafka.lookout._AGAIN_SECONDS", None)  # a pause would raise
-    with closing(Lookout(source.client, [source.topic])) as lookout:
-        lookout.confirm()
+    monkeypatch.setattr("gossip.connectors.kafka.monitor._AGAIN_SECONDS", None)  # a pause would raise
+    with closing(TopicMonitor(source.client, [source.topic])) as monitor:
+        monitor.confirm()
         for change in (apache.delete, apache.create):
             change(name)
             with pytest.raises(TopicChangedError):
-                lookout.confirm()
+                monitor.confirm()

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.schemas.live import Said, unclear
+from gossip.schemas.live import VerificationResult, unclear
 from tests.e2e.test_page import choose, one, shown, texts
 from tests.support.browser import chromium, complaints, opened
 from tests.support.cli import Ran, gossip
@@ -51,10 +51,10 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     writer.commit()
     record_askings(
         made / "lake",
-        asking(1, Said("live", facts=(("login", HOSTILE), ("scopes", "a=b")))),
-        asking(2, Said("limited", facts=(("=id", "7"),))),
+        asking(1, VerificationResult("live", facts=(("login", HOSTILE), ("scopes", "a=b")))),
+        asking(2, VerificationResult("limited", facts=(("=id", "7"),))),
         asking(3, unclear("html")),
-        asking(5, Said("revoked")),
+        asking(5, VerificationResult("revoked")),
     )
     record_askings(made / "lake", asking(1, unclear("timeout"), 24))
     return made

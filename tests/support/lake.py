@@ -12,7 +12,7 @@ from gossip.connectors.lake.shard import CommitShard
 from gossip.connectors.lake.table import append_next
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import ShardContext, UnitRecord
-from gossip.schemas.live import CheckRow, Said
+from gossip.schemas.live import CheckRow, VerificationResult
 from gossip.schemas.rows import liveness_columns
 from gossip.schemas.tables import FORMER_ID, LEDGER, LIVENESS, META_VERSION, OCCURRENCES
 
@@ -81,7 +81,7 @@ def unit(number: int, findings: list[Finding] | None = None, **changes: Any) -> 
     return UnitRecord(**(values | changes))
 
 
-def asking(secret: int, said: Said, hour: int = 0, **changes: Any) -> CheckRow:
+def asking(secret: int, said: VerificationResult, hour: int = 0, **changes: Any) -> CheckRow:
     """What a provider has said of secret `secret`, so many hours after START."""
     at = START + timedelta(hours=hour)
     values: dict[str, Any] = {

@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from gossip.engine.live.model import Request, Unasked
+from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.signed.parts import canonical, shaped, with_headers
 from gossip.engine.validators.aws import access_key
 
@@ -66,10 +66,10 @@ def sign(request: Request, values: Mapping[str, str], now: datetime) -> Request:
     """Return the request with its date and signature. Raises Unasked for a canary or an incomplete key."""
     values = {**values, next((name for name in ("id", "key") if name not in values), "token"): values["secret"]}
     if values.get("partition") and request.host.endswith(".amazonaws.com"):
-        raise Unasked("other kind")
+        raise NoResponse("other kind")
     key_id = shaped(values["id"], _ID)
     if dict(access_key(key_id.encode()).facts).get("account") in CANARY_ACCOUNTS:
-        raise Unasked("canary")
+        raise NoResponse("canary")
     key, token = _key_and_token(key_id, values)
     stamp = f"{now.astimezone(UTC):%Y%m%dT%H%M%SZ}"
     request = with_headers(request, {"X-Amz-Date": stamp} | ({"X-Amz-Security-Token": token} if token else {}))
@@ -89,5 +89,5 @@ def _key_and_token(key_id: str, values: Mapping[str, str]) -> tuple[str, str]:
     if key_id.startswith("AKIA") and token != values["secret"]:
         return key, ""
     if key_id.startswith("AKIA") or not token:
-        raise Unasked("incomplete")
+        raise NoResponse("incomplete")
     return key, shaped(token, _TOKEN)

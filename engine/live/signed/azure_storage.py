@@ -17,7 +17,7 @@ from datetime import UTC, datetime
 from email.utils import format_datetime
 from typing import Any, Final
 
-from gossip.engine.live.model import Request, Unasked
+from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.signed.parts import query_of, shaped, with_headers
 
 NEEDS: Final = ("account",)
@@ -48,7 +48,7 @@ def sign(request: Request, values: Mapping[str, str], now: datetime) -> Request:
     """The request with its date and signature. Raises Unasked for values that are no key of a storage account."""
     account, key = shaped(values["account"].lower(), _ACCOUNT), shaped(values["secret"], _KEY)
     if values.get("other_service") or key[_MARK] in _OTHER_MARKS or account == _EMULATOR:
-        raise Unasked("unfit value")
+        raise NoResponse("unfit value")
     request = with_headers(request, {"x-ms-date": format_datetime(now.astimezone(UTC), usegmt=True)})
     headers = sorted((name.lower(), value) for name, value in request.headers.items())
     lines = (

@@ -16,7 +16,7 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from gossip.engine.live.model import Request, Unasked
+from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.signed.parts import shaped, with_headers
 
 _AUDIENCE: Final = "https://oauth2.googleapis.com/token"
@@ -70,7 +70,7 @@ def _signature(written: str, message: bytes) -> bytes:
 
     found = _PEM.search(written)
     if found is None:
-        raise Unasked("unfit value")
+        raise NoResponse("unfit value")
     # Some writers of JSON escape = and +, and some /.
     body = _LAYOUT.sub("", _CODE_POINT.sub(lambda escape: chr(int(escape[1], 16)), found[1]))
     try:
@@ -78,5 +78,5 @@ def _signature(written: str, message: bytes) -> bytes:
         if isinstance(key, rsa.RSAPrivateKey):
             return key.sign(message, padding.PKCS1v15(), hashes.SHA256())
     except (ValueError, TypeError, UnsupportedAlgorithm):
-        raise Unasked("unfit value") from None
-    raise Unasked("unfit value")
+        raise NoResponse("unfit value") from None
+    raise NoResponse("unfit value")

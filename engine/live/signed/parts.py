@@ -8,13 +8,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from urllib.parse import parse_qsl, quote
 
-from gossip.engine.live.model import Request, Unasked
+from gossip.engine.live.model import NoResponse, Request
 
 
 def shaped(value: str, shape: re.Pattern[str]) -> str:
     """Return `value` if it matches `shape`, else raise Unasked: it could end a header, or wrongly seem revoked."""
     if shape.fullmatch(value) is None:
-        raise Unasked("unfit value")
+        raise NoResponse("unfit value")
     return value
 
 

@@ -11,15 +11,19 @@ from gossip.connectors.lake.found import Findings, Wanted
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import Compacted, compact, vacuum, verify
 from gossip.connectors.lake.views import query, state_of
-from gossip.schemas.live import Said, unclear
+from gossip.schemas.live import VerificationResult, unclear
 from tests.support.lake import START, asking, digest, finding, record_askings, shard, unit
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-LIVE = Said("live", facts=(("login", "ann"), ("scopes", "a=b, c")), code=200)
+LIVE = VerificationResult("live", facts=(("login", "ann"), ("scopes", "a=b, c")), code=200)
 FACTS = ["login=ann", "scopes=a=b, c"]
-LIMITED, REVOKED, ASKING = Said("limited", code=403), Said("revoked", code=401), Said("asking")
+LIMITED, REVOKED, ASKING = (
+    VerificationResult("limited", code=403),
+    VerificationResult("revoked", code=401),
+    VerificationResult("asking"),
+)
 
 
 @pytest.fixture
@@ -58,7 +62,7 @@ def first(folder: Path) -> tuple[Any, ...]:
         ([LIVE, unclear("timeout"), ASKING], ("live", 0, "timeout", FACTS)),
     ],
 )
-def test_what_holds(lake: Path, said: list[Said], holds: tuple[Any, ...]) -> None:
+def test_what_holds(lake: Path, said: list[VerificationResult], holds: tuple[Any, ...]) -> None:
     """The later row; but no `unclear` covers a verdict, and `asking` says nothing. Without rows there is no table."""
     for hour, one in enumerate(said):
         record_askings(lake, asking(1, one, hour))
@@ -147,8 +151,8 @@ def test_upkeep(lake: Path) -> None:
     ("column", "changes"),
     [
         ("endpoint", {"said": LIVE, "endpoint": "LEAK.example.com"}),
-        ("reason", {"said": Said("unclear", "LEAK")}),
-        ("array_to_string(facts, ' ')", {"said": Said("live", facts=(("id", "LEAK"),))}),
+        ("reason", {"said": VerificationResult("unclear", "LEAK")}),
+        ("array_to_string(facts, ' ')", {"said": VerificationResult("live", facts=(("id", "LEAK"),))}),
     ],
 )
 def test_verify_looks_into_the_texts(lake: Path, column: str, changes: dict[str, Any]) -> None:

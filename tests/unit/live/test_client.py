@@ -12,7 +12,7 @@ import pygit2
 import pytest
 
 from gossip.connectors.live.client import ANSWER_BYTES_MAX, Client, Proxies, Silence
-from gossip.engine.live.model import Answer, Request, Unasked
+from gossip.engine.live.model import Answer, NoResponse, Request
 from gossip.engine.live.routes import Route, Server
 from gossip.schemas.errors import MisuseError
 from tests.support.certificates import make_certificates
@@ -31,7 +31,7 @@ def sent(client: Client, server: Server) -> Answer | str:
     """The answer, or the reason for none; `!` where the request may be sent again."""
     try:
         return client.send(Route(server, None), REQUEST)
-    except Unasked as err:
+    except NoResponse as err:
         cause = err.__cause__
         reason = err.reason + "!" * isinstance(err, Silence)
     assert cause is None

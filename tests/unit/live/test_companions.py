@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from gossip.engine.live.form import read_check
-from gossip.engine.live.model import Unasked
+from gossip.engine.live.model import NoResponse
 from gossip.engine.live.near import Near
 from gossip.engine.rules.companions import value_near
 
@@ -27,7 +27,7 @@ def found(text: str, host: str = "a.example", *, decode: bool = False, sent: str
     )
     try:
         value = value_near(read_check("test", table).companions[0], near)
-    except Unasked as err:
+    except NoResponse as err:
         return err.reason
     return value.text + "?" * (not value.sure)
 

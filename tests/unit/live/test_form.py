@@ -13,7 +13,7 @@ import pytest
 from gossip.engine.detect.check import check_problems
 from gossip.engine.live.answers import judge, spelled
 from gossip.engine.live.form import check_of
-from gossip.engine.live.model import Answer, Check, Unasked
+from gossip.engine.live.model import Answer, Check, NoResponse
 from gossip.engine.live.requests import host_of, made_up, request_of
 from gossip.engine.rules.cache import restored_rules, stored_rules
 from gossip.engine.rules.loader import load_builtin, load_file
@@ -143,7 +143,7 @@ def test_every_value_is_escaped_for_its_place(tmp_path: Path) -> None:
 def test_an_unfit_secret_is_not_sent(tmp_path: Path, secret: str) -> None:
     """Whatever would end a header, is no text, or leads to another path."""
     made = check(tmp_path, REQUEST.replace("/me", "/a/{secret}") + SUCCESS)
-    with pytest.raises(Unasked, match="unfit value"):
+    with pytest.raises(NoResponse, match="unfit value"):
         request_of(made, {"secret": secret}, "a.example", NOW)
 
 
@@ -154,7 +154,7 @@ def test_no_value_makes_a_host_mean_another(tmp_path: Path, value: str) -> None:
     """The host is checked after the values are in it."""
     made = check(tmp_path, f'request = "GET https://{{secret}}.acme.example/"\nhosts = ["*.acme.example"]\n{SUCCESS}')
     assert host_of(made, {"secret": "US1"}) == "us1.acme.example"
-    with pytest.raises(Unasked, match="unfit value"):
+    with pytest.raises(NoResponse, match="unfit value"):
         host_of(made, {"secret": value})
 
 

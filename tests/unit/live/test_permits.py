@@ -11,16 +11,16 @@ import pytest
 from gossip.connectors.live.addresses import is_within, spelled_address
 from gossip.engine.live.due import due_after
 from gossip.engine.live.form import read_check
-from gossip.engine.live.model import Check, Unasked
+from gossip.engine.live.model import Check, NoResponse
 from gossip.engine.live.pace import Pace, pause_of
 from gossip.engine.live.routes import Routes
 from gossip.flows.verify.sending import Endpoints
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.live import CheckRow, Said, unclear
+from gossip.schemas.live import CheckRow, VerificationResult, unclear
 from gossip.schemas.permits import Permits
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
-REVOKED, LIVE = Said("revoked", code=401), Said("live", code=200)
+REVOKED, LIVE = VerificationResult("revoked", code=401), VerificationResult("live", code=200)
 
 
 def check(host: str = "api.acme.example", **more: Any) -> Check:
@@ -40,7 +40,7 @@ def asked(one: Check, site: str = "", *, built_in: bool = True, **permits: Any) 
     """Each server with the addresses that it may have, or the reason for none."""
     try:
         routes = Routes(Permits(**permits), [one]).of(one, {"secret": "s", "site": site}, built_in=built_in)
-    except Unasked as err:
+    except NoResponse as err:
         return err.reason
     return [f"{route.server.name}{route.server.prefix} {route.server.reach}" for route in routes]
 
@@ -205,7 +205,7 @@ def test_after_three_providers_offline_no_more_are_tried(fixed: bool, answered: 
     try:
         with endpoints.permit("d"):
             given.append("permit")
-    except Unasked as err:
+    except NoResponse as err:
         given.append(err.reason)
     assert given == ["permit" if tried else "offline"]
 

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from gossip.engine.live.form import check_of
-from gossip.engine.live.model import Check, Request, Unasked
+from gossip.engine.live.model import Check, NoResponse, Request
 from gossip.engine.live.near import Near
 from gossip.engine.live.requests import host_of, request_of
 from gossip.engine.live.signed import alibaba, aws
@@ -113,7 +113,7 @@ def test_aws_profiles_keep_their_own_values() -> None:
 @pytest.mark.parametrize("rest", ["", TOKEN[:200] + "...", TOKEN[:200] + "%2F" + TOKEN[200:]], ids=["no", "cut", "url"])
 def test_aws_temporary_key_needs_its_whole_token(rest: str) -> None:
     """Else it would be called invalid."""
-    with pytest.raises(Unasked, match="incomplete"):
+    with pytest.raises(NoResponse, match="incomplete"):
         asked(AWS, found(AWS, f"{TEMPORARY}\n{KEY}\n{rest}", KEY))
 
 
@@ -122,7 +122,7 @@ def test_aws_bait_is_not_asked_about() -> None:
     for account in aws.CANARY_ACCOUNTS:
         body = base64.b32encode((1 << 79 | int(account) << 39 | 12345).to_bytes(10)).decode()
         for prefix in ("AKIA", "ASIA"):
-            with pytest.raises(Unasked, match="canary"):
+            with pytest.raises(NoResponse, match="canary"):
                 asked(AWS, {"secret": KEY, "id": prefix + body, "token": ""})
 
 
@@ -188,7 +188,7 @@ def test_azure_finds_the_account(text: str, cloud: str) -> None:
 @pytest.mark.parametrize("line", ["AccountEndpoint=https://db.documents.azure.com:443/;AccountKey=", "COSMOS_KEY="])
 def test_azure_leaves_keys_of_other_services(line: str) -> None:
     """The storage account beside one would refuse it."""
-    with pytest.raises(Unasked, match="unfit value"):
+    with pytest.raises(NoResponse, match="unfit value"):
         asked(AZURE, found(AZURE, f"AccountName=acme;AccountKey=x\n{line}{SHARED}", SHARED))
 
 
@@ -220,7 +220,7 @@ def test_google_leaves_what_is_no_key() -> None:
     whole = pem(private_key())
     keys = (whole[:200] + whole[-200:], pem(ec.generate_private_key(ec.SECP256R1())), "", whole.replace("M", "é"))
     for key, account in (*((key, ACCOUNT) for key in keys), (whole, "somebody@example.com")):
-        with pytest.raises(Unasked, match="unfit value"):
+        with pytest.raises(NoResponse, match="unfit value"):
             asked(GOOGLE, {"secret": KEY_ID, "private_key": key, "client_email": account})
 
 
@@ -241,5 +241,5 @@ def test_google_leaves_what_is_no_key() -> None:
 )
 def test_unfit_values_are_not_sent(rule: str, values: dict[str, str]) -> None:
     """Nothing is signed that could end a header, or that is no key of this provider."""
-    with pytest.raises(Unasked, match="unfit value"):
+    with pytest.raises(NoResponse, match="unfit value"):
         asked(rule, values)

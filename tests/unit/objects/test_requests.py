@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip.connectors.objects.failures import judged
-from gossip.connectors.objects.requests import Asking
+from gossip.connectors.objects.requests import Requester
 from gossip.connectors.objects.retry_deadline import (
     FAILURES_IN_A_ROW_MAX,
     NO_WAIT_SECONDS,
@@ -179,7 +179,7 @@ class Script:
         self.now = 0.0
         self._waits: list[float] = []
         name = f"script {next(self._names)}"
-        self._asking = Asking(name, policy, clock=lambda: self.now, sleep=self._sleep, draw=lambda: 0.5)
+        self._asking = Requester(name, policy, clock=lambda: self.now, sleep=self._sleep, draw=lambda: 0.5)
 
     def _sleep(self, seconds: float) -> None:
         self.now += seconds
@@ -300,7 +300,7 @@ def test_permits() -> None:
 
     def work() -> None:
         with pytest.raises(PermanentError):
-            Asking("one endpoint")("w", request)
+            Requester("one endpoint")("w", request)
 
     threads = [threading.Thread(target=work) for _ in range(2 * REQUESTS_AT_ONCE)]
     for thread in threads:

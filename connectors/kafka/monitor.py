@@ -24,7 +24,7 @@ _AGAIN_SECONDS = 0.25
 _Answer = TypeVar("_Answer")
 
 
-class Lookout:
+class TopicMonitor:
     """Checks topics for changes; the first topic is the source. It may be shared by the threads of one process."""
 
     def __init__(self, client: Client, topics: Sequence[Topic]) -> None:
