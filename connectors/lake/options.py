@@ -11,8 +11,9 @@ from __future__ import annotations
 import configparser
 import os
 import re
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -21,7 +22,7 @@ from urllib.parse import unquote, urlsplit
 
 from gossip.engine.durations import parse_duration
 from gossip.schemas.credentials import without_credentials
-from gossip.schemas.errors import MisuseError, RetryableError
+from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
 
 NO_KEYS = re.compile(r"AWS profile \S+ gives no keys \(\w+\)")
 """Finds a credential provider's error in obstore's, which keeps only its text."""
@@ -52,6 +53,8 @@ _INDIRECT = {"role_arn", "credential_process", "sso_session", "sso_start_url", "
 """Settings of a profile that say how to obtain keys."""
 _KEY_LIFETIME = timedelta(minutes=10)
 """Keys are rotated while a watch runs for months. obstore fetches them again five minutes before they expire."""
+_obstore_users: set[int] = set()
+"""The id of the process that has started obstore's threads."""
 
 
 @dataclass(frozen=True)
@@ -110,6 +113,44 @@ class StoreOptions:
         except (BaseError, ValueError, OverflowError, OSError) as err:
             # obstore's message may quote a key.
             raise MisuseError(f"{self.shown}: cannot open it with these storage options; check their values") from err
+
+
+class StoreClient:
+    """An obstore client that is created at its first use, so that a process can fork until then. Thread-safe."""
+
+    def __init__(self, store: StoreOptions, defaults: Mapping[str, str]) -> None:
+        self._store = store
+        self._defaults = defaults
+        self._client: Any = None
+        self._creating = threading.Lock()
+
+    @contextmanager
+    def use(self, doing: str) -> Iterator[Any]:
+        """Yield the client. Raises MisuseError for bad options and PermanentError in a fork; obstore's errors pass."""
+        shown = self._store.shown
+        if _obstore_users - {os.getpid()}:
+            # It would wait forever for threads that the child lacks (developmentseed/obstore#441).
+            raise PermanentError(f"{shown}: cannot {doing} in a fork of a process that has used an object store")
+        _obstore_users.add(os.getpid())
+        with self._creating:
+            if self._client is None:
+                self._client = self._store.new_client(self._defaults)
+        try:
+            yield self._client
+        except BaseException as err:
+            # Rust panics at a key or region that is not valid in a request. The class cannot be imported.
+            if type(err).__name__ != "PanicException":
+                raise
+            raise MisuseError(f"{shown}: cannot {doing} with these storage options; check their values") from err
+
+
+def as_builtin(err: Exception) -> Exception:
+    """Return an error of obstore as a built-in exception, without the dump of Rust structures that ends its text."""
+    from obstore.exceptions import PermissionDeniedError, UnauthenticatedError
+
+    if isinstance(err, PermissionDeniedError | UnauthenticatedError):
+        return PermissionError("permission denied")
+    return (type(err) if isinstance(err, OSError) else Exception)(str(err).partition("\n\nDebug source")[0])
 
 
 def _canonical(options: Mapping[str, str], prefix: str) -> dict[str, str]:

@@ -21,7 +21,7 @@ import pyarrow as pa
 from obstore.exceptions import BaseError
 from pyarrow.fs import FileInfo, FileSystemHandler, FileType, PyFileSystem
 
-from gossip.connectors.lake.storage import StoreClient, as_builtin
+from gossip.connectors.lake.options import StoreClient, as_builtin
 
 _WHOLE_FILE_BYTES = 1 << 20
 """A file up to this size is fetched in one request, instead of its footer first and its columns then."""

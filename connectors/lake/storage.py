@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import re
-import threading
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
-from gossip.connectors.lake.options import StoreOptions
+from gossip.connectors.lake.options import StoreClient, StoreOptions
 from gossip.connectors.locks import locked
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
@@ -27,8 +25,6 @@ _TRANSIENT = re.compile(
     r"time(?:d )?out|connect|no space left|quota|too many|slow ?down|generic \w+ error|error sending|resource busy",
     re.IGNORECASE,
 )
-_obstore_users: set[int] = set()
-"""The id of the process that has started obstore's threads."""
 
 
 class NewerFormatError(MisuseError):
@@ -37,35 +33,6 @@ class NewerFormatError(MisuseError):
 
 class LakeMissingError(MisuseError):
     """There is no lake at the given folder or URI."""
-
-
-class StoreClient:
-    """An obstore client that is created at its first use, so that a process can fork until then. Thread-safe."""
-
-    def __init__(self, store: StoreOptions, defaults: Mapping[str, str]) -> None:
-        self._store = store
-        self._defaults = defaults
-        self._client: Any = None
-        self._creating = threading.Lock()
-
-    @contextmanager
-    def use(self, doing: str) -> Iterator[Any]:
-        """Yield the client. Raises MisuseError for bad options and PermanentError in a fork; obstore's errors pass."""
-        shown = self._store.shown
-        if _obstore_users - {os.getpid()}:
-            # It would wait forever for threads that the child lacks (developmentseed/obstore#441).
-            raise PermanentError(f"{shown}: cannot {doing} in a fork of a process that has used an object store")
-        _obstore_users.add(os.getpid())
-        with self._creating:
-            if self._client is None:
-                self._client = self._store.new_client(self._defaults)
-        try:
-            yield self._client
-        except BaseException as err:
-            # Rust panics at a key or region that is not valid in a request. The class cannot be imported.
-            if type(err).__name__ != "PanicException":
-                raise
-            raise MisuseError(f"{shown}: cannot {doing} with these storage options; check their values") from err
 
 
 @dataclass(frozen=True)
@@ -116,15 +83,6 @@ class Storage(StoreOptions):
     @cached_property
     def _client(self) -> StoreClient:
         return StoreClient(self, {})
-
-
-def as_builtin(err: Exception) -> Exception:
-    """Return an error of obstore as a built-in exception, without the dump of Rust structures that ends its text."""
-    from obstore.exceptions import PermissionDeniedError, UnauthenticatedError
-
-    if isinstance(err, PermissionDeniedError | UnauthenticatedError):
-        return PermissionError("permission denied")
-    return (type(err) if isinstance(err, OSError) else Exception)(str(err).partition("\n\nDebug source")[0])
 
 
 def reason(err: BaseException) -> str:

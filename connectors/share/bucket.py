@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from gossip.connectors.lake.options import NO_KEYS
-from gossip.connectors.lake.storage import NO_BUCKET, LakeMissingError, Storage, StoreClient, as_builtin, classed
+from gossip.connectors.lake.options import NO_KEYS, StoreClient, as_builtin
+from gossip.connectors.lake.storage import NO_BUCKET, LakeMissingError, Storage, classed
 from gossip.connectors.share.store import Listed, Record, tag_after_failure
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 
