@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
 import pyarrow as pa
+import pyarrow.dataset as ds
 from obstore.exceptions import BaseError
 from pyarrow.fs import FileInfo, FileSystemHandler, FileType, PyFileSystem
 
@@ -39,6 +40,29 @@ _lent: WeakValueDictionary[int, Any] = WeakValueDictionary()
 def remote_filesystem(client: StoreClient, table: str, sizes: Mapping[str, int]) -> Any:
     """Return a file system whose paths are relative to a table's folder. `sizes`: known sizes of files, by path."""
     return PyFileSystem(_lend(_Handler(client, table, sizes)))
+
+
+class RemoteDataset(ds.FileSystemDataset):  # type: ignore[misc]
+    """A dataset on that file system that DuckDB can scan.
+
+    DuckDB calls `Scanner.to_reader`, which holds the GIL while it starts the scan. That can deadlock with the threads
+    of Arrow, which need the GIL to read a file. `to_batches` releases the GIL, so the reader wraps that.
+    """
+
+    def scanner(self, *arguments: Any, **options: Any) -> Any:
+        """Return the scanner, with a `to_reader` that cannot deadlock."""
+        return _Scanner(super().scanner(*arguments, **options))
+
+
+class _Scanner:
+    def __init__(self, scanner: Any) -> None:
+        self._scanner = scanner
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._scanner, name)
+
+    def to_reader(self) -> Any:
+        return pa.RecordBatchReader.from_batches(self._scanner.projected_schema, self._scanner.to_batches())
 
 
 def _lend(value: _T) -> _T:

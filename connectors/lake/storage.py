@@ -69,16 +69,21 @@ class Storage(StoreOptions):
         with self._client.use("read it"):  # bad options are reported here, not from inside a query
             return remote_filesystem(self._client, table, sizes or {}), ""
 
-    def parquet_format(self) -> Any:
-        """Return the `ParquetFileFormat` for reading the lake."""
+    def dataset(self, table: str, sizes: Mapping[str, int], schema: Any) -> Any:
+        """Return a `pyarrow.dataset.Dataset` over some files of a table, which are given with their bytes."""
         import pyarrow as pa
         import pyarrow.dataset as ds
 
-        if self.local is not None:
-            return ds.ParquetFileFormat()
-        # The ranges of one file are fetched one after another, so fewer and larger ones are faster.
-        ranges = pa.CacheOptions(hole_size_limit=_GAP_BYTES_MAX, range_size_limit=_RANGE_BYTES_MAX)
-        return ds.ParquetFileFormat(default_fragment_scan_options=ds.ParquetFragmentScanOptions(cache_options=ranges))
+        kind, scanning = ds.FileSystemDataset, None
+        if self.local is None:
+            from gossip.connectors.lake.remote import RemoteDataset
+
+            # The ranges of one file are fetched one after another, so fewer and larger ones are faster.
+            ranges = pa.CacheOptions(hole_size_limit=_GAP_BYTES_MAX, range_size_limit=_RANGE_BYTES_MAX)
+            kind, scanning = RemoteDataset, ds.ParquetFragmentScanOptions(cache_options=ranges)
+        system, folder = self.filesystem(table, sizes)
+        parquet = ds.ParquetFileFormat(default_fragment_scan_options=scanning)
+        return kind([parquet.make_fragment(folder + name, system) for name in sizes], schema, parquet, system)
 
     @cached_property
     def _client(self) -> StoreClient:

@@ -257,9 +257,8 @@ class LakeTable:
         with guarded("read it", self.shown):
             if not names:
                 return ds.dataset(schema.empty_table())
-            system, folder = self.location.filesystem(self.name, self.sizes())
-            paths, parquet = [folder + name for name in names], self.location.parquet_format()
-            return ds.FileSystemDataset.from_paths(paths, schema=schema, format=parquet, filesystem=system)
+            sizes = self.sizes()
+            return self.location.dataset(self.name, {name: sizes[name] for name in names}, schema)
 
     def cache_rows(self) -> None:
         """From now on, cache the rows of each shard that is read."""
@@ -267,14 +266,10 @@ class LakeTable:
 
     def read(self, sizes: Mapping[str, int], condition: Any = None) -> Iterator[tuple[str, Any]]:
         """Yield (file name, `pyarrow.RecordBatch`) for the rows of some files, which are given with their sizes."""
-        import pyarrow.dataset as ds
-
         if not sizes:
             return
-        system, folder = self.location.filesystem(self.name, sizes)
-        parquet = self.location.parquet_format()
-        files = [parquet.make_fragment(folder + name, system, file_size=size) for name, size in sizes.items()]
-        dataset = ds.FileSystemDataset(files, arrow_schema(self.name), parquet, system)
+        _, folder = self.location.filesystem(self.name)
+        dataset = self.location.dataset(self.name, sizes, arrow_schema(self.name))
         for read in self._guarded(dataset.scanner(filter=condition, batch_size=BATCH_ROWS).scan_batches()):
             yield read.fragment.path.removeprefix(folder), read.record_batch
 

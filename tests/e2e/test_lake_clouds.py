@@ -37,6 +37,14 @@ batches = location("s3://bucket/lake", json.loads(sys.argv[1])).table("occurrenc
 next(batches)
 sys.exit(7)
 """
+QUERYING = """
+import json, sys
+from gossip.connectors.lake.location import location
+from gossip.connectors.lake.views import connect
+connection = connect(location("s3://bucket/lake", json.loads(sys.argv[1])))
+for _ in range(100):
+    assert len(connection.execute("SELECT path FROM occurrence_rows").fetchall()) == 12
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -162,6 +170,12 @@ def test_a_data_file_that_cannot_be_read(filled: LakeStore, reply: Reply, kind: 
             list(read())
         said = str(raised.value)
         assert (type(raised.value), re.search(f"\n|Traceback|{s3.WORD}", said), len(said) < 450) == (kind, None, True)
+
+
+def test_many_queries_do_not_deadlock(filled: LakeStore) -> None:
+    """DuckDB starts each scan while it holds the GIL, which the threads that fetch the files need."""
+    command = [sys.executable, "-c", QUERYING, json.dumps(options_of(filled.port))]
+    subprocess.run(command, timeout=120, check=True)
 
 
 def test_a_process_may_end_while_arrow_reads_ahead(filled: LakeStore) -> None:
