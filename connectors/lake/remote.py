@@ -42,11 +42,11 @@ def remote_filesystem(client: StoreClient, table: str, sizes: Mapping[str, int])
     return PyFileSystem(_lend(_Handler(client, table, sizes)))
 
 
-class RemoteDataset(ds.FileSystemDataset):  # type: ignore[misc]
+class RemoteDataset(ds.FileSystemDataset):
     """A dataset on that file system that DuckDB can scan.
 
-    DuckDB calls `Scanner.to_reader`, which holds the GIL while it starts the scan. That can deadlock with the threads
-    of Arrow, which need the GIL to read a file. `to_batches` releases the GIL, so the reader wraps that.
+    DuckDB calls `Scanner.to_reader`, which holds the GIL while it starts the scan. If a read fails just then, that
+    deadlocks with Arrow's threads, which need the GIL. `to_batches` releases it, so the reader wraps that.
     """
 
     def scanner(self, *arguments: Any, **options: Any) -> Any:

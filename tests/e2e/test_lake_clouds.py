@@ -38,12 +38,14 @@ next(batches)
 sys.exit(7)
 """
 QUERYING = """
-import json, sys
+import contextlib, duckdb, json, sys
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import connect
 connection = connect(location("s3://bucket/lake", json.loads(sys.argv[1])))
 for _ in range(100):
-    assert len(connection.execute("SELECT path FROM occurrence_rows").fetchall()) == 12
+    with contextlib.suppress(duckdb.Error):
+        connection.execute("SELECT * FROM occurrence_rows").fetchall()
+        sys.exit("the files were read")
 """
 
 
@@ -172,10 +174,11 @@ def test_a_data_file_that_cannot_be_read(filled: LakeStore, reply: Reply, kind: 
         assert (type(raised.value), re.search(f"\n|Traceback|{s3.WORD}", said), len(said) < 450) == (kind, None, True)
 
 
-def test_many_queries_do_not_deadlock(filled: LakeStore) -> None:
+def test_failing_queries_do_not_deadlock(filled: LakeStore) -> None:
     """DuckDB starts each scan while it holds the GIL, which the threads that fetch the files need."""
+    filled.objects = {key: data for key, data in filled.objects.items() if "/part-" not in key}
     command = [sys.executable, "-c", QUERYING, json.dumps(options_of(filled.port))]
-    subprocess.run(command, timeout=120, check=True)
+    subprocess.run(command, timeout=60, check=True)
 
 
 def test_a_process_may_end_while_arrow_reads_ahead(filled: LakeStore) -> None:
