@@ -45,6 +45,7 @@ TIERS = {
     "unit/engine/test_cache.py::test_two_writers_and_a_reader": SLOW,
     "unit/git/test_clones.py": SLOW,
     "unit/git/test_layout.py::test_planning_holds_little": SLOW,
+    "unit/git/test_mirror.py": SLOW,
     "unit/git/test_real_packs.py": SLOW,
     "unit/git/test_worktree.py::test_changes_are_those_of_git_status": SLOW,
     "unit/lake/test_found.py": SLOW,
@@ -53,6 +54,7 @@ TIERS = {
     "unit/lake/test_many_writers.py": SLOW,
     "unit/lake/test_merging.py": SLOW,
     "unit/lake/test_overview.py": SLOW,
+    "unit/lake/test_shard.py::test_a_commit_holds_whole_or_not_at_all": SLOW,
     "unit/lake/test_shard.py::test_crash_between_commits": SLOW,
     "unit/lake/test_shard.py::test_race_fences_one": SLOW,
     "unit/lake/test_shard.py::test_shards_commit_at_once": SLOW,
@@ -62,10 +64,12 @@ TIERS = {
     "unit/lake/test_views.py::test_sql_can_only_read_the_lake": SLOW,
     "unit/live/test_kinds.py": SLOW,
     "unit/rules/test_betterleaks_checks.py::test_no_answer_gets_another_verdict_than_the_rule_gives_it": SLOW,
+    "unit/rules/test_builtin.py::test_examples_are_found_and_counterexamples_are_not": SLOW,
     "unit/rules/test_builtin.py::test_secrets_are_found_in_all_surroundings": SLOW,
     "unit/rules/test_gitleaks_format.py": SLOW,
     "unit/shards": SLOW,
     "unit/stream/test_fields.py::test_every_string_is_found_where_it_lies": SLOW,
+    "unit/support/test_repos.py": SLOW,
     "unit/validators/test_checksums.py::test_checksum_decides": SLOW,
 }
 """The tier of a folder, a file, or a test function (`file::function`) below `tests/`. The longest name that applies wins.

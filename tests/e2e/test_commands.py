@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import subprocess
 import urllib.request
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -16,12 +15,14 @@ import pytest
 from gossip.flows.cli.main import COMMANDS
 from tests import tiers
 from tests.support.broker import Mesh
-from tests.support.cli import TIMEOUT_SECONDS, TOKEN_RULES, Ran, command, environment, gossip
+from tests.support.cli import TIMEOUT_SECONDS, TOKEN_RULES, Ran, environment, gossip
 from tests.support.hooks import git, needs_git, secret, write
 from tests.support.pages import data_of
 from tests.support.provider import LIVE, ONE, Desk, Provider, desk, lines_of, provider, verdicts
 from tests.support.repos import plain_token
+from tests.support.streaming import eventually
 from tests.support.topics import Kafka, mind_the_sockets
+from tests.support.warm import PARENT
 from tests.support.watching import Watching
 
 __all__ = ["desk", "provider"]  # fixtures
@@ -173,18 +174,20 @@ def test_scan(run: Run, tree: str, rules: str) -> None:
     assert one.findings == two.findings
 
 
-def test_serve(state: str, rules: str) -> None:
+def test_serve(state: str, rules: str, tmp_path: Path) -> None:
     """The server shows the page on loopback, and SIGTERM stops it."""
-    line = command("serve", "--state", state, "--rules", rules, "--listen", "127.0.0.1:0")
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with subprocess.Popen(line, env=environment(), stderr=subprocess.PIPE, text=True) as process:
-        try:
-            with direct.open(process.stderr.readline().split()[-1], timeout=TIMEOUT_SECONDS) as answer:
-                assert "a.txt" in json.dumps(data_of(answer.read()))
-            process.send_signal(signal.SIGTERM)
-            assert process.wait(TIMEOUT_SECONDS) == 0
-        finally:
-            process.kill()
+    line = ["serve", "--state", state, "--rules", rules, "--listen", "127.0.0.1:0"]
+    direct, log = urllib.request.build_opener(urllib.request.ProxyHandler({})), tmp_path / "log"
+    with open(os.devnull, "rb") as nothing, log.open("wb") as said:
+        process = PARENT.start("gossip", line, environment(), None, (nothing, said, said))
+    try:
+        assert eventually(lambda: log.read_text().endswith("\n"), TIMEOUT_SECONDS)
+        with direct.open(log.read_text().split()[-1], timeout=TIMEOUT_SECONDS) as answer:
+            assert "a.txt" in json.dumps(data_of(answer.read()))
+        process.send_signal(signal.SIGTERM)
+        assert process.wait(TIMEOUT_SECONDS) == 0
+    finally:
+        process.kill()
 
 
 def test_status(run: Run, state: str) -> None:

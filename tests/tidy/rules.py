@@ -25,6 +25,8 @@ def functions(tree: ast.Module) -> Iterator[tuple[str, FunctionNode]]:
 
     def walk(node: ast.AST, prefix: str) -> Iterator[tuple[str, FunctionNode]]:
         for child in ast.iter_child_nodes(node):
+            if isinstance(child, ast.expr):  # most nodes, and none of them holds a definition
+                continue
             if isinstance(child, (ast.FunctionDef, ast.AsyncFunctionDef)):
                 yield prefix + child.name, child
             inner = f"{prefix}{child.name}." if isinstance(child, (ast.ClassDef, *_FUNCTIONS)) else prefix

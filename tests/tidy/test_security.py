@@ -57,17 +57,24 @@ def foreign_patterns(tree: ast.Module) -> list[str]:
     return found
 
 
-def test_nothing_that_is_read_is_run() -> None:
+@pytest.fixture(scope="module")
+def findings() -> dict[Path, tuple[list[str], list[str]]]:
+    """Return the results of both checks for each source file, which is parsed once."""
+    trees = ((path, ast.parse(path.read_text("utf-8"))) for path in PRODUCT)
+    return {path: (runs_code(tree), foreign_patterns(tree)) for path, tree in trees}
+
+
+def test_nothing_that_is_read_is_run(findings: dict[Path, tuple[list[str], list[str]]]) -> None:
     """No pickle, no marshal, no `eval`, no shell, no YAML that makes objects."""
-    found = {path: said for path in PRODUCT if (said := runs_code(ast.parse(path.read_text("utf-8"))))}
+    found = {path: code for path, (code, _) in findings.items() if code}
     assert found == {OWN_PICKLES: ["pickle"], SAFE_YAML: ["yaml.load"]}
     with pytest.raises(ValueError, match="could not determine a constructor"):
         read_yaml("!!python/object/apply:os.getpid []")
 
 
-def test_no_pattern_of_others_meets_a_backtracking_engine() -> None:
+def test_no_pattern_of_others_meets_a_backtracking_engine(findings: dict[Path, tuple[list[str], list[str]]]) -> None:
     """Rules, allowlists and ignore files go to RE2 and Vectorscan, whose time is bounded."""
-    found = {path for path in PRODUCT if foreign_patterns(ast.parse(path.read_text("utf-8")))}
+    found = {path for path, (_, patterns) in findings.items() if patterns}
     assert found == {GLOBS, LAZY}
 
 
