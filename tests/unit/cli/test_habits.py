@@ -53,7 +53,7 @@ def test_our_words_stay(line: str, capsys: pytest.CaptureFixture[str]) -> None:
     ("line", "answer"),
     [
         ("protect", "`gossip scan --staged`"),
-        ("git . --only-verified", "--verify asks the providers"),
+        ("git . --only-verified", "--verify checks secrets"),
         ("git --log-opts=a...", "--since BASE"),
         ("git --log-opts=a..b", "--since BASE"),
         ("detect -b old.json", "gossip baseline import"),
