@@ -265,7 +265,7 @@ class AssignedPlanner(PollingPlanner):
             super()._begin(self._followed(index), iter([parked]))
         elif assignment is not Assignment.NONE:
             if assignment is Assignment.TAKEN_OVER and self._worker.memory is not None:
-                self._worker.memory.look_again()
+                self._worker.memory.refresh()
             self._targets[index] = self._followed(index)
 
     def _advance(self, followed: Followed) -> None:

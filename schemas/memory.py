@@ -113,7 +113,7 @@ class Memory(Protocol):
     def known(self, target_id: str, shard: int) -> LedgerState:
         """Return the ledger's state for a target. Raises GossipError."""
 
-    def look_again(self) -> None:
+    def refresh(self) -> None:
         """Refresh before the next queries, so that they see the commits of other processes."""
 
     def commit(self, shards: Iterable[Shard]) -> None:

@@ -73,14 +73,14 @@ class LakeMemory:
         """The lake as this thread sees it."""
         return self._tables.setdefault(threading.get_ident(), OpenedTables(self.location))
 
-    def look_again(self) -> None:
+    def refresh(self) -> None:
         """Refresh the tables at their next use, because other processes have committed."""
         self.tables.invalidate()
 
     def known(self, target_id: str, shard: int) -> LedgerState:
         """Return a target's state in the ledger under this run's rules; empty if there is no lake yet."""
         if target_id in self._planned:  # another process may have committed its last round
-            self.look_again()
+            self.refresh()
         self._planned.add(target_id)
         stands, rows = self.stands(target_id, shard)
         return ledger_state(rows, stands, self._unparked)
@@ -140,7 +140,7 @@ class LakeMemory:
 
         No other process may have them open: one that is between its two writes would be fenced.
         """
-        self.look_again()
+        self.refresh()
         for name in half_committed(self.tables, map(shard_name, range(self.shards) if shards is None else shards)):
             CommitShard(self.tables, name, self.context)
 

@@ -17,6 +17,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from importlib.util import find_spec
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
@@ -28,6 +29,7 @@ NO_KEYS = re.compile(r"AWS profile \S+ gives no keys \(\w+\)")
 """Finds a credential provider's error in obstore's, which keeps only its text."""
 _PREFIXES = {"s3": "aws_", "s3a": "aws_", "gs": "google_", "abfs": "azure_", "abfss": "azure_", "az": "azure_"}
 """By URI scheme, the optional prefix of that store's settings."""
+_OTHER_SCHEME = "cannot keep a lake there; use a folder, s3://, gs:// or abfs://"
 _RETRIES = {
     "max_retries": "10",
     "retry_timeout": "3m",
@@ -80,6 +82,32 @@ class StoreOptions:
         """Return the `storage_options` of the Delta library, which adds the environment and profiles itself."""
         return dict(self.options)
 
+    def arrow_filesystem(self) -> tuple[Any, str] | None:
+        """Return pyarrow's own file system and the URI's folder in it, if obstore cannot reach the store; else None.
+
+        That is so for other schemes, such as `hdfs://`, and for an AWS profile that needs botocore where it is not
+        installed. Raises MisuseError.
+        """
+        import pyarrow.fs as pa_fs
+
+        parts = urlsplit(self.uri)
+        if parts.scheme not in _PREFIXES:
+            try:
+                return pa_fs.FileSystem.from_uri(self.uri)
+            except (ValueError, OSError) as err:
+                raise MisuseError(f"{self.shown}: {_OTHER_SCHEME}") from err
+        settings = self._settings("aws_")
+        profile = _profile(settings.get("profile", "default"))
+        indirect = profile.keys() & _INDIRECT and not _overrides_profile(settings)
+        if _PREFIXES[parts.scheme] != "aws_" or not indirect or find_spec("botocore"):
+            return None
+        region = settings.get("region") or settings.get("default_region")
+        return pa_fs.S3FileSystem(region=region, endpoint_override=settings.get("endpoint")), parts.netloc + parts.path
+
+    def _settings(self, prefix: str) -> dict[str, str]:
+        named = {key: value for key, value in os.environ.items() if key.startswith(prefix.upper())}
+        return _canonical(named, prefix) | _canonical(self.options, prefix)
+
     def new_client(self, defaults: Mapping[str, str]) -> Any:
         """Return an obstore client for the objects under the URI; it has sent nothing yet. Raises MisuseError.
 
@@ -91,10 +119,9 @@ class StoreOptions:
         parts = urlsplit(self.uri)
         prefix = _PREFIXES.get(parts.scheme)
         if prefix is None:
-            raise MisuseError(f"{self.shown}: cannot keep a lake there; use a folder, s3://, gs:// or abfs://")
+            raise MisuseError(f"{self.shown}: {_OTHER_SCHEME}")
         kind: Any = {"aws_": S3Store, "google_": GCSStore, "azure_": AzureStore}[prefix]
-        named = {key: value for key, value in os.environ.items() if key.startswith(prefix.upper())}
-        settings = {**_RETRIES, **defaults} | _canonical(named, prefix) | _canonical(self.options, prefix)
+        settings = {**_RETRIES, **defaults} | self._settings(prefix)
         more: dict[str, Any] = {}
         if prefix == "aws_":
             settings, more["credential_provider"] = _with_profile(settings)
@@ -197,11 +224,15 @@ def _with_profile(settings: dict[str, str]) -> tuple[dict[str, str], Callable[[]
     region = settings.get("region") or settings.get("default_region") or profile.get("region")
     added = {"region": region, "endpoint": settings.get("endpoint") or profile.get("endpoint_url")}
     settings = settings | {key: value for key, value in added.items() if value}
-    if settings.keys() & _OVERRIDE_PROFILES or settings.get("skip_signature", "").lower() == "true":
+    if _overrides_profile(settings):
         return settings, None
     if profile.keys() & _INDIRECT:
         return settings, _by_botocore(name)
     return settings, partial(_written_keys, name) if "aws_access_key_id" in profile else None
+
+
+def _overrides_profile(settings: Mapping[str, str]) -> bool:
+    return bool(settings.keys() & _OVERRIDE_PROFILES) or settings.get("skip_signature", "").lower() == "true"
 
 
 def _profile(name: str) -> dict[str, str]:

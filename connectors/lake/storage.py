@@ -64,6 +64,8 @@ class Storage(StoreOptions):
             from pyarrow.fs import LocalFileSystem
 
             return LocalFileSystem(), f"{self.local}/{table}/"
+        if self._arrow is not None:
+            return self._arrow[0], f"{self._arrow[1]}/{table}/"
         from gossip.connectors.lake.remote import remote_filesystem
 
         with self._client.use("read it"):  # bad options are reported here, not from inside a query
@@ -75,7 +77,7 @@ class Storage(StoreOptions):
         import pyarrow.dataset as ds
 
         kind, scanning = ds.FileSystemDataset, None
-        if self.local is None:
+        if self.local is None and self._arrow is None:
             from gossip.connectors.lake.remote import RemoteDataset
 
             # The ranges of one file are fetched one after another, so fewer and larger ones are faster.
@@ -84,6 +86,10 @@ class Storage(StoreOptions):
         system, folder = self.filesystem(table, sizes)
         parquet = ds.ParquetFileFormat(default_fragment_scan_options=scanning)
         return kind([parquet.make_fragment(folder + name, system) for name in sizes], schema, parquet, system)
+
+    @cached_property
+    def _arrow(self) -> tuple[Any, str] | None:
+        return self.arrow_filesystem()
 
     @cached_property
     def _client(self) -> StoreClient:

@@ -217,3 +217,18 @@ def test_a_fork_is_refused_once_the_client_has_run(mock: LakeStore) -> None:
         [sys.executable, "-c", FORKING], env=os.environ | options_of(mock.port), capture_output=True, check=True
     )
     assert ran.stdout.split() == [b"None", b"PermanentError", b"None"]
+
+
+def test_a_lake_is_read_by_pyarrow_where_obstore_cannot(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A profile with a program for its keys needs no botocore for reads, and a scheme of pyarrow's alone is taken."""
+    (tmp_path / "config").write_text("[default]\ncredential_process = false\n")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
+    monkeypatch.setattr("pyarrow.fs.S3FileSystem", dict)  # the real one would search for keys
+    options = {"endpoint_url": "http://127.0.0.1:1", "region": "eu-west-1"}
+    assert Storage("s3://bucket/lake", options).arrow_filesystem() is None
+    monkeypatch.setattr("gossip.connectors.lake.options.find_spec", lambda _name: None)
+    expected = {"region": "eu-west-1", "endpoint_override": "http://127.0.0.1:1"}
+    assert Storage("s3://bucket/lake", options).filesystem("ledger") == (expected, "bucket/lake/ledger/")
+    assert Storage("mock:///lake").filesystem("ledger")[1] == "lake/ledger/"
+    with pytest.raises(MisuseError, match="cannot keep a lake there"):
+        Storage("nothing://lake").filesystem("ledger")
