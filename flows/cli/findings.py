@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from gossip.flows.cli.options import lake_options, storage_option
+from gossip.flows.cli.options import lake_options, storage_option, text_or_json_option
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -76,15 +76,7 @@ def _refuse_filters(ctx: click.Context) -> None:
 @click.argument("finding", metavar="ID")
 @_lake_and_storage_options
 @click.option("--rules", "rules_file", metavar="FILE", help="Rules with rotation advice; default: built in.")
-@click.option(
-    "-f",
-    "--format",
-    "fmt",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="Output format.",
-)
+@text_or_json_option
 @click.pass_context
 def show(ctx: click.Context, /, finding: str, **values: Any) -> None:
     """Show one finding: occurrences, commits, authors, presence in the head, liveness, and how to rotate the secret.

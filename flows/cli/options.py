@@ -27,6 +27,15 @@ state_option = click.option(
 """`--state` for commands that require it."""
 lake_argument = click.argument("place", metavar="DIR|URI", envvar=VARIABLE, callback=_expanded)
 storage_option = click.option("--storage-option", "options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
+text_or_json_option = click.option(
+    "-f",
+    "--format",
+    "fmt",
+    type=click.Choice(["text", "json"]),
+    default="text",
+    show_default=True,
+    help="Output format.",
+)
 
 
 def lake_options(command: Function) -> Function:

@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from gossip.flows.cli.options import STATE_HELP, storage_option
+from gossip.flows.cli.options import STATE_HELP, storage_option, text_or_json_option
 from gossip.flows.run.lake_names import lake_named, lake_words, storage_options, usual_state
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Function
@@ -35,15 +35,7 @@ def _state(state: str | None, uri: str | None) -> str:
 
 @click.command()
 @_state_options
-@click.option(
-    "-f",
-    "--format",
-    "fmt",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="Output format.",
-)
+@text_or_json_option
 def status(state: str | None, uri: str | None, share: str | None, fmt: str, options: tuple[str, ...]) -> None:
     """Show what a state records: targets, shards, units (done, failed and parked), and the last run.
 

@@ -41,7 +41,7 @@ class ShareSettings:
     def __post_init__(self) -> None:
         folder_of(self.name)
         if not LEASE_SECONDS_MIN <= self.lease <= LEASE_SECONDS_MAX:
-            raise MisuseError(f"lease of {self.lease:g} s: give {LEASE_SECONDS_MIN:g} s to a day")
+            raise MisuseError(f"lease of {self.lease:g} s: must be between {LEASE_SECONDS_MIN:g} s and one day")
 
     def check(self, targets: Iterable[Target], option: str) -> None:
         """Raise MisuseError for a target that cannot be shared. `option` is the user's name for `same_paths`."""

@@ -185,7 +185,7 @@ def test_others_terms_are_refused(few: Fleet, tmp_path: Path) -> None:
         ("scan --share a --lake lake .", ".: a path may be something else on each machine"),
         ("scan --share a --lake lake -", "standard input cannot be shared"),
         ("scan --share a --lake lake --lease soon URL", "--lease soon: not a duration"),
-        ("scan --share a --lake lake --lease 1s URL", "lease of 1 s: give 2 s to a day"),
+        ("scan --share a --lake lake --lease 1s URL", "lease of 1 s: must be between 2 s and one day"),
         ("scan --share a --lake lake --since HEAD~1 URL", "--share and --since exclude each other"),
         ("scan --same-paths .", "--lease and --same-paths are for a scan on several machines"),
         ("scan --targets none.txt", "none.txt: No such file"),
