@@ -55,7 +55,7 @@ def test_wrong_permits_stop_a_watch_at_its_start(desk: Desk) -> None:
     """In one line."""
     (desk.root / "watch.yaml").write_text("targets: [tree]")
     for more, said in (
-        (("--host", "a"), "--host is for asking"),
+        (("--host", "a"), "--host is for verification"),
         (("--verify", "--verify-every", "often"), "not a duration"),
     ):
         ran = desk.run("watch", "watch.yaml", "--state", desk.state, *more)
