@@ -78,11 +78,11 @@ def test_malformed_example(tmp_path: Path) -> None:
 
 def test_empty_rule_file_name() -> None:
     """An unset variable does not stand for the built-in rules."""
-    stream = ("stream", "kafka://127.0.0.1:1/logs", "--rules", "")
-    for command_line in (("rules", "check", ""), ("rules", "list", "--rules", ""), stream):
+    for command_line in (("rules", "check", ""), ("rules", "list", "--rules", "")):
         ran = gossip(*command_line)
         assert (ran.code, ran.out, len(ran.error_lines)) == (2, b"", 1)
-        assert "empty" in ran.error_lines[0]
+    ran = gossip("stream", "--from", "kafka://127.0.0.1:1/logs", "--rules", "")
+    assert (ran.code, ran.err) == (2, b"gossip: --rules: needs a file, not an empty text (is a variable unset?)\n")
 
 
 @pytest.mark.parametrize("arguments", [("scan",), ("scan", ".", "-j", "0"), ("scan", ".", "--nonsense"), ("nonsense",)])

@@ -77,12 +77,12 @@ def never_refused(perform: Any, commits: Commits, lake: Lake, question: Question
 
 
 FAULTS = (
-    (Fault("occurrences before the ledger", shard, "write", ledger_first), ONCE),
+    (Fault("occurrences before the ledger", shard, "_write", ledger_first), ONCE),
     (
         Fault(
             "a commit has a write-ahead record of its ledger rows",
             shard,
-            "write",
+            "_write",
             lambda write, *given, **_: write(*given),
         ),
         ONCE,
