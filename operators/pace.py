@@ -19,6 +19,8 @@ from typing import TypeVar
 from bytewax.inputs import StatefulSourcePartition
 from bytewax.operators import StatefulBatchLogic
 
+from gossip.engine.snapshots import Snapshot
+
 X = TypeVar("X")
 Y = TypeVar("Y")
 
@@ -66,7 +68,7 @@ def _pace(_thread: int) -> Pace:
     return Pace()
 
 
-class PacedPartition(StatefulSourcePartition[X, None]):
+class PacedPartition(StatefulSourcePartition[X, Snapshot | None]):
     """A source partition that is polled again at once after it gave items, and otherwise after `pause` seconds."""
 
     _due = 0.0
