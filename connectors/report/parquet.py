@@ -25,14 +25,19 @@ class ParquetReporter(CollectingReporter):
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
         """Yield the whole file."""
-        import pyarrow.parquet as pq
+        yield parquet_file(findings, summary, verified=self._options.verified)
 
-        table = scan_tables(findings, summary, datetime.now(UTC))[OCCURRENCES].select(STORED_FIELDS)
-        if self._options.verified:
-            table = _with_liveness(table, findings)
-        file = io.BytesIO()
-        pq.write_table(table, file, compression="zstd")
-        yield file.getvalue()
+
+def parquet_file(findings: list[Finding], summary: Summary, *, verified: bool = False) -> bytes:
+    """Return a Parquet file with a row for each of the sorted findings. `verified` adds the liveness columns."""
+    import pyarrow.parquet as pq
+
+    table = scan_tables(findings, summary, datetime.now(UTC))[OCCURRENCES].select(STORED_FIELDS)
+    if verified:
+        table = _with_liveness(table, findings)
+    file = io.BytesIO()
+    pq.write_table(table, file, compression="zstd")
+    return file.getvalue()
 
 
 def _with_liveness(table: Any, findings: list[Finding]) -> Any:
