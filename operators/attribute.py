@@ -101,14 +101,17 @@ class CollectLogic(StatefulBatchLogic[Incoming, WalkBatch | Gathered, None]):
         return [gathered, *walks], StatefulBatchLogic.DISCARD
 
     def on_eof(self) -> tuple[Iterable[WalkBatch | Gathered], bool]:
-        """Fail, because the flow has lost a unit, unless it was stopped before the plan ended."""
-        if self._rounds is not None and self._rounds.stopping:
+        """Fail, because the flow has lost a unit, unless it was stopped before the plan ended.
+
+        A resumed flow has an empty logic for each target that was unfinished, because Bytewax stores a None too.
+        """
+        if self._collector.empty or (self._rounds is not None and self._rounds.stopping):
             return (), StatefulBatchLogic.DISCARD
         units, plan = self._collector.units, self._collector.plan
         raise AssertionError(f"a target's scan ended with {units} units scanned; planned: {plan and plan.units}")
 
     def snapshot(self) -> None:
-        """There is no state to resume from."""
+        """There is no state to resume from: the plan and `held` deliver everything again."""
 
 
 class ResolveLogic(StatefulBatchLogic[Gathered | WalkResult, Any, None]):

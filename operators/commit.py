@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
@@ -31,15 +32,26 @@ COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX = 10, timedelta(seconds=60)
 """The pause after a commit, as a multiple of its duration: a slow or busy store gets fewer and larger commits."""
 
 
-@operator
-def commit(step_id: str, up: Stream[Result | Mark], logic: Callable, clock: Callable[[], datetime]) -> Stream[Result]:
-    """Emit each result once it is durable, without the findings that are not new. `logic` builds the `CommitLogic`.
+class CommitHooks(NamedTuple):
+    """Connects the commit step with the process around it."""
 
-    Delivery is exactly once without recovery: the ids in the lake identify results that come again, in any run.
+    failed: Callable[[BaseException], None] = lambda _err: None
+    """Gets any error at once, because Bytewax hides it behind a panic of its own threads."""
+    took: Callable[[float], None] = lambda _seconds: None
+    """Gets the seconds that each commit took."""
+    assignments: Assignments | None = None
+    """The assignments of a machine that shares its shards with others."""
+
+
+@operator
+def commit(step_id: str, up: Stream[Result | Mark], worker: Worker, hooks: CommitHooks) -> Stream[Result]:
+    """Emit each result once it is durable, without the findings that are not new.
+
+    Delivery is exactly once without a snapshot: the ids in the lake identify results that come again, in any run.
     """
     keyed = op.key_on("to_lane", up, lambda _result: "lanes")
-    durable = op.stateful_batch("lane", keyed, lambda _state: PacedLogic(logic(), clock))
-    return op.map("results", durable, lambda pair: pair[1])
+    durable = op.stateful_batch("lane", keyed, lambda _state: PacedLogic(CommitLogic(worker, *hooks), worker.steady))
+    return op.key_rm("results", durable)
 
 
 def committed(worker: Worker, results: Iterable[Result | Mark]) -> Iterator[Result]:
@@ -53,8 +65,7 @@ def committed(worker: Worker, results: Iterable[Result | Mark]) -> Iterator[Resu
 class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
     """Commits the records and marks of all shards in batches, and emits results once they are durable.
 
-    `failed` gets any error at once, because Bytewax hides it behind a panic of its own threads. `took` gets the
-    seconds that each commit took. `assignments` are those of a machine that shares its shards with others.
+    The arguments after the worker are the fields of `CommitHooks`.
     """
 
     def __init__(
@@ -72,29 +83,33 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         """By number: the lease generation for which a shard was opened, and the shard."""
         self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
         self._waiting: list[Result] = []
-        self._added: list[str] = []
-        """Ids of the records added since the last commit. Their pending matches are dropped once they are durable."""
+        self._added = False
+        """Whether a record was added since the last commit."""
         self._due: datetime | None = None
         self._rested = self._clock()
 
     def on_batch(self, values: list[Result | Mark]) -> tuple[Iterable[Result], bool]:
         """Take results, and commit if a commit is due. An error of a shard is raised, and ends the run."""
-        with reported(self._failed), self._observer.phase(COMMIT):
-            for value in values:
-                self._take(value)
+        self.take(values)
         if self._due is None and (self._waiting or self._added):
             self._due = max(self._clock() + COMMIT_INTERVAL, self._rested)
         if self._due is not None and self._clock() >= self._due:
-            return self._commit(), StatefulBatchLogic.RETAIN
+            return self.commit(), StatefulBatchLogic.RETAIN
         return (), StatefulBatchLogic.RETAIN
+
+    def take(self, values: Iterable[Result | Mark]) -> None:
+        """Add results and marks to the next commit."""
+        with reported(self._failed), self._observer.phase(COMMIT):
+            for value in values:
+                self._take(value)
 
     def on_notify(self) -> tuple[Iterable[Result], bool]:
         """Commit, because the interval is over."""
-        return self._commit(), StatefulBatchLogic.RETAIN
+        return self.commit(), StatefulBatchLogic.RETAIN
 
     def on_eof(self) -> tuple[Iterable[Result], bool]:
         """Commit the rest. Marks that still wait for results are dropped, because their target is not complete."""
-        return self._commit(), StatefulBatchLogic.RETAIN
+        return self.commit(), StatefulBatchLogic.RETAIN
 
     def notify_at(self) -> datetime | None:
         """The time at which the next commit is due."""
@@ -122,7 +137,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
     def _add(self, record: UnitRecord, progress: TargetProgress) -> News:
         progress.target_id = record.target_id
         news = self._shard_of(record.target_id).add(record)
-        self._added.append(record.unit_id)
+        self._added = True
         if news is None:
             return News([])
         progress.found += len(record.findings)
@@ -154,7 +169,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         if number in self._shards and self._shards[number][0] != self._lease_generation(number):
             self._shards.pop(number)[1].close()
 
-    def _commit(self) -> list[Result]:
+    def commit(self) -> list[Result]:
+        """Commit now, and return the results that have become durable."""
         self._due = None
         for number in list(self._shards):
             self._close_if_released(number)
@@ -166,9 +182,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             self._rested = started + took + min(took * COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX)
             if self._waiting or self._added:
                 self._took(took.total_seconds())
-        for name in self._added:
-            self._memory.pending.drop(name)
-        self._added.clear()
+        self._added = False
         waiting, self._waiting = self._waiting, []
         for result in waiting:
             if isinstance(result, TargetEnd):

@@ -7,17 +7,16 @@ A `Collector` gathers a target's commits and matches, `walk_batch` searches the 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from gossip.engine.incremental.order import ending
 from gossip.engine.incremental.records import missing_in, placed_record
 from gossip.operators.worker import Tools, Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.observer import ATTRIBUTE
-from gossip.schemas.results import Mark, Result, UnitResult
+from gossip.schemas.results import Mark, Result, UnitResult, ending
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, RedactedMatch, WalkBatch, WalkResult, WalkUnit
 
@@ -79,6 +78,11 @@ class Collector:
                 self._matches.append(UnitMatches(item.redacted_matches, item.record))
 
     @property
+    def empty(self) -> bool:
+        """Whether nothing has arrived."""
+        return self.plan is None and not self.units and not self._histories
+
+    @property
     def full(self) -> bool:
         """Whether the plan's report and everything that it counts have arrived."""
         return self.plan is not None and self.units >= self.plan.units and len(self._histories) >= self.plan.histories
@@ -87,7 +91,7 @@ class Collector:
         """The matches of a full collector, and the walks that find their commits."""
         assert self.plan is not None, "every plan ends with a report"
         wanted = frozenset(bytes.fromhex(match.object_id) for unit in self._matches for match in unit.matches)
-        walks = batches(self._histories, wanted, workers)
+        walks = [replace(walk, round=self.plan.round) for walk in batches(self._histories, wanted, workers)]
         return Gathered(self.plan, tuple(self._matches), not self._lost, len(walks)), walks
 
 
@@ -108,6 +112,7 @@ def walk_ahead(worker: Worker, history: HistoryUnit) -> HistoryUnit:
 
 def walk_batch(tools: Tools, batch: WalkBatch) -> WalkResult:
     """The places of the wanted blobs in some history units of one target. A unit that cannot be read is a loss."""
+    tools.follow(batch.histories[0].target, batch.round)
     with tools.observer.phase(ATTRIBUTE):
         wanted = tools.path_wanted if tools.detector.path_rules else None
         results = [_walked(tools, WalkUnit(history, batch.wanted), wanted) for history in batch.histories]
@@ -131,7 +136,8 @@ def _walked(tools: Tools, unit: WalkUnit, path_wanted: Callable[[bytes], bool] |
 
 def resolved(worker: Worker, gathered: Gathered, walks: list[WalkResult]) -> Iterator[Result | Mark]:
     """The findings of a history. An incremental scan also gets the ledger's records and marks."""
-    if worker.memory is None:
+    worker.tools.follow(gathered.target, gathered.plan.round)
+    if not worker.incremental:
         return worker.observer.iterated(ATTRIBUTE, resolve)(worker.tools, gathered, walks)
     with worker.observer.phase(ATTRIBUTE):
         return iter(resolve_units(worker.tools, gathered, walks))

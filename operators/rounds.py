@@ -8,7 +8,7 @@ never see two of its rounds at once.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum
 
 from gossip.operators.shared import shared_counters
@@ -27,6 +27,8 @@ class Polled:
     rounds: Rounds
     poll: Callable[[Target], bytes]
     """Returns the fingerprint of a target. It is called on any thread, and may wait for a network."""
+    conditions: str = field(default="", kw_only=True)
+    """A stored schedule is resumed only if this text is the same as when it was stored."""
 
 
 @dataclass(frozen=True)
@@ -50,6 +52,10 @@ class Rounds:
     def begin(self, target: int) -> None:
         """Begin a target's next round. Sources that were opened for it before are out of date."""
         self._begun[target] += 1
+
+    def follow(self, target: int, number: int) -> None:
+        """Catch up with a round that a planner has begun in a process that does not share these counters."""
+        self._begun[target] = max(self._begun[target], number)
 
     def scanned(self, target: int) -> None:
         """Record that all results of the round have reached the commit step."""

@@ -1,19 +1,51 @@
-"""The step that opens, decodes and scans units. Content is read on the worker that scans it and never leaves it."""
+"""The steps from planned units to results: open, decode, detect, and attribute to commits.
+
+Content is read on the worker that scans it and never leaves it. Gossip's commands and `gossip.dataflow` both use these
+steps. Their ids name the snapshots in the recovery store, so they do not change.
+"""
 
 from __future__ import annotations
 
 from functools import partial
+from typing import Any
 
+from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 
+from gossip.operators.attribute import ahead, attribute
+from gossip.operators.cursors import Emitted, Forget, Recall
+from gossip.operators.held import held
+from gossip.operators.history import Incoming
 from gossip.operators.spread import Spread, spread_map
-from gossip.operators.units import scanned
+from gossip.operators.units import has_history, scanned
 from gossip.operators.worker import Worker
-from gossip.schemas.results import UnitResult
-from gossip.schemas.units import ScanUnit
+from gossip.schemas.results import UnitResult, plan_results
+from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 
 @operator
-def scan(step_id: str, up: Stream[ScanUnit], worker: Worker, spread: Spread | None) -> Stream[UnitResult]:
-    """Spread units over all workers and emit one result for each. Content that cannot be read is a loss in it."""
-    return spread_map("units", up, partial(scanned, worker), spread)
+def scan(
+    step_id: str, up: Stream[Emitted], worker: Worker, units: Spread | None = None, walks: Spread | None = None
+) -> Stream[Any]:
+    """Emit the results and marks of the planners' items. `units` and `walks` are the work queues of a local cluster.
+
+    Content that cannot be read is a loss in its unit's result.
+    """
+    placed = frozenset(target.index for target in worker.config.targets if has_history(target))
+    results = spread_map("units", _only("to_scan", up, ScanUnit), partial(scanned, worker), units)
+    if worker.holds_matches:
+        results = op.merge("scanned", results, held("held", _only("to_held", up, Recall | Forget), results, worker))
+    plans = _only("plans", up, PlanReport)
+    reports = op.flat_map("reports", plans, lambda plan: plan_results(plan, ends=plan.target not in placed))
+    to_place: Stream[Incoming] = op.merge(
+        "to_place",
+        ahead("ahead", _only("histories", up, HistoryUnit), worker, units),
+        op.filter("with_history", plans, lambda plan: plan.target in placed),
+        op.filter("of_history", results, lambda result: result.target in placed),
+    )
+    attributed = attribute("attribute", op.key_on("by_target", to_place, lambda item: str(item.target)), worker, walks)
+    return op.merge("results", op.map("strip", results, UnitResult.for_writer), reports, attributed)
+
+
+def _only(step_id: str, up: Stream[Any], kind: Any) -> Stream[Any]:
+    return op.flat_map_batch(step_id, up, lambda items: [item for item in items if isinstance(item, kind)])

@@ -91,9 +91,13 @@ class WorkQueue:
         self._offered[giver] = number + 1
         return number
 
+    def is_taken(self, giver: int, number: int) -> bool:
+        """Whether some worker has taken an item."""
+        return number < self._taken[giver]
+
     def take(self, giver: int, number: int) -> bool:
         """Try to take an item, and return whether the caller got it. Each worker must try a giver's items in order."""
-        if number < self._taken[giver]:
+        if self.is_taken(giver, number):
             return False
         with self._lock:
             free = number == self._taken[giver]
@@ -123,8 +127,18 @@ class Spread:
         self.queue = queue
         self.me = me
         self.keys = worker_keys(queue.workers)
-        self.givers = 0
-        """The number of producers on this worker that have more items to offer."""
+        self.givers: set[object] = set()
+        """The producers on this worker that have more items to offer, and are free to do so."""
+        self._announced = 0
+
+    def next_number(self) -> int:
+        """The number that `offer` will give to an item. Producers call this for every item, in the order of offers."""
+        self._announced += 1
+        return self._announced - 1
+
+    def is_taken(self, number: int) -> bool:
+        """Whether some worker has taken this worker's item with that number."""
+        return self.queue.is_taken(self.me, number)
 
     def offer(self, item: X) -> list[tuple[str, Offer[X]]]:
         """Offer an item, and return one copy for each worker, under that worker's key."""
@@ -134,7 +148,7 @@ class Spread:
     @property
     def gives(self) -> bool:
         """Whether this worker should offer more items before taking any, so that the others do not run out."""
-        return self.givers > 0 and self.queue.left < _BACKLOG_ITEMS * self.queue.workers
+        return bool(self.givers) and self.queue.left < _BACKLOG_ITEMS * self.queue.workers
 
 
 class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):

@@ -60,7 +60,7 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
 
 def _plan(worker: Worker, target: int, answer: LedgerAnswer | None) -> Iterator[Planned]:
     source = worker.tools.source(target)
-    if worker.memory is None:
+    if not worker.incremental:
         return source.plan()
     from gossip.engine.incremental.plan import incremental_plan
 
@@ -74,6 +74,8 @@ def ledger_state(worker: Worker, target: int) -> LedgerState:
     """The ledger's record of a target of an incremental scan. Raises errors of the storage."""
     from gossip.engine.incremental.records import shard_of
 
+    if worker.ledger is not None:
+        return worker.ledger(target)
     assert worker.memory is not None
     item = worker.tools.item(target).hex()
     return worker.memory.known(item, shard_of(item, worker.memory.shards))
@@ -85,17 +87,12 @@ def unreadable(name: str, err: Exception) -> Loss:
     return Loss("unreadable", name, reason.removeprefix(f"{name}: "))
 
 
-def scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
-    """The result of a unit. In an incremental scan it has a ledger record, and may come from an interrupted run."""
-    memory, started = worker.memory, worker.clock()
+def scanned(worker: Worker, unit: ScanUnit, known: UnitResult | None = None) -> UnitResult:
+    """The result of a unit, with a ledger record in an incremental scan. A `known` result spares the scan."""
+    started = worker.clock()
+    worker.tools.follow(unit.target, unit.round)
     with worker.observer.phase(CONTENT):
-        if memory is None:
-            return scan_unit(worker.tools, unit)
-        cached = unit.again is None and not worker.config.show_secrets
-        result = memory.pending.find(unit.id, unit.target) if cached else None
-        if result is None:
-            result = scan_unit(worker.tools, unit)
-            if result.redacted_matches and unit.again is None:
-                memory.pending.keep(unit.id, result)
-        result.record = worker.tools.records(unit.target).unit(unit, result, started)
+        result = known or scan_unit(worker.tools, unit)
+        if worker.incremental:
+            result.record = worker.tools.records(unit.target).unit(unit, result, started)
         return result

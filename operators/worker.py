@@ -24,7 +24,7 @@ from gossip.schemas.units import Place
 if TYPE_CHECKING:
     from gossip.engine.incremental.records import Records
     from gossip.operators.rounds import Rounds
-    from gossip.schemas.memory import Memory
+    from gossip.schemas.memory import LedgerState, Memory
 
 _PATHS_KNOWN_MAX = 16_384
 
@@ -58,8 +58,22 @@ class Worker:
     """The rounds of targets that are scanned repeatedly; None if each target is scanned once."""
     clock: Callable[[], datetime] = lambda: datetime.now(UTC)
     steady: Callable[[], datetime] = steady_now
+    ledger: Callable[[int], LedgerState] | None = None
+    """Returns what is done in a target, given by index, in a flow that does not simply ask `memory`."""
+    scope: str = ""
+    """Names the policy and the tenant key. A snapshot that was made under others is ignored."""
     _tools: dict[int, Tools] = field(default_factory=dict, init=False)
     """By thread id. `threading.local` would not work: Python sees a new thread each time that Bytewax calls it."""
+
+    @property
+    def incremental(self) -> bool:
+        """Whether units have ids and records, and those that are done are left out."""
+        return self.memory is not None or self.ledger is not None
+
+    @property
+    def holds_matches(self) -> bool:
+        """Whether matches that wait for their commits are kept in recovery state. Secrets are never stored."""
+        return self.incremental and not self.config.show_secrets
 
     def head(self, target: int) -> Head | None:
         """The current content of a target, or None if its source cannot tell."""
@@ -110,6 +124,11 @@ class Tools:
     def path_wanted(self) -> Callable[[bytes], bool]:
         """A test of whether a rule without a regex matches a path. It is cached, because a history repeats paths."""
         return lru_cache(_PATHS_KNOWN_MAX)(lambda path: bool(self.detector.path_findings(path)))
+
+    def follow(self, target: int, number: int) -> None:
+        """Note the round that an item of a target belongs to, so that `source` is not that of an earlier round."""
+        if number and self._rounds is not None:
+            self._rounds.follow(target, number)
 
     def source(self, target: int) -> Source:
         """The source of a target, opened again for each round. Raises the errors of opening it."""

@@ -9,7 +9,6 @@ from typing import NamedTuple, Protocol
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.protocols import Seen
-from gossip.schemas.results import UnitResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,28 +86,11 @@ class Outbox(Protocol):
         """Close the connection."""
 
 
-class PendingResults(Protocol):
-    """Cache for the matches of units whose history has not been walked yet."""
-
-    def keep(self, unit_id: str, result: UnitResult) -> None:
-        """Store a unit's matches until its history is walked. The cache may lose them. Never raises."""
-
-    def find(self, unit_id: str, target: int) -> UnitResult | None:
-        """Return the result that an earlier run stored with `keep`, or None."""
-
-    def drop(self, unit_id: str) -> None:
-        """Delete the stored result of a unit that was committed. Never raises."""
-
-
 class Memory(Protocol):
     """The stored state that an incremental scan reads and extends. Each process may have its own instance."""
 
     shards: int
     """Number of shards; fixed when the state is created."""
-
-    @property
-    def pending(self) -> PendingResults:
-        """The cache of pending matches, which is stored outside the lake."""
 
     def known(self, target_id: str, shard: int) -> LedgerState:
         """Return the ledger's state for a target. Raises GossipError."""

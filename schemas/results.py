@@ -29,12 +29,14 @@ class PlanResult(Result):
     """Result of planning a target."""
 
     planned_units: int
+    round: int = field(default=0, compare=False)
+    """See `ScanUnit.round`."""
 
     @classmethod
     def of(cls, plan: PlanReport) -> PlanResult:
         """Build the result from a planner's report: its losses, skips, notes and number of units."""
         totals = Totals(skipped=Counter(dict(plan.skipped)), notes=Counter(dict(plan.notes)))
-        return cls(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units)
+        return cls(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units, round=plan.round)
 
 
 @dataclass(kw_only=True)
@@ -80,3 +82,25 @@ class Mark(NamedTuple):
     """Commit the row only after this many content records of the target."""
     if_found: bool = False
     """Commit it only if something new was found in the target."""
+
+
+def plan_results(plan: PlanReport, *, ends: bool) -> list[Result | Mark]:
+    """A plan's result and marks. With `ends`, for a plan that no history follows, also the target's end."""
+    return [
+        PlanResult.of(plan),
+        *(Mark(plan.target, record) for record in plan.opening),
+        *(Mark(plan.target, record, _content_records(plan), if_found=not plan.news) for record in plan.closing),
+        *(ending(plan) if ends else ()),
+    ]
+
+
+def ending(plan: PlanReport, *marks: UnitRecord) -> list[Result | Mark]:
+    """The given marks, which wait for all of a plan's content, and the target's end, which waits for them too."""
+    content, count = _content_records(plan), len(plan.opening) + len(plan.closing) + len(marks)
+    end = TargetEnd(plan.target, content_records=content, marks=count)
+    return [*(Mark(plan.target, record, content) for record in marks), end]
+
+
+def _content_records(plan: PlanReport) -> int:
+    """The number of content records to expect: one for each unit, and one for the history."""
+    return plan.units + (1 if plan.histories else 0)

@@ -5,7 +5,7 @@ Types that are sent by the thousand are named tuples, which pickle several times
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -50,6 +50,8 @@ class ScanUnit:
     """Hash of the policy under which it is scanned; empty unless the scan is incremental."""
     again: frozenset[int] | None = None
     """For content that was scanned before, the indexes of the rules that must scan it again. None means all rules."""
+    round: int = field(default=0, compare=False)
+    """The number of the target's round, for workers that share no memory with its planner; else 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +76,8 @@ class WalkBatch:
 
     histories: tuple[HistoryUnit, ...]
     wanted: frozenset[bytes]
+    round: int = field(default=0, compare=False)
+    """See `ScanUnit.round`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +106,8 @@ class PlanReport:
     """Whether the target changed since its last complete scan. If not, `closing` is committed only with findings."""
     notes: tuple[tuple[str, int], ...] = ()
     """See `Summary.notes`."""
+    round: int = field(default=0, compare=False)
+    """See `ScanUnit.round`."""
 
 
 class Place(NamedTuple):

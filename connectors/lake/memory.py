@@ -22,7 +22,7 @@ from gossip.engine.incremental.records import Records
 from gossip.engine.incremental.target import TargetMemory
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
-from gossip.schemas.memory import LedgerState, News, PendingResults, Shard
+from gossip.schemas.memory import LedgerState, News, Shard
 from gossip.schemas.protocols import Seen
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
 
@@ -44,12 +44,11 @@ class LakeMemory:
     under other rules is reused.
     """
 
-    def __init__(  # noqa: PLR0913 - all that a state holds
+    def __init__(
         self,
         location: Location,
         context: ShardContext,
         shards: int,
-        pending: PendingResults,
         *,
         unparked: Mapping[str, int] | None = None,
         running: Running | None = None,
@@ -59,7 +58,6 @@ class LakeMemory:
         self.location = location
         self.context = context
         self.shards = shards
-        self.pending = pending
         self._unparked = dict(unparked or {})
         self._running = running
         self.verdicts = Verdicts(location, context.tenant, _VERDICTS_PAUSE)

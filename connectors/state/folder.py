@@ -7,6 +7,7 @@
     targets.json  absolute paths of targets that were given as relative ones, so that their secrets can be read again
     asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
     outbox/       findings that are in the lake and may not be on the topic of `--to` yet; an id for its transactions
+    recovery/     Bytewax's snapshots of the work that is under way
     lake/         the lake, unless it is at a URI
     mirrors/      bare mirrors of remote repositories
 

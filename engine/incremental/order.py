@@ -5,31 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gossip.engine.incremental.records import TRANSIENT_LOSSES
-from gossip.schemas.ledger import KIND_HEAD, UnitRecord
+from gossip.schemas.ledger import KIND_HEAD
 from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
-from gossip.schemas.units import PlanReport
-
-
-def plan_results(plan: PlanReport, *, ends: bool) -> list[Result | Mark]:
-    """A plan's result and marks. With `ends`, for a plan that no history follows, also the target's end."""
-    return [
-        PlanResult.of(plan),
-        *(Mark(plan.target, record) for record in plan.opening),
-        *(Mark(plan.target, record, _content_records(plan), if_found=not plan.news) for record in plan.closing),
-        *(ending(plan) if ends else ()),
-    ]
-
-
-def ending(plan: PlanReport, *marks: UnitRecord) -> list[Result | Mark]:
-    """The given marks, which wait for all of a plan's content, and the target's end, which waits for them too."""
-    content, count = _content_records(plan), len(plan.opening) + len(plan.closing) + len(marks)
-    end = TargetEnd(plan.target, content_records=content, marks=count)
-    return [*(Mark(plan.target, record, content) for record in marks), end]
-
-
-def _content_records(plan: PlanReport) -> int:
-    """The number of content records to expect: one for each unit, and one for the history."""
-    return plan.units + (1 if plan.histories else 0)
 
 
 class TargetProgress:

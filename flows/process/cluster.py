@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
+from functools import partial
 from itertools import chain
 from multiprocessing.connection import Connection, wait
 from typing import IO, TYPE_CHECKING, Any, NamedTuple
@@ -25,7 +26,7 @@ from bytewax.dataflow import Dataflow
 
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.connections import guarded
-from gossip.flows.process.errors import ClusterError, Interrupted, error_of, interruptible, root_cause
+from gossip.flows.process.errors import ClusterError, Interrupted, error_of, interruptible, is_of_recovery, root_cause
 from gossip.flows.process.tuning import leave_worker_alone, settle_heap
 from gossip.schemas.errors import GossipError
 from gossip.schemas.protocols import ResultWriter
@@ -33,15 +34,15 @@ from gossip.schemas.protocols import ResultWriter
 if TYPE_CHECKING:
     from multiprocessing.process import BaseProcess
 
+    from gossip.flows.process.recovery import Recovery
     from gossip.schemas.results import Result
 
 _PORTS = range(10240, 32000)
 """Below the range from which systems assign ephemeral ports."""
 _END_SECONDS, _LISTEN_SECONDS = 5.0, 2.0
 _EPOCH = timedelta(days=365_000)
-"""An epoch that never ends. At the end of one, Bytewax stops polling sources until all work in flight is done, for a
-snapshot that is not used. And workers end epochs by the wall clock, so they would wait for one that missed a clock
-step.
+"""The epoch of a run without recovery, which never ends. At the end of one, Bytewax would stop polling sources until
+all work in flight is done, for a snapshot that is not used.
 """
 _PANIC = "PanicException"
 """Raised when Bytewax itself fails, for example after losing a peer process. It is not a subclass of `Exception`."""
@@ -88,14 +89,23 @@ class PipeWriter:
         """Do nothing: the process reports its end itself."""
 
 
-def run_single(flow: Dataflow) -> None:
+def _options(recovery: Recovery | None, process: int) -> dict[str, Any]:
+    """The keywords for Bytewax's entry point in one process."""
+    return {"epoch_interval": _EPOCH} if recovery is None else recovery.options(process)
+
+
+def _explaining(recovery: Recovery | None) -> contextlib.AbstractContextManager[None]:
+    return contextlib.nullcontext() if recovery is None else recovery.explaining()
+
+
+def run_single(flow: Dataflow, recovery: Recovery | None = None) -> None:
     """Run the flow in this process. Raises the flow's own error, unwrapped, and Interrupted on a signal."""
     from bytewax._bytewax import run_main
 
     settle_heap()
-    with interruptible(), _quiet_runtime():
+    with interruptible(), _explaining(recovery), _quiet_runtime():
         try:
-            run_main(flow)
+            run_main(flow, **_options(recovery, 0))
         except BaseException as err:
             cause = root_cause(err)
             if isinstance(cause, GossipError | Interrupted | BrokenPipeError):
@@ -105,13 +115,15 @@ def run_single(flow: Dataflow) -> None:
             raise
 
 
-def run_cluster(
+def run_cluster(  # noqa: PLR0913 - all but three are optional
     processes: int,
     make_flow: FlowFactory,
     on_result: Callable[[Result], None],
     started: Callable[[], None] = lambda: None,
     tick: Callable[[], None] | None = None,
     exit_report: ExitReport | None = None,
+    *,
+    recovery: Recovery | None = None,
 ) -> None:
     """Run the flow on `processes` child processes, and pass every result to `on_result` in this one.
 
@@ -124,10 +136,11 @@ def run_cluster(
     settle_heap()
     addresses = [f"{_LOOPBACK}:{port}" for port in free_ports(processes)]
     children: list[_Child] = []
-    with interruptible() if tick is None else contextlib.nullcontext():
+    with interruptible() if tick is None else contextlib.nullcontext(), _explaining(recovery):
         try:
             for number in range(processes):
-                children.append(_start(number, addresses, make_flow, children, exit_report))
+                run = partial(_child_main, number, addresses, make_flow, recovery)
+                children.append(_start(number, run, children, exit_report))
             started()
             _follow(children, on_result, tick, exit_report)
         finally:
@@ -181,7 +194,7 @@ def free_ports(count: int) -> list[int]:
 
 
 def _start(
-    number: int, addresses: list[str], make_flow: FlowFactory, before: list[_Child], exit_report: ExitReport | None
+    number: int, run: Callable[[PipeWriter], None], before: list[_Child], exit_report: ExitReport | None
 ) -> _Child:
     ours, theirs = multiprocessing.Pipe(duplex=False)
     stderr = _scratch()  # closed with its child
@@ -192,7 +205,7 @@ def _start(
         os.dup2(stderr.fileno(), 2)
         # Bytewax writes to stdout when a process connects late, which would mix with the parent's findings.
         os.dup2(stderr.fileno(), 1)
-        _child_main(number, addresses, make_flow, PipeWriter(theirs))
+        run(PipeWriter(theirs))
         theirs.send(("end", exit_report.make(number) if exit_report else None))
 
     with theirs:
@@ -217,14 +230,16 @@ def _await_listener(address: str, seconds: float) -> None:
         time.sleep(0.001)
 
 
-def _child_main(number: int, addresses: list[str], make_flow: FlowFactory, writer: PipeWriter) -> None:
+def _child_main(
+    number: int, addresses: list[str], make_flow: FlowFactory, recovery: Recovery | None, writer: PipeWriter
+) -> None:
     from bytewax._bytewax import cluster_main
 
     flow = guarded(make_flow(lambda: writer, number), addresses, writer.failed)
     if number:  # it connects to all before it, each of which has waited in the same way
         _await_listener(addresses[number - 1], number * _LISTEN_SECONDS)
     leave_worker_alone()
-    cluster_main(flow, addresses, number, epoch_interval=_EPOCH)
+    cluster_main(flow, addresses, number, **_options(recovery, number))
 
 
 def _follow(
@@ -266,7 +281,8 @@ def _first_error(error: ClusterError, child: _Child, children: list[_Child]) -> 
             other.process.join(0.2)
             if (other.process.exitcode or 0) < 0:
                 return ClusterError(_death(other))
-        causes = ((found, other) for other in others if (found := _unread_error(other)) and found.kind)
+        errors = ((found, other) for other in others if (found := _unread_error(other)))
+        causes = (pair for pair in errors if pair[0].kind or is_of_recovery(str(pair[0])))
         error, child = next(causes, (error, child))
     text = f"worker process {children.index(child)} failed: {error}"
     return ClusterError(text, permanent=error.permanent, kind=error.kind)

@@ -12,6 +12,15 @@ from contextlib import contextmanager
 
 from gossip.schemas.errors import GossipError, Interruption, is_permanent
 
+_RECOVERY_MARKS = (
+    "recovery.rs",
+    "recovery DB",
+    "recovery directory",
+    "Sqlite",
+    "PartitionsError",
+    "No partitions found",
+)
+
 
 class ClusterError(GossipError):
     """A child process failed. The message is that process's own error.
@@ -24,6 +33,10 @@ class ClusterError(GossipError):
         super().__init__(text)
         self.permanent = permanent
         self.kind = kind
+
+
+class RecoveryError(ClusterError):
+    """Bytewax could not read or write its recovery database."""
 
 
 class Interrupted(Interruption):
@@ -48,6 +61,11 @@ def error_of(err: BaseException) -> ClusterError:
         return cause
     kind = type(cause).__name__ if isinstance(cause, GossipError) else ""
     return ClusterError(describe(cause), permanent=is_permanent(cause), kind=kind)
+
+
+def is_of_recovery(text: str) -> bool:
+    """Whether the text of one of Bytewax's errors is about its recovery store, for which it has no error type."""
+    return any(mark in text for mark in _RECOVERY_MARKS)
 
 
 def root_cause(err: BaseException) -> BaseException:

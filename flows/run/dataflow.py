@@ -1,31 +1,23 @@
-"""The scan as a Bytewax dataflow.
-
-plans -> units -> spread -------> open, decode, detect -> results -> commit -> sink
-  \\-> history, plan -> ahead -------------> attribute --/
-"""
+"""The scan as a Bytewax dataflow: planners, the steps of `operators/scan.py`, the commit step and a sink."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from bytewax import operators as op
-from bytewax.dataflow import Dataflow, Stream
+from bytewax.dataflow import Dataflow
 
-from gossip.engine.incremental.order import plan_results
-from gossip.operators.attribute import ahead, attribute
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
+from gossip.operators.epochs import Epochs
 from gossip.operators.planners import PlannerSource
 from gossip.operators.rounds import Assigned, Polled
 from gossip.operators.scan import scan
 from gossip.operators.spread import Spread, WorkQueue
-from gossip.operators.units import Once, has_history
-from gossip.schemas.results import UnitResult
-from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
+from gossip.operators.units import Once
 
 if TYPE_CHECKING:
-    from gossip.operators.history import Incoming
     from gossip.operators.worker import Worker
     from gossip.schemas.protocols import ResultWriter
 
@@ -37,6 +29,7 @@ class Member(NamedTuple):
     walks: Spread | None = None
     committed: Callable[[float], None] = lambda _seconds: None
     """Called with the duration of each commit."""
+    epochs: Epochs | None = None
 
 
 class ClusterFlows:
@@ -46,51 +39,36 @@ class ClusterFlows:
     """
 
     def __init__(
-        self, worker: Worker, schedule: Once | Polled, processes: int, committed: Callable[[int, float], None]
+        self,
+        worker: Worker,
+        schedule: Once | Polled,
+        processes: int,
+        committed: Callable[[int, float], None],
+        epochs: Epochs | None,
     ) -> None:
         self._worker, self._schedule, self._committed = worker, schedule, committed
         self.units, self._walks = WorkQueue(processes), WorkQueue(processes)
+        self._epochs = epochs
 
     def __call__(self, writer: Callable[[], ResultWriter], number: int) -> Dataflow:
         """The flow of the process with this number."""
-        member = Member(Spread(self.units, number), Spread(self._walks, number), partial(self._committed, number))
+        spreads = Spread(self.units, number), Spread(self._walks, number)
+        member = Member(*spreads, partial(self._committed, number), self._epochs)
         return build_flow(self._worker, self._schedule, writer, member)
 
 
 def build_flow(worker: Worker, schedule: Once | Polled, writer: Callable[[], ResultWriter], member: Member) -> Dataflow:
     """The flow over a run's targets. `writer` is called on the worker that owns the results, or on each member."""
-    placed = frozenset(target.index for target in worker.config.targets if has_history(target))
     flow = Dataflow("gossip_scan")
-    # Step names appear in Bytewax's metrics, so they do not change.
-    planned = op.input("lanes", flow, PlannerSource(worker, schedule, member.units))
-    units = op.filter_map("units", planned, lambda item: item if isinstance(item, ScanUnit) else None)
-    plans: Stream[HistoryUnit | PlanReport] = op.filter_map(
-        "plans", planned, lambda item: None if isinstance(item, ScanUnit) else item
-    )
-    scanned = scan("scan", units, worker, member.units)
-    reports = op.flat_map(
-        "reports",
-        plans,
-        lambda item: plan_results(item, ends=item.target not in placed) if isinstance(item, PlanReport) else (),
-    )
-
-    histories = op.filter_map("histories", plans, lambda item: item if isinstance(item, HistoryUnit) else None)
-    to_place: Stream[Incoming] = op.merge(
-        "to_place",
-        ahead("ahead", histories, worker, member.units),
-        op.filter("with_history", plans, lambda i: i.target in placed and not isinstance(i, HistoryUnit)),
-        op.filter("of_history", scanned, lambda item: item.target in placed),
-    )
-    keyed = op.key_on("by_target", to_place, lambda item: str(item.target))
-    attributed = attribute("attribute", keyed, worker, member.walks)
-
-    results: Stream[Any] = op.merge("results", op.map("strip", scanned, UnitResult.for_writer), reports, attributed)
+    # Step ids name the snapshots in the recovery store, so they do not change.
+    planned = op.input("lanes", flow, PlannerSource(worker, schedule, member.units, member.epochs))
+    results = scan("scan", planned, worker, member.units, member.walks)
     if worker.memory is not None:
-        from gossip.operators.commit import CommitLogic, commit
+        from gossip.operators.commit import CommitHooks, commit
 
         assignments = schedule.assignments if isinstance(schedule, Assigned) else None
-        logic = partial(CommitLogic, worker, lambda err: writer().failed(err), member.committed, assignments)
-        results = commit("commit", results, logic, worker.steady)
+        hooks = CommitHooks(lambda err: writer().failed(err), member.committed, assignments)
+        results = commit("commit", results, worker, hooks)
     if member.units is not None:
         op.output("write", results, LocalSink(writer))
     else:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from gossip.engine.detect.delta import precheck
 from gossip.engine.detect.detector import Detector
+from gossip.engine.identity import scan_policy
 from gossip.engine.limits import DECODE_DEPTH_MAX, SEGMENT_BYTES
 from gossip.engine.rules.cache import Compiling, cached_builtin, cached_program
 
@@ -59,3 +60,11 @@ def _maker(config: ScanConfig, rules: RuleSet, beside: RuleSet | None, compiling
     program = cached_program(rules, _folder(config), config.decode, beside, compiling)
     depth = DECODE_DEPTH_MAX if config.decode_depth is None else config.decode_depth
     return partial(Detector, rules, program, segment_bytes=config.segment_bytes or SEGMENT_BYTES, decode_depth=depth)
+
+
+def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
+    """The 32-byte policy hash, which decides whether an earlier scan of the same content is still valid.
+
+    It excludes the options that select content, which each unit records itself, and those that only affect output.
+    """
+    return scan_policy(rules.policy_hash, config.policy_text())

@@ -57,6 +57,8 @@ class RunReport:
             policy_hash=rules.policy_hash.hex(),
             version=gossip.__version__,
         )
+        self.empty = True
+        """Whether no result has been added yet."""
         self.levels: Counter[str] = Counter()
         """Findings by level. `secrets` is the same, but counts a secret that occurs in several places once."""
         self.secrets: Counter[str] = Counter()
@@ -84,7 +86,7 @@ class RunReport:
 
     def write(self, result: Result) -> None:
         """Add one result."""
-        summary = self.summary
+        summary, self.empty = self.summary, False
         if result.findings and result.target in self._changes:
             self._changes[result.target] += result.findings
         elif result.findings:

@@ -7,14 +7,15 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
-from gossip.flows.run.detector import build_precheck, detector_maker
+from gossip.engine.identity import tenant_key_id
+from gossip.flows.run.detector import build_precheck, detector_maker, policy_of
 from gossip.flows.run.report import RunReport
 from gossip.flows.targets.sources import open_source
 from gossip.operators.novelty import new_secrets
 from gossip.operators.units import Once, has_history, scanned
 from gossip.operators.worker import Worker
 from gossip.schemas.observer import UNOBSERVED
-from gossip.schemas.results import PlanResult
+from gossip.schemas.results import PlanResult, plan_results
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
 if TYPE_CHECKING:
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from gossip.flows.run.dataflow import ClusterFlows
     from gossip.flows.run.report import Watcher
     from gossip.flows.run.session import Session
+    from gossip.operators.epochs import Epochs
     from gossip.operators.rounds import Polled
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.observer import Observer
@@ -64,7 +66,10 @@ class Scan:
         # The first thread that scans gets the detector that exists already; after a fork, in each process.
         spare = iter((first,))
         memory, precheck = session.memory if session else None, partial(build_precheck, config, first)
-        self.worker = Worker(config, sources, lambda: next(spare, None) or make(), memory, precheck, observer)
+        scope = f"{policy_of(config, self.rules).hex()} {tenant_key_id(config.tenant_key).hex()}"
+        self.worker = Worker(
+            config, sources, lambda: next(spare, None) or make(), memory, precheck, observer, scope=scope
+        )
         self.once = Once()
 
     def report(
@@ -104,12 +109,18 @@ class Scan:
         processes: int,
         schedule: Polled | None = None,
         committed: Callable[[int, float], None] = lambda _process, _seconds: None,
+        epochs: Epochs | None = None,
     ) -> ClusterFlows:
         """The dataflows of processes that are about to be forked. Without a schedule, each target is scanned once."""
         from gossip.flows.run.dataflow import ClusterFlows
+        from gossip.operators.rounds import Rounds
 
-        worker = self.worker if schedule is None else replace(self.worker, rounds=schedule.rounds)
-        return ClusterFlows(worker, schedule or self.once, processes, committed)
+        worker, count = self.worker, len(self.config.targets)
+        if schedule is not None:
+            worker = replace(worker, rounds=schedule.rounds)
+        elif self.session is not None:  # tells the planners when a target's matches need not be held any longer
+            worker = replace(worker, rounds=Rounds(count, clones=frozenset(range(count))))
+        return ClusterFlows(worker, schedule or self.once, processes, committed, epochs)
 
     def _target_results(self, target: int) -> Iterator[Result | Mark]:
         """The results of one target, by the functions that the steps of the dataflow call."""
@@ -123,17 +134,10 @@ class Scan:
             if collector is not None:
                 collector.add(history.walk_ahead(worker, done) if isinstance(done, HistoryUnit) else done)
             if isinstance(done, PlanReport):
-                yield from self._plan_results(done, ends=collector is None)
+                yield from plan_results(done, ends=collector is None) if self.session else [PlanResult.of(done)]
             elif not isinstance(done, HistoryUnit):
                 yield done.for_writer()
         if collector is not None:
             gathered, batches = collector.gathered()
             walks = [history.walk_batch(worker.tools, batch) for batch in batches]
             yield from history.resolved(worker, gathered, walks)
-
-    def _plan_results(self, plan: PlanReport, *, ends: bool) -> Sequence[Result | Mark]:
-        if self.session is None:  # only the commit step needs the rest, whose modules are slow to load
-            return [PlanResult.of(plan)]
-        from gossip.engine.incremental.order import plan_results
-
-        return plan_results(plan, ends=ends)

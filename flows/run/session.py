@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from gossip.engine.identity import scan_policy
 from gossip.engine.incremental.policies import sheet_of
+from gossip.flows.run.detector import policy_of
 from gossip.flows.run.keys import given_key
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id
@@ -23,9 +24,7 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
     from gossip.connectors.lake.memory import LakeMemory
     from gossip.connectors.state.folder import State
-    from gossip.connectors.state.pending import Pending
     from gossip.engine.detect.detector import Detector
-    from gossip.engine.rules.model import RuleSet
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.memory import Outbox
     from gossip.schemas.summary import Summary
@@ -39,7 +38,6 @@ class Session:
 
     context: ShardContext
     memory: LakeMemory
-    pending: Pending
 
     def __init__(self, state: State, to: EventTopic | None = None) -> None:
         self.state = state
@@ -48,10 +46,9 @@ class Session:
         self._started = datetime.now(UTC)
 
     def begin(self, config: ScanConfig, detector: Detector) -> None:
-        """Determine the run's policy, and create `context`, `pending` and `memory` for it."""
+        """Determine the run's policy, and create `context` and `memory` for it."""
         from gossip.connectors.lake.memory import LakeMemory
         from gossip.connectors.state.folder import note_folders
-        from gossip.connectors.state.pending import Pending
         from gossip.engine.incremental.policies import Running
 
         rules = detector.rule_set
@@ -64,12 +61,10 @@ class Session:
         self.context = ShardContext(config.tenant, policy, rules.digest.hex(), self._run_id)
         state = self.state
         note_folders(state.folder, _absolute_paths(config.targets))
-        self.pending = Pending(state.folder, policy)
         self.memory = LakeMemory(
             state.lake,
             self.context,
             state.shards,
-            self.pending,
             unparked=state.unparked,
             running=running,
             outbox=self._outbox(),
@@ -101,12 +96,10 @@ class Session:
         if shards:
             run_in_child(send)
 
-    def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
-        """Write the run row. Clear pending matches, unless interrupted or `keep_pending`. Raises storage errors."""
+    def end(self, summary: Summary) -> None:
+        """Complete the commits that a killed run began, and write the run row. Raises storage errors."""
         self.memory.recover()
         self.write_run(summary)
-        if not keep_pending and "interrupted" not in summary.losses:
-            self.pending.clear()
 
     def write_run(self, summary: Summary) -> None:
         """Write the run row, unless it exists. Raises storage errors."""
@@ -132,14 +125,6 @@ def _absolute_paths(targets: Iterable[Target]) -> dict[str, str]:
     return {
         name: os.path.abspath(t.location) for name, t in stored.items() if name != t.name or not os.path.isabs(name)
     }
-
-
-def policy_of(config: ScanConfig, rules: RuleSet) -> bytes:
-    """The 32-byte policy hash, which decides whether an earlier scan of the same content is still valid.
-
-    It excludes the options that select content, which each unit records itself, and those that only affect output.
-    """
-    return scan_policy(rules.policy_hash, config.policy_text())
 
 
 @contextmanager

@@ -8,7 +8,8 @@ from importlib import import_module
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from gossip.flows.process.errors import ClusterError, interruptible
+from gossip.flows.process.errors import ClusterError, RecoveryError, interruptible
+from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.stdio import say
 from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
@@ -61,11 +62,28 @@ def execute(
             for result in scan.results():
                 report.write(result)
             return
-    _run_flow(scan, report, processes, started, profiles)
+    if scan.session is None:
+        _run_flow(scan, report, processes, started, profiles, None)
+        return
+    recovery = Recovery(scan.session.state.folder, "scan")
+    # A scan that was left to one process because it is small ends before its first snapshot.
+    small = processes == 1 and jobs is None and usable_cpus() > 1
+    try:
+        _run_flow(scan, report, processes, started, profiles, None if small else recovery.ready())
+    except RecoveryError:
+        if not report.empty:  # the totals would count some units twice
+            raise
+        _run_flow(scan, report, 1, lambda: None, profiles, None)  # `started` may have started threads: no fork
+    recovery.folder.discard()
 
 
 def _run_flow(
-    scan: Scan, report: RunReport, processes: int, started: Callable[[], None], profiles: Profiles | None
+    scan: Scan,
+    report: RunReport,
+    processes: int,
+    started: Callable[[], None],
+    profiles: Profiles | None,
+    recovery: Recovery | None,
 ) -> None:
     from gossip.flows.process.cluster import run_cluster, run_single, supported
 
@@ -77,10 +95,11 @@ def _run_flow(
     observer = scan.worker.observer
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in scan.config.targets):
         flows, write = scan.cluster(processes), observer.timed(OUTPUT, report.write)
-        run_cluster(processes, make_flow, write, started, exit_report=profiles.exit_report() if profiles else None)
+        exit_report = profiles.exit_report() if profiles else None
+        run_cluster(processes, make_flow, write, started, exit_report=exit_report, recovery=recovery)
     else:
         started()
-        run_single(scan.flow(lambda: DirectWriter(report, observer, owner=False)))
+        run_single(scan.flow(lambda: DirectWriter(report, observer, owner=False)), recovery)
     if profiles is not None:
         say(profiles.table())
 

@@ -179,8 +179,6 @@ def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dat
     }
     if cluster.processes > 1:
         session.context = session.memory.context = replace(session.context, run_id=_run_id(session, settings))
-        # Pending matches are stored on the host that found them and dropped on the one that commits, so they pile up.
-        session.pending.clear()
     # Bytewax gives the one partition of the results to its first worker.
     writer: ResultWriter = _RunWriter(_report(scan, typed), session) if cluster.me == 0 else _NoWriter()
     dataflow = scan.flow(lambda: writer)

@@ -1,8 +1,8 @@
 """The main loop of a watch and of a stream: runs one cluster after another, until a signal arrives.
 
 The first signal drains the cluster: sources stop, and work in flight is committed. The second ends it at once. A
-cluster that fails is restarted with back-off. Nothing is handed from one cluster to the next: uncommitted work is done
-again, as after a crash.
+cluster that fails is restarted with back-off. The next cluster goes on from the ledger and the snapshots, as after a
+crash.
 """
 
 from __future__ import annotations
@@ -15,10 +15,12 @@ from collections.abc import Callable, Sequence
 from gossip.engine.retry import Backoff
 from gossip.flows.process.cluster import FlowFactory, run_cluster
 from gossip.flows.process.errors import ClusterError
+from gossip.flows.process.recovery import Recovery
 from gossip.flows.service.endpoint import MetricsPage
 from gossip.flows.service.journal import SharedReporter
 from gossip.flows.service.log import log
 from gossip.flows.service.metrics import Metrics
+from gossip.operators.epochs import Epochs
 from gossip.operators.rounds import Rounds
 from gossip.schemas.errors import is_permanent
 from gossip.schemas.protocols import Reporter
@@ -49,6 +51,11 @@ class Service(ABC):
         self.reporters = [SharedReporter(reporter) for reporter in reporters]
         self.page = page
         self.quiet = quiet
+        self.recovery: Recovery | None = None
+        """Set by a subclass whose clusters keep snapshots."""
+        self._recovering: Recovery | None = None
+        """The recovery of the running cluster, which may have to do without."""
+        self._epochs: Epochs | None = None
         self._rounds: Rounds | None = None
         self._drain_until: float | None = None
 
@@ -82,6 +89,12 @@ class Service(ABC):
                 continue
             self.failures = 0
 
+    def prepare_recovery(self, processes: int) -> Epochs | None:
+        """Check the recovery store for the next cluster, and return that cluster's epochs; None if it gets no store."""
+        self._recovering = None if self.recovery is None else self.recovery.ready()
+        self._epochs = None if self._recovering is None else Epochs(processes, self._recovering.seconds)
+        return self._epochs
+
     def supervise(
         self, processes: int, rounds: Rounds, make_flow: FlowFactory, on_result: Callable[[Result], None]
     ) -> None:
@@ -89,7 +102,7 @@ class Service(ABC):
         self._drain_until, self._rounds = None, rounds
         try:
             if self.stopped is None:  # a signal may have come before there was anything to drain
-                run_cluster(processes, make_flow, on_result, tick=self._tick)
+                run_cluster(processes, make_flow, on_result, tick=self._tick, recovery=self._recovering)
         finally:
             self.metrics.end()
             self.show()
@@ -129,6 +142,8 @@ class Service(ABC):
         now = time.monotonic()
         if self._drain_until is not None and now > self._drain_until:
             raise _DrainTimeout
+        if self._epochs is not None and self._epochs.stalled():
+            raise ClusterError("the system's clock was set back during a snapshot")
         self.tick(now)
 
     def _pause(self, err: ClusterError) -> None:

@@ -16,12 +16,13 @@ from gossip.engine.durations import option_seconds
 from gossip.engine.incremental.records import TRANSIENT_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
+from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
-from gossip.flows.run.detector import build_detector
+from gossip.flows.run.detector import build_detector, policy_of
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
-from gossip.flows.run.session import held_state, policy_of
+from gossip.flows.run.session import held_state
 from gossip.flows.scan.outputs import check_outputs, open_outputs
 from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
@@ -98,6 +99,7 @@ class SharedScan(Service):
         self._options, self._state, self._poller, self._to = options, state, poller, to
         self._machine = Machine(settings, state, self.say)
         self._detector = build_detector(poller.config)
+        self.recovery = self._recovery = Recovery(state.folder, "scan")
         self._upkeep = Background()
         now = time.monotonic()
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
@@ -136,7 +138,10 @@ class SharedScan(Service):
         """Run a cluster; another one follows only after a failure."""
         machine, processes = self._machine, self._options.jobs or usable_cpus()
         schedule = assigned(self._poller, self._session, once=True)
-        flows, rounds = self._scan.cluster(processes, schedule), schedule.rounds
+        flows, rounds = (
+            self._scan.cluster(processes, schedule, epochs=self.prepare_recovery(processes)),
+            schedule.rounds,
+        )
         try:
             with machine.leasing(schedule, flows.units, self._poller, self._session, last=lambda: rounds.stopping):
                 self.supervise(processes, rounds, flows, self._write)
@@ -183,6 +188,7 @@ class SharedScan(Service):
             report.close()
         finally:
             if parked is not None:
+                self._recovery.folder.discard()
                 run_in_child(lambda: self._session.end_scan(report.summary, len(parked)))
         return parked
 

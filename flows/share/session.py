@@ -54,13 +54,12 @@ class SharedSession(Session):
         if (outbox := self._outbox()) is not None:
             outbox(shard, self.memory.written).send_rest()
 
-    def end(self, summary: Summary, *, keep_pending: bool = False) -> None:
+    def end(self, summary: Summary) -> None:
         """Write the run row of a watch's cluster. Raises storage errors."""
         self.write_run(summary)
 
     def end_scan(self, own: Summary, parked: int) -> None:
         """Write the scan's run row after all shards have ended, unless another machine has. Raises storage errors."""
-        self.pending.clear()
         if has_run(self.state.lake, self._run_id):
             return
         whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)

@@ -1,6 +1,7 @@
 """`gossip watch`: runs one cluster after another on one state, each with the settings that are current at its start.
 
-A change of settings drains the cluster as a signal does. Only the ledger carries progress over to the next cluster.
+A change of settings drains the cluster as a signal does. The ledger and the snapshots carry progress over to
+the next cluster.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from gossip.connectors.report.display import counted
 from gossip.connectors.state.folder import unparked_of
 from gossip.flows.process.child import child
 from gossip.flows.process.errors import ClusterError
+from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.detector import build_detector
 from gossip.flows.run.scan import Scan
@@ -66,6 +68,7 @@ class Watch(Service):
         super().__init__(reporters, page, quiet=options.quiet)
         self._path = options.config
         self._state = state
+        self.recovery = Recovery(state.folder, "watch")
         self._processes = options.jobs or usable_cpus()
         self._settings = load_settings(self._path, tenant_key=state.tenant_key)
         """The settings of the running cluster; while it drains, those of the next one."""
@@ -113,10 +116,11 @@ class Watch(Service):
         session = self._session(settings)
         scan = Scan(config, session, detector=detector)
         session.send_rest()
-        session.pending.clear_others()
         schedule = poller.schedule() if self._machine is None else assigned(poller, session, once=False)
+        # After `gossip unpark`, all targets are planned again at once.
+        schedule = replace(schedule, conditions=repr(sorted(self._state.unparked.items())))
         rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
-        flows = scan.cluster(self._processes, schedule, commits.add)
+        flows = scan.cluster(self._processes, schedule, commits.add, self.prepare_recovery(self._processes))
         report = scan.report(self.reporters, settings.known)
         names = tuple(target.name for target in config.targets)
         self.metrics.begin(names, rounds, commits, rules=rules, absent=len(settings.absent))
@@ -134,7 +138,7 @@ class Watch(Service):
         finally:
             report.close()
             self._upkeep.wait(_END_SECONDS)
-            self._upkeep.start("write the run's row", lambda: session.end(report.summary, keep_pending=True))
+            self._upkeep.start("write the run's row", lambda: session.end(report.summary))
             self._upkeep.wait(_END_SECONDS)
         return True
 

@@ -15,7 +15,6 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.lake.memory import LakeMemory
-from gossip.engine.incremental.order import plan_results
 from gossip.engine.incremental.plan import incremental_plan
 from gossip.engine.incremental.policies import Running, sheet_of
 from gossip.engine.incremental.records import Records
@@ -23,7 +22,7 @@ from gossip.engine.rules.loader import load_file
 from gossip.operators import commit, history
 from gossip.schemas.ledger import ShardContext
 from gossip.schemas.observer import UNOBSERVED
-from gossip.schemas.results import Mark, Result, UnitResult
+from gossip.schemas.results import Mark, Result, UnitResult, plan_results
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import PlanReport, ScanUnit
 from tests.models.tables import START, Asked, Commits, Lake, Library, Question

@@ -1,0 +1,70 @@
+"""A polling planner's state of one target, and the form in which it outlives a restart."""
+
+from __future__ import annotations
+
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import Any
+
+from blake3 import blake3
+
+from gossip.engine.retry import Backoff
+from gossip.operators.units import ledger_state
+from gossip.operators.worker import Worker
+from gossip.schemas.errors import GossipError
+
+JITTER = 0.1
+"""Intervals vary by this fraction. Otherwise targets that began together would always be polled together."""
+RETRY = Backoff(30.0, 3600.0)
+"""The wait after a round that could not read everything."""
+
+
+@dataclass(slots=True)
+class Followed:
+    """A polling planner's state of one target. `due` is a time of the planner's monotonic clock."""
+
+    index: int
+    interval: float
+    due: float
+    fingerprint: bytes | None = None
+    """The fingerprint at the start of the last round; None if that round did not read everything."""
+    poll: Future[bytes] | None = None
+    running: bool = False
+    failures: int = 0
+    called: int = 0
+    """The number of polls that had been requested when the last poll began."""
+    ledger: str = ""
+    """The `ledger_digest` after the last round; empty while a round runs, and if it was not committed in full."""
+    resumed: bool = False
+    """Whether the fingerprint comes from a snapshot, and has not been checked against the ledger yet."""
+
+    @property
+    def wait(self) -> float:
+        """The seconds between the end of a round and the next poll, without jitter."""
+        return max(self.interval, RETRY.wait(self.failures)) if self.failures else self.interval
+
+    def stored(self, to_wall: float, *, overdue: bool) -> dict[str, Any]:
+        """The form for JSON. `to_wall` is the wall clock less the monotonic one."""
+        fingerprint = self.fingerprint.hex() if self.fingerprint is not None and self.ledger else None
+        due = 0.0 if overdue or self.running or self.poll is not None else round(self.due + to_wall, 3)
+        return {"fingerprint": fingerprint, "ledger": self.ledger, "failures": self.failures, "due": due}
+
+    def resume(self, stored: dict[str, Any], to_wall: float) -> None:
+        """Take over the result of `stored`. A wall clock that was set back does not make the wait any longer."""
+        self.failures = stored["failures"]
+        self.due = min(stored["due"] - to_wall, self.due + self.wait * (1 + JITTER))
+        if stored["fingerprint"] is not None:
+            self.fingerprint, self.ledger, self.resumed = bytes.fromhex(stored["fingerprint"]), stored["ledger"], True
+
+
+def ledger_digest(worker: Worker, target: int) -> str:
+    """A digest of all that the ledger has as done for a target; empty if the ledger or the target cannot be read.
+
+    A stored fingerprint is the one hint that could hide a secret. It counts only while this digest is what it was after
+    the fingerprint's round, which is not so in a lake that was deleted, replaced or restored from a backup.
+    """
+    try:
+        state = ledger_state(worker, target)
+    except (GossipError, OSError):
+        return ""
+    return blake3(" ".join((state.policy, *sorted(state.covered), *sorted(state.done))).encode()).hexdigest(16)
