@@ -8,7 +8,6 @@ writer added, and continues with the next number.
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 import re
 import secrets
@@ -21,6 +20,7 @@ from urllib.parse import unquote, urlsplit
 
 from blake3 import blake3
 
+from gossip.connectors.locks import locked
 from gossip.connectors.objects.access import CONNECT_SECONDS, READ_SECONDS
 from gossip.connectors.objects.failures import judged, traces_of
 from gossip.connectors.objects.names import Place, check_protocol, parse_url
@@ -178,8 +178,7 @@ class _Local:
         except FileExistsError as err:
             raise _not_a_folder(self.shown) from err
         for path in missing:
-            with _opened_folder(path.parent) as descriptor:
-                _sync_folder(descriptor)
+            _sync_folder(path.parent)
 
     def names(self) -> list[str]:
         return [path.name for path in self._path.iterdir()]
@@ -201,12 +200,11 @@ class _Local:
         temporary = _temporary_name()
         try:
             self.write(temporary, content)
-            with _opened_folder(self._path) as descriptor:
-                try:
-                    _link(self._path / temporary, self._path / name, descriptor)
-                except (FileExistsError, FileNotFoundError):  # a writer that starts removes all temporary files
-                    return False
-                _sync_folder(descriptor)
+            try:
+                _link(self._path / temporary, self._path / name)
+            except (FileExistsError, FileNotFoundError):  # a writer that starts removes all temporary files
+                return False
+            _sync_folder(self._path)
             return True
         finally:
             _discard(self, temporary)
@@ -215,34 +213,28 @@ class _Local:
         """Nothing stays open between calls."""
 
 
-def _link(source: Path, destination: Path, folder: int) -> None:
+def _link(source: Path, destination: Path) -> None:
     """Give a file a name that must be free. A plain rename would replace the file of another writer."""
     try:
         os.link(source, destination)
     except OSError as err:
         if err.errno not in _NO_HARD_LINKS:
             raise
-        fcntl.flock(folder, fcntl.LOCK_EX)  # released when the folder is closed
-        if os.path.lexists(destination):
-            raise FileExistsError from err
-        source.rename(destination)
+        with locked(destination.with_name(".gossip.lock")):
+            if os.path.lexists(destination):
+                raise FileExistsError from err
+            source.rename(destination)
 
 
-@contextmanager
-def _opened_folder(path: Path) -> Iterator[int]:
+def _sync_folder(path: Path) -> None:
     descriptor = os.open(path, os.O_RDONLY)
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
-
-
-def _sync_folder(descriptor: int) -> None:
     try:
         os.fsync(descriptor)
     except OSError as err:
         if err.errno not in (errno.EINVAL, errno.ENOTSUP):  # some network file systems cannot sync a folder
             raise
+    finally:
+        os.close(descriptor)
 
 
 class _Remote:

@@ -242,4 +242,8 @@ def test_readers_see_only_whole_files_while_one_is_written(tmp_path: Path, monke
 def test_without_hard_links_no_file_is_replaced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """File systems such as FAT get a rename under a lock."""
     monkeypatch.setattr(os, "link", failing(errno.EPERM))
-    test_two_writers_neither_overwrite_nor_repeat_each_other(Location(str(tmp_path), FileServer()))
+    location = Location(str(tmp_path), FileServer())
+    one, other = location.writer(), location.writer()
+    for number, writer in enumerate((one, other, one), 1):
+        writer.append([finding(number)])
+    assert location.files() == {".gossip.lock": b"", FIRST: [1], SECOND: [2], THIRD: [3]}
