@@ -3,8 +3,11 @@
 A commit mostly waits for a broker, so it runs in a thread while the worker serves its other partitions. Each partition
 has one batch in flight at a time, which preserves its order.
 
-Messages never move between workers, and Bytewax's recovery is not used: an offset is committed atomically with the
-output of the messages before it. So a worker may die at any point, and another resumes exactly there.
+Messages never move between workers. An offset is committed atomically with the output of the messages before it, so a
+worker may die at any point, and another resumes exactly there.
+
+Under Bytewax's recovery, a partition also snapshots its last committed position. The channel uses that only if no
+transaction, ledger or group has one.
 """
 
 from __future__ import annotations
@@ -14,10 +17,12 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 
+from blake3 import blake3
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.inputs import FixedPartitionedSource
 
+from gossip.engine.snapshots import Snapshot
 from gossip.operators.failures import reported
 from gossip.operators.messages import PartitionJudge
 from gossip.operators.pace import PacedPartition
@@ -34,6 +39,8 @@ class _OpenPartition:
 
     channel: Channel
     judge: PartitionJudge
+    snapshot: Snapshot | None
+    """That of the last batch whose result was emitted; until there is one, the snapshot that was resumed."""
     judged: JudgedMessages | None = None
     """The batch that is being committed."""
     commit: Future[None] | None = None
@@ -49,13 +56,14 @@ class Streaming:
 
     With `once`, a partition stops at the end offset it had when opened. If the topic is gone, all partitions stop.
     `failed` receives a channel's exceptions at once, because the runtime hides them behind its own threads' panic.
+    `channel` opens a partition, given its number and the snapshot that it resumes from, if any.
     """
 
     def __init__(
         self,
         partitions: Sequence[int],
         rounds: Rounds,
-        channel: Callable[[int], Channel],
+        channel: Callable[[int, Snapshot | None], Channel],
         judge: Callable[[int], PartitionJudge],
         failed: Callable[[BaseException], None] = lambda _err: None,
         *,
@@ -72,10 +80,10 @@ class Streaming:
         self._open: dict[int, _OpenPartition] = {}
         self._pool: ThreadPoolExecutor | None = None
 
-    def open(self, partition: int) -> None:
+    def open(self, partition: int, snapshot: Snapshot | None = None) -> None:
         """Open a partition in this process. Errors of its channel propagate."""
         with reported(self._failed):
-            self._open[partition] = _OpenPartition(self._channel(partition), self._judge(partition))
+            self._open[partition] = _OpenPartition(self._channel(partition, snapshot), self._judge(partition), snapshot)
 
     def fetch(self, partition: int) -> Polled | None:
         """Return the next batch, an empty batch if a result is ready to emit, or None if there is nothing to do.
@@ -109,11 +117,18 @@ class Streaming:
         opened.ready.append(judged.committed(opened.channel.origin))
         opened.in_flight = False
         at = judged.position
+        # A commit may end epochs after its fetch. The batch returned here takes its result to the writer in the epoch
+        # of the next snapshot, and Bytewax resumes only from epochs that the writer has finished.
+        opened.snapshot = opened.channel.snapshot(at)
         return Polled(at.partition, at.offset, at.offset, ())
 
     def busy(self, partition: int) -> bool:
         """Return whether a commit is in progress."""
         return self._open[partition].in_flight
+
+    def snapshot(self, partition: int) -> Snapshot | None:
+        """Return the snapshot of the position up to which results were committed and emitted."""
+        return self._open[partition].snapshot
 
     def judged(self, polled: Polled) -> JudgedMessages | None:
         """Scan a batch. Returns None for the empty batch that signals a ready result."""
@@ -154,19 +169,29 @@ class Streaming:
         return self._pool
 
 
-class StreamSource(FixedPartitionedSource[Polled, None]):
+class StreamSource(FixedPartitionedSource[Polled, Snapshot | None]):
     """A source with one partition for each Kafka partition assigned to this machine."""
 
     def __init__(self, streaming: Streaming) -> None:
         self._streaming = streaming
 
+    @property
+    def step_id(self) -> str:
+        """The id to give the input step. It differs for each set of partitions.
+
+        Bytewax panics on resume if a step has a snapshot of a partition that it no longer lists, as after a rebalance.
+        It ignores the snapshots of other steps. Listing every partition instead would spread the work unevenly.
+        """
+        partitions = ",".join(map(str, sorted(self._streaming.partitions)))
+        return f"messages_{blake3(partitions.encode()).hexdigest(8)}"
+
     def list_parts(self) -> list[str]:
         """Return all partitions; every process gives the same answer."""
         return [str(number) for number in self._streaming.partitions]
 
-    def build_part(self, step_id: str, for_part: str, resume_state: None) -> StreamPartition:
+    def build_part(self, step_id: str, for_part: str, resume_state: Snapshot | None) -> StreamPartition:
         """Open a partition."""
-        self._streaming.open(int(for_part))
+        self._streaming.open(int(for_part), resume_state)
         return StreamPartition(self._streaming, int(for_part))
 
 
@@ -186,8 +211,9 @@ class StreamPartition(PacedPartition[Polled]):
         """Return the time until the next fetch, which is shorter during a commit."""
         return _COMMITTING_SECONDS if self._streaming.busy(self._partition) else _IDLE_SECONDS
 
-    def snapshot(self) -> None:
-        """Return no state: the offset is stored with the outputs."""
+    def snapshot(self) -> Snapshot | None:
+        """Return the last committed position, for the case that no transaction, ledger or group holds it later."""
+        return self._streaming.snapshot(self._partition)
 
 
 @operator

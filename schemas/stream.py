@@ -161,6 +161,9 @@ class Channel(Protocol):
     def settle(self, *, now: bool = False) -> None:
         """Commit a position that had no output to commit with it: when it is due, or at once with `now`."""
 
+    def snapshot(self, position: Position) -> dict[str, int | str]:
+        """Return a committed position in the form for Bytewax's recovery, with which a later channel can be opened."""
+
     def close(self) -> None:
         """Close the connections. Uncommitted work is discarded."""
 

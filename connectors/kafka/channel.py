@@ -4,6 +4,8 @@ With output topics, each batch of messages is one transaction: the findings, the
 after them, stored as a consumer group's offset, become visible together or not at all (`delivery.py`).
 
 Without output topics, the position is kept in the state's ledger, or stored by the writer that prints the findings.
+
+A snapshot from Bytewax's recovery is the last resort, for a partition whose position is stored nowhere else.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from gossip.connectors.kafka.client import kafka_errors
 from gossip.connectors.kafka.delivery import Delivery, Outputs, Transactions
 from gossip.connectors.kafka.positions import group_position, version_text
 from gossip.connectors.kafka.reading import Gap, PartitionReader
+from gossip.engine.snapshots import Snapshot, packed, unpacked
 from gossip.schemas.stream import JudgedMessages, Origin, Polled, Position, Stored
 from gossip.schemas.summary import Loss
 
@@ -58,9 +61,15 @@ class Route:
 
 
 class KafkaChannel:
-    """A `Channel` for use in one thread. It has its own consumer and, with outputs, its own transactions."""
+    """A `Channel` for use in one thread. It has its own consumer and, with outputs, its own transactions.
 
-    def __init__(self, route: Route, partition: int, clock: Callable[[], float] = time.monotonic) -> None:
+    `snapshot` is what an earlier channel's method of that name returned. It is ignored if it is damaged, or belongs to
+    another cluster, topic, group or partition.
+    """
+
+    def __init__(
+        self, route: Route, partition: int, snapshot: object = None, clock: Callable[[], float] = time.monotonic
+    ) -> None:
         self._route = route
         self._address = route.source.address
         self._partition = partition
@@ -75,7 +84,7 @@ class KafkaChannel:
         with self._errors():
             self._reader = PartitionReader(self._consumer, self._address.topic, partition)
             self._last = self._reader.end()
-            self.position, self.origin = self._beginning()
+            self.position, self.origin = self._beginning(snapshot)
             self._reader.seek(self.position.rewind)
         self._next = self.position.rewind
         """Offset at which the next batch begins."""
@@ -88,10 +97,10 @@ class KafkaChannel:
         self._written = self._settled = clock()
         self._pending: Position | None = None
 
-    def _beginning(self) -> tuple[Position, Origin]:
+    def _beginning(self, snapshot: object) -> tuple[Position, Origin]:
         """Return a valid start position and its origin. Messages that are gone become a loss of the first batch."""
         known, first = self._known, self._reader.first()
-        stored = self._resume_position(self._partition, lambda: known)
+        stored = self._resume_position(self._partition, lambda: known) or self._restored(snapshot)
         origin = Origin(self._route.source.id, self._skipped(stored))
         if known is not None and (self._is_stale(known) or known.position.offset > self._last):
             self._known = None
@@ -115,6 +124,37 @@ class KafkaChannel:
             return known()
         found = self._group_position(partition)
         return known() if found is None and self._route.start == "latest" else found
+
+    def _restored(self, snapshot: object) -> Stored | None:
+        """Return the position in a snapshot, unless starting there would skip messages that an output lacks."""
+        state = unpacked(snapshot, self._scope())
+        if state is None:
+            return None
+        # With `earliest`, a new ledger or output topic gets everything. A ledger that is not new has its own position.
+        # With `latest`, the alternative is the partition's end, which skips more than any snapshot does.
+        if self._route.start == "earliest" and (self._ledger is not None or state["outputs"] != self._output_ids()):
+            return None
+        position = Position(self._partition, state["offset"], state["rewind"])
+        return Stored(position, Origin(state["topic"], state["skipped"]))
+
+    def snapshot(self, position: Position) -> Snapshot:
+        """Return the snapshot of a committed position, with its origin and the topics that received the output."""
+        state = {
+            "offset": position.offset,
+            "rewind": position.rewind,
+            "topic": self.origin.topic,
+            "skipped": self.origin.skipped,
+            "outputs": self._output_ids(),
+        }
+        return packed(state, self._scope())
+
+    def _scope(self) -> str:
+        return f"stream {self._route.source.cluster} {self._address.topic} {self._partition} {self._route.group}"
+
+    def _output_ids(self) -> list[str | None]:
+        outputs = self._route.outputs
+        topics = (outputs.findings, outputs.forward, outputs.dead)
+        return [None if topic is None else f"{topic.address.topic} {topic.id}" for topic in topics]
 
     def _skipped(self, own: Stored | None) -> int:
         """Return `Origin.skipped`. A new partition takes it from partition 0, where the stream began earlier."""

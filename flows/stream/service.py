@@ -101,9 +101,13 @@ class Changes:
 
 
 def build_flow(streaming: Streaming, writer: Callable[[], ResultWriter]) -> Dataflow:
-    """The flow of a stream: fetch, scan and commit on the partition's worker, then send the results to one writer."""
-    flow = Dataflow("gossip_stream")
-    results = stream("stream", op.input("messages", flow, StreamSource(streaming)), streaming)
+    """The flow of a stream: fetch, scan and commit on the partition's worker, then send the results to one writer.
+
+    Under Bytewax's recovery, a result counts as delivered once the writer's `write` has returned. The command runs
+    without recovery: with `--state` it has a ledger, and without it has no folder.
+    """
+    flow, source = Dataflow("gossip_stream"), StreamSource(streaming)
+    results = stream("stream", op.input(source.step_id, flow, source), streaming)
     op.output("write", op.key_on("to_writer", results, lambda _result: PARTITION), ResultSink(writer))
     return flow
 

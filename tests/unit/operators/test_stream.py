@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from gossip.engine.snapshots import Snapshot, packed
 from gossip.operators.rounds import Rounds
 from gossip.operators.stream import Streaming
 from gossip.schemas.errors import RetryableError
@@ -45,6 +46,10 @@ class Memory:
         if now:
             self.log.append("settled")
 
+    def snapshot(self, position: Position) -> Snapshot:
+        """The offset alone."""
+        return packed(position.offset, "")
+
     def close(self) -> None:
         """Note it."""
         self.log.append("closed")
@@ -53,7 +58,7 @@ class Memory:
 def run(channel: Memory, failed: list[BaseException] | None = None) -> list[StreamResult]:
     """Drive one partition to its end."""
     told = [] if failed is None else failed
-    streaming = Streaming([0], Rounds(0), lambda _: channel, lambda _: judge(), told.append, once=True)
+    streaming = Streaming([0], Rounds(0), lambda *_: channel, lambda _: judge(), told.append, once=True)
     streaming.open(0)
     results: list[StreamResult] = []
     deadline = time.monotonic() + TIMEOUT_SECONDS

@@ -40,11 +40,11 @@ class Sent:
     headers: Sequence[tuple[str, bytes | None]] = field(default=())
 
 
-def judge(**settings: object) -> PartitionJudge:
-    """A judge of partition 0 under the rules of the tests."""
+def judge(partition: int = 0, **settings: object) -> PartitionJudge:
+    """A judge of a partition under the rules of the tests."""
     detector = Detector(RULES, PROGRAM)
     judging = Judging("kafka://h:9092/t", "t", KEY, **settings)  # type: ignore[arg-type]
-    return PartitionJudge(judging, 0, detector, FindingMaker(detector, "default", KEY))
+    return PartitionJudge(judging, partition, detector, FindingMaker(detector, "default", KEY))
 
 
 def polled(*messages: Sent) -> Polled:
