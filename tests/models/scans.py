@@ -145,7 +145,7 @@ def run(scan: Scan, library: Library) -> None:
     rules = rule_set(scan.rules)
     running = Running(rules, sheet_of(rules, frozenset()), "options")
     context = ShardContext("default", digest("policy", scan.rules), digest(scan.rules), "run")
-    memory = LakeMemory(library.place, context, 1, SimpleNamespace(drop=lambda _unit: None), running=running)
+    memory = LakeMemory(library.place, context, 1, running=running)
     tools = _Tools(scan)
     plan = list(incremental_plan(tools.source(0), tools.records(0), memory.known(ITEM.hex(), 0)))  # type: ignore[arg-type]
     worker = SimpleNamespace(memory=memory, rounds=None, head=tools.source, steady=lambda: START, observer=UNOBSERVED)

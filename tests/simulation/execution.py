@@ -17,7 +17,7 @@ from gossip.connectors.lake.memory import LakeMemory
 from gossip.flows.run.dataflow import Member, build_flow
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
-from gossip.operators.planners import PlannerSource, PollingPlanner
+from gossip.operators.planners import Part, PlannerSource, PollingPlanner
 from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.spread import Spread, WorkQueue
 from gossip.operators.units import Once
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
+    from gossip.engine.snapshots import Snapshot
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import IncrementalSource, Source
     from gossip.schemas.results import Result
@@ -65,7 +66,7 @@ class Seat:
         seat = cls.free[shape].pop() if cls.free[shape] else cls(shape, workers, me, execution.targets)
         seat.execution = execution
         vars(seat.memory).update(vars(execution.session.memory))
-        seat.memory._tables, seat.memory._asked = {}, set()  # as after a fork
+        seat.memory._tables, seat.memory._planned = {}, set()  # as after a fork
         number = execution.rules
         seat.worker.__init__(  # type: ignore[misc]
             execution.config,
@@ -76,10 +77,11 @@ class Seat:
             rounds=execution.rounds,
             clock=execution.clock,
             steady=execution.clock,
+            scope=execution.session.context.policy_hash,
         )
         for spread, queue in zip(seat.member[:2], execution.queues, strict=True):
             if spread is not None:
-                spread.queue, spread.givers = queue, 0
+                spread.queue, spread.givers, spread._announced = queue, set(), 0
         return seat
 
     # What follows is a `ResultWriter`.
@@ -94,10 +96,12 @@ class Seat:
         """The parent does that."""
 
 
-def _clones(targets: tuple[Target, ...]) -> frozenset[int]:
-    """Targets that are the same place as another one."""
+def _rounds(targets: tuple[Target, ...], scan: Scan) -> Rounds | None:
+    """The rounds of a watch, or those that `Scan.cluster` gives a scan. A scan in one process has none."""
+    if not scan.watch:
+        return Rounds(len(targets), frozenset(range(len(targets)))) if scan.workers > 1 else None
     places = [target.location for target in targets]
-    return frozenset(target.index for target in targets if places.count(target.location) > 1)
+    return Rounds(len(targets), frozenset(target.index for target in targets if places.count(target.location) > 1))
 
 
 def _no_source(_target: Target) -> Source:
@@ -107,15 +111,17 @@ def _no_source(_target: Target) -> Source:
 class Watched(PlannerSource):
     """Polling planners, by the clock of the simulation."""
 
-    def build_part(self, step_id: str, for_part: str, resume_state: None) -> PollingPlanner:
+    def build_part(self, step_id: str, for_part: str, resume_state: Snapshot | None) -> Any:
         """The planner of one partition."""
-        worker, target = self._worker, int(for_part.removeprefix("planner-"))
+        worker, targets = self._worker, self._targets.get(for_part)
+        if targets is None:
+            return super().build_part(step_id, for_part, resume_state)
 
         def seconds() -> float:
             return (worker.clock() - START).total_seconds()
 
-        submit = cast("Any", Now().submit)
-        return PollingPlanner(worker, self._schedule, [target], submit, seconds, lambda: 1.0)
+        part = Part(worker, targets, self._spread, resumed=resume_state)
+        return PollingPlanner(part, self._schedule, cast("Any", Now().submit), seconds, lambda: 1.0)
 
 
 class Execution:
@@ -133,7 +139,8 @@ class Execution:
         topic: EventTopic | None = None,
     ) -> None:
         self.rules = scan.rules
-        self.rounds = Rounds(len(targets), _clones(targets)) if scan.watch else None
+        self.rounds = _rounds(targets, scan)
+        self._watch = bool(scan.watch)
         self.draw = Random(scan.seed)
         self.targets = targets
         self.clock = clock
@@ -170,9 +177,9 @@ class Execution:
 
     def source(self, seat: Seat) -> Any:
         """Where the flow begins."""
-        if self.rounds is None:
+        if not self._watch:
             return PlannerSource(seat.worker, Once(), seat.member.units)
-        return Watched(seat.worker, Polled(self.rounds, self.poll))
+        return Watched(seat.worker, Polled(self.rounds, self.poll), seat.member.units)
 
     # What follows is a `Reporter`.
     def finding(self, finding: Finding) -> None:
@@ -211,7 +218,7 @@ class Execution:
             process.kill()
         if complete:
             self.report.close()
-            self.session.end(self.report.summary, keep_pending=self.rounds is not None)
+            self.session.end(self.report.summary)
         for seat in self._seats:
             Seat.free[seat.shape].append(seat)
         self._seats = []

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.operators.emit import LocalSink
 from gossip.operators.pace import PacedLogic
+from gossip.operators.planners import Planner
 from gossip.operators.spread import route_hash
 from tests.simulation.processes import pause
 
@@ -114,7 +115,8 @@ class Runner:
         """From the first item to the last."""
         names = source.list_parts()
         mine = [name for at, name in enumerate(names) if (at + self._wires.parts) % self._wires.workers == self._me]
-        parts = [source.build_part("lanes", name, None) for name in mine]
+        built = [source.build_part("lanes", name, None) for name in mine]
+        parts = [part for part in built if isinstance(part, Planner)]  # the others have no targets, and end at once
         closed = self._wires.closed[self._me]
         while True:
             pause()
