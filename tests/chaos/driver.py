@@ -27,7 +27,7 @@ from gossip.connectors.git.source import GitSource
 from gossip.connectors.kafka.events import EventTopic, ShardSender
 from gossip.connectors.lake.shard import CommitShard
 from gossip.flows.cli.main import main
-from gossip.operators import commit, planners, units
+from gossip.operators import commit, polls, units
 from gossip.operators.units import planned
 from gossip.schemas.summary import Loss
 from tests.chaos.network import enter
@@ -105,6 +105,6 @@ if __name__ == "__main__":
     source.open_file = unreadable
     CommitShard.__init__ = hooked  # type: ignore[method-assign]
     commit.COMMIT_INTERVAL = commit.COMMIT_PAUSE_MAX = timedelta(0)
-    planners.RETRY = planners.RETRY._replace(base=float(os.environ.get("GOSSIP_TEST_RETRY", planners.RETRY.base)))
+    polls.RETRY = polls.RETRY._replace(base=float(os.environ.get("GOSSIP_TEST_RETRY", polls.RETRY.base)))
     sys.argv[0] = "gossip"
     main()

@@ -18,7 +18,6 @@ from gossip.connectors.kafka.source import TopicSource
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.memory import LakeMemory, shard_name
 from gossip.connectors.lake.shard import HOOK_POINTS
-from gossip.connectors.state.pending import Pending
 from gossip.schemas.errors import FencedError
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Position
@@ -99,7 +98,7 @@ class ShardRun:
     """A commit shard with its outbox: what is committed to the lake is sent."""
 
     def __init__(self, to: EventTopic, folder: Path, hook: Callable[[str], None] = lambda _point: None) -> None:
-        memory = LakeMemory(location(str(folder / "lake")), context(), 1, Pending(str(folder), "policy"))
+        memory = LakeMemory(location(str(folder / "lake")), context(), 1)
         self.outbox = Outbox(to, str(folder), 0, memory.written, hook)
         self.shard: CommitShard = shard(folder / "lake", shard_name(0), outbox=self.outbox, hook=hook)
 

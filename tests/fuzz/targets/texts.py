@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 import json
-import os
 from contextlib import suppress
-from functools import cache
 from pathlib import Path
 
 from gossip.connectors.git.remote.urls import is_remote, normal_url, parse_remote
 from gossip.connectors.kafka.address import parse_address
 from gossip.connectors.kafka.positions import read_offset
 from gossip.connectors.kafka.webhooks import repository_names
-from gossip.connectors.state.pending import Pending, _plain
 from gossip.engine.baseline.book import merged, parse, render
 from gossip.engine.baseline.foreign.reading import FORMATS, read_claims
+from gossip.engine.snapshots import packed, unpacked
 from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted, stand_in
 from gossip.flows.watch.settings import read_watch_file
+from gossip.operators.held import Matches
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.results import UnitResult
+from gossip.schemas.summary import Totals
 from gossip.schemas.units import RedactedMatch
 from tests.fuzz.harness import target
 from tests.fuzz.targets.rules import folder
@@ -167,21 +166,16 @@ def check_messages(data: bytes) -> None:
             assert stand_in("00ff") in left
 
 
-@cache
-def pending() -> Pending:
-    """A folder of results that wait."""
-    made = Pending(folder().name, "p")
-    os.makedirs(made._folder)
-    return made
+MATCHES = Matches("u", [RedactedMatch(0, b"\1" * 32, "ab", 0, 4, 1, 1, 1, 5, b"v", "id", (1,), 5)], Totals(units=1))
+SNAPSHOT = packed(MATCHES.stored(), "scope")
 
 
-RESULT = UnitResult(
-    0, redacted_matches=[RedactedMatch(0, b"\1" * 32, "ab", 0, 4, 1, 1, 1, 5, b"v", "id", (1,), 5, parts=())]
-)
-
-
-@target("pending", lambda: [("one", json.dumps(_plain(RESULT)).encode())], 2048)
-def check_pending(data: bytes) -> None:
-    """A damaged file is as good as none."""
-    Path(pending()._folder, "u").write_bytes(data)
-    pending().find("u", 0)
+@target("snapshots", lambda: [("one", json.dumps(SNAPSHOT).encode())], 2048)
+def check_snapshots(data: bytes) -> None:
+    """A damaged snapshot is ignored, and any other gives back the matches that were stored."""
+    snapshots = [SNAPSHOT | {"state": data.decode("utf-8", "surrogateescape")}]
+    with suppress(ValueError, RecursionError):
+        snapshots.append(json.loads(data))
+    for snapshot in snapshots:
+        if (stored := unpacked(snapshot, "scope")) is not None:
+            assert vars(Matches.restored(stored)) == vars(MATCHES)

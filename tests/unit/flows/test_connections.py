@@ -24,12 +24,13 @@ import os, socket, struct, sys
 from gossip.flows.process import cluster
 from gossip.flows.cli.main import main
 
-held, start = [], cluster._start
+held, start, ports = [], cluster._start, cluster.free_ports(2)
+cluster.free_ports = lambda _count: ports
 
-def intruded(number, addresses, *more):
+def intruded(number, *more):
     if number:
-        intrude(addresses[0])
-    return start(number, addresses, *more)
+        intrude(f"127.0.0.1:{ports[0]}")
+    return start(number, *more)
 
 def intrude(address):
     cluster._await_listener(address, 2.0)

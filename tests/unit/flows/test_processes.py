@@ -38,7 +38,7 @@ def fill(folder: Path, mebibytes: int) -> None:
 def scan_of(folder: Path, known: Callable[[], LedgerState] | None = None) -> Scan:
     """A scan of a folder, with a ledger that says what is `known`."""
     session: Any = known and Mock(memory=SimpleNamespace(shards=1, known=lambda _target, _shard: known()))
-    return Scan(scan_config([str(folder)]), session, detector=Mock())
+    return Scan(scan_config([str(folder)]), session, detector=Mock(**{"rule_set.policy_hash": bytes(32)}))
 
 
 def plan_of(scan: Scan) -> list[Any]:

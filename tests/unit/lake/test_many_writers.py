@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import product
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -45,7 +44,7 @@ def units(place: Location) -> list[tuple[str, int, str]]:
 
 def recover(place: Location, *numbers: int) -> None:
     """As a machine that takes shards over."""
-    LakeMemory(place, context(), 4, SimpleNamespace()).recover(numbers)
+    LakeMemory(place, context(), 4).recover(numbers)
 
 
 @pytest.fixture

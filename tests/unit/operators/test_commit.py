@@ -49,10 +49,6 @@ class _Memory:
 
     def __init__(self) -> None:
         self.said: list[str] = []
-        self.pending = self
-
-    def drop(self, unit_id: str) -> None:
-        self.said.append("drop")
 
     def commit(self, shards: Iterable[_Shard]) -> None:
         self.said.append("commit")
@@ -106,7 +102,7 @@ def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
     assert logic.notify_at() == START + COMMIT_INTERVAL
     assert memory.said == ["open", "add a", "add b"]
     assert list(logic.on_notify()[0]) == [first, second]
-    assert memory.said == ["open", "add a", "add b", "commit", "drop", "drop"]
+    assert memory.said == ["open", "add a", "add b", "commit"]
     assert (logic.notify_at(), first.record, second.record) == (None, None, None)
 
 
@@ -118,7 +114,7 @@ def test_a_commit_that_is_due_does_not_wait_for_the_timer(memory: _Memory) -> No
     clock.now += COMMIT_INTERVAL + timedelta(milliseconds=1)
     last = result("b")
     assert list(logic.on_batch([last])[0])[1] is last
-    assert memory.said[-3:] == ["commit", "drop", "drop"]
+    assert memory.said[-1] == "commit"
 
 
 def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
@@ -136,7 +132,7 @@ def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
     assert memory.said[-2:] == ["add b", "add covered"]
     out = list(logic.on_notify()[0])
     assert out[-1] is end
-    assert memory.said[-4:] == ["commit", "drop", "drop", "forget"]
+    assert memory.said[-2:] == ["commit", "forget"]
     assert (rounds.running(0), rounds.running(1)) == (False, True)
 
 
@@ -161,7 +157,7 @@ def test_clones_are_not_forgotten(memory: _Memory) -> None:
     logic = CommitLogic(_worker(memory, rounds=rounds))
     logic.on_batch([planned(), result("a"), TargetEnd(0, content_records=1, marks=0)])
     logic.on_eof()
-    assert memory.said == ["open", "add a", "commit", "drop"]
+    assert memory.said == ["open", "add a", "commit"]
 
 
 def test_an_end_without_records(memory: _Memory) -> None:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from concurrent.futures import Future
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
 from gossip.operators import planners
-from gossip.operators.planners import RETRY, PollingPlanner
+from gossip.operators.planners import Part, PollingPlanner
+from gossip.operators.polls import RETRY
 from gossip.operators.rounds import Polled, Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import RetryableError
@@ -24,6 +26,8 @@ if TYPE_CHECKING:
 class _Fake:
     """A worker whose targets have the fingerprints that the test gives them."""
 
+    scope, holds_matches = "", False
+
     def __init__(self, *intervals: str) -> None:
         targets = [Target("files", f"/t{n}", f"t{n}", (("interval", each),), n) for n, each in enumerate(intervals)]
         self.config = ScanConfig(tuple(targets), bytes(32))
@@ -33,13 +37,16 @@ class _Fake:
         self.rounds = Rounds(len(targets))
         self.slow: list[tuple[Future[bytes], Callable[[], bytes]]] | None = None
         self.planner = PollingPlanner(
-            cast("Worker", self),
+            Part(cast("Worker", self), range(len(targets))),
             Polled(self.rounds, self.poll),
-            range(len(targets)),
             self._submit,
             lambda: self.now,
             jitter=lambda: 1.0,
         )
+
+    def clock(self) -> datetime:
+        """The wall clock."""
+        return datetime.fromtimestamp(self.now, UTC)
 
     def poll(self, target: Target) -> bytes:
         """What the test says."""
@@ -78,6 +85,7 @@ def plans(monkeypatch: pytest.MonkeyPatch) -> None:
         yield PlanReport(target, 1, 0, 0)
 
     monkeypatch.setattr(planners, "planned", planned)
+    monkeypatch.setattr(planners, "ledger_digest", lambda _worker, _target: "ledger")
 
 
 def test_a_target_is_planned_when_it_has_changed() -> None:

@@ -20,11 +20,11 @@ def test_each_item_is_taken_once_by_whoever_comes_first() -> None:
 
     offer(0, "a", "b", "c")
     offer(2, "d")
-    spreads[0].givers = 1
+    spreads[0].givers.add("planner")
     for me in (0, 1, 0, 1, 2):
         takers[me].on_notify()
     assert (done, queue.left) == ([(1, "a"), (1, "b"), (2, "c")], 1)
-    spreads[0].givers = 0
+    spreads[0].givers.clear()
     takers[0].on_notify()
     offer(0, "e", "f")
     assert [taker.notify_at() is None for taker in takers] == [False] * 3
