@@ -29,6 +29,7 @@ from gossip.flows.run.config import config_of, scan_config
 from gossip.flows.run.scan import Scan
 from gossip.flows.targets.sources import OpenedSources
 from gossip.operators.content import scan_unit
+from gossip.schemas.config import ScanConfig
 from gossip.schemas.detection import DETECTION_OPTIONS, Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding
@@ -85,15 +86,7 @@ class Scanner:
         `rules` is a rule file that replaces the built-in rules. `tenant_key` is the 32-byte key for hashing secrets.
         `show_secrets` fills `Finding.secret`. The other arguments match the options of `gossip scan`.
         """
-        _check_type(bytes | bytearray | memoryview | None, "32 bytes", tenant_key=tenant_key)
-        _check_type(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
-        for name, value in settings.items():
-            _check_setting(name, value)
-        path = os.fspath(rules) if rules else None
-        detection = Detection(
-            rules=path, enabled_rules=_names(enable_rules), disabled_rules=_names(disable_rules), **settings
-        )
-        self._config = config_of(detection, Target(_TARGET, _TARGET, _TARGET), tenant_key=tenant_key)
+        self._config = library_config(rules, tenant_key, enable_rules, disable_rules, baseline, settings)
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(self._config.tenant_key)
@@ -180,6 +173,26 @@ class Scanner:
             result.totals.bytes,
             tuple(sorted(result.totals.skipped)),
         )
+
+
+def library_config(
+    rules: str | os.PathLike[str] | None,
+    tenant_key: bytes | None,
+    enable_rules: Iterable[str],
+    disable_rules: Iterable[str],
+    baseline: str | os.PathLike[str] | None,
+    settings: dict[str, Any],
+) -> ScanConfig:
+    """The configuration for the keywords of `Scanner`, with content in memory as its target. Raises MisuseError."""
+    _check_type(bytes | bytearray | memoryview | None, "32 bytes", tenant_key=tenant_key)
+    _check_type(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
+    for name, value in settings.items():
+        _check_setting(name, value)
+    path = os.fspath(rules) if rules else None
+    detection = Detection(
+        rules=path, enabled_rules=_names(enable_rules), disabled_rules=_names(disable_rules), **settings
+    )
+    return config_of(detection, Target(_TARGET, _TARGET, _TARGET), tenant_key=tenant_key)
 
 
 def _check_setting(name: str, value: Any) -> None:

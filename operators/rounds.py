@@ -16,6 +16,7 @@ from gossip.schemas.units import Target
 
 INTERVAL_SECONDS = 60.0
 """Time between two polls of a target that has no `interval` option."""
+INTERVAL_SECONDS_MIN = 0.1
 KILLS = "machines died each time it was scanned"
 """The reason that is given for a parked target."""
 
@@ -48,6 +49,11 @@ class Rounds:
         self.clones = clones
         self._begun, self._scanned, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(5))
         self._stop = shared_counters(1)
+
+    @classmethod
+    def single(cls, targets: int) -> Rounds:
+        """The rounds of a scan that plans each target once, and has not checked which of them are clones."""
+        return cls(targets, frozenset(range(targets)))
 
     def begin(self, target: int) -> None:
         """Begin a target's next round. Sources that were opened for it before are out of date."""

@@ -64,7 +64,7 @@ class EventTopic:
             refusal = foreseen(self.topic, event, self.client.security.compression)
             if refusal is not None:
                 raise permanent(self.topic, "an event", refusal)
-            assert event.key is not None, "an event has the id of its finding as its key"
+            assert event.key is not None, "an event has an id in hex as its key"
             send(producer, self.topic, event, int(event.key[:_HASH_CHARS], 16))
 
     @contextlib.contextmanager
@@ -86,8 +86,14 @@ class EventReporter:
     Connects with the first finding: it may be made before processes are forked, and used after that.
     """
 
-    def __init__(self, to: EventTopic, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        to: EventTopic,
+        clock: Callable[[], float] = time.monotonic,
+        event: Callable[[Finding], Outgoing] = event_of,
+    ) -> None:
         self._to = to
+        self._event = event
         self._clock = clock
         self._producer: Any = None
         self._waiting: list[Outgoing] = []
@@ -97,20 +103,20 @@ class EventReporter:
         """Queue a finding, and send the queue if it is due. Raises `GossipError`."""
         if not self._waiting:
             self._due = self._clock() + BATCH_SECONDS
-        self._waiting += map(event_of, self._to.wanted([finding]))
+        self._waiting += map(self._event, self._to.wanted([finding]))
         if len(self._waiting) >= BATCH_EVENTS or self._clock() >= self._due:
-            self._commit()
+            self.flush()
 
     def answers(self, rows: Iterable[CheckRow]) -> None:
         """Send verification results at once. They are keyed by secret hash, so compaction keeps the findings too."""
         for row in rows:
             value = json.dumps(row.to_record(), separators=(",", ":")).encode()
             self._waiting.append(Outgoing(row.secret_hash.encode(), value, ANSWER_HEADERS, -1))
-        self._commit()
+        self.flush()
 
     def close(self, _summary: Summary, /) -> None:
         """Send the rest."""
-        self._commit()
+        self.flush()
         self.abort()
 
     def abort(self) -> None:
@@ -120,7 +126,8 @@ class EventReporter:
             let_go(self._producer)
             self._producer = None
 
-    def _commit(self) -> None:
+    def flush(self) -> None:
+        """Send the queue in one transaction. Raises `GossipError`."""
         if not self._waiting:
             return
         with self._to.kafka_errors():

@@ -26,6 +26,11 @@ def event_of(finding: Finding) -> Outgoing:
     return Outgoing(finding.finding_id.encode(), value.encode(), EVENT_HEADERS, -1)
 
 
+def occurrence_event(finding: Finding) -> Outgoing:
+    """Return a finding's event without its secret, under the occurrence id, so that compaction removes only repeats."""
+    return event_of(finding._replace(secret=None))._replace(key=finding.occurrence_id.encode())
+
+
 def send(producer: Any, topic: Topic, message: Outgoing, number: int) -> Any:
     """Send a message in an open transaction, to partition `number` modulo the partition count. Returns its future."""
     value: Outgoing | bytes | None = message.value

@@ -10,7 +10,8 @@ from typing import NamedTuple
 
 from gossip.engine.identity import unit_id
 from gossip.engine.incremental.decision import for_reach
-from gossip.schemas.ledger import KIND_COVERED, KIND_WALK, Outcome, UnitRecord, coverage_text
+from gossip.schemas.finding import Finding
+from gossip.schemas.ledger import KIND_COVERED, KIND_FINDINGS, KIND_WALK, Outcome, UnitRecord, coverage_text
 from gossip.schemas.results import Result, UnitResult
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit
@@ -39,6 +40,11 @@ class Records(NamedTuple):
         record.documents, record.bytes, record.skipped = totals.documents, totals.bytes, totals.skipped
         record.started_at = started
         return record
+
+    def findings(self, findings: list[Finding]) -> UnitRecord:
+        """The record of findings that come without their units. It marks no content as done."""
+        name = self._id(KIND_FINDINGS, " ".join(sorted(finding.occurrence_id for finding in findings)))
+        return self._of_result(name, KIND_FINDINGS, "", Result(0, findings))
 
     def walk(self, plan: PlanReport, result: Result, missing: dict[str, str] | None) -> UnitRecord:
         """The record of the target's history walk. Its id depends on the reach and on the missing objects."""

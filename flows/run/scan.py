@@ -115,11 +115,11 @@ class Scan:
         from gossip.flows.run.dataflow import ClusterFlows
         from gossip.operators.rounds import Rounds
 
-        worker, count = self.worker, len(self.config.targets)
+        worker = self.worker
         if schedule is not None:
             worker = replace(worker, rounds=schedule.rounds)
         elif self.session is not None:  # tells the planners when a target's matches need not be held any longer
-            worker = replace(worker, rounds=Rounds(count, clones=frozenset(range(count))))
+            worker = replace(worker, rounds=Rounds.single(len(self.config.targets)))
         return ClusterFlows(worker, schedule or self.once, processes, committed, epochs)
 
     def _target_results(self, target: int) -> Iterator[Result | Mark]:

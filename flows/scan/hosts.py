@@ -6,18 +6,13 @@ Each process of such a cluster is started separately, so an incremental scan che
 from __future__ import annotations
 
 import atexit
-import sys
 from contextlib import ExitStack, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, NamedTuple
-
-from bytewax import operators as op
-from bytewax.inputs import DynamicSource, StatelessSourcePartition
+from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.report import STDOUT, open_reporter
 from gossip.engine.identity import scan_policy, tenant_key_id
-from gossip.flows.process.errors import describe
-from gossip.flows.process.stdio import say
+from gossip.flows.process.launcher import check_recovery, explain_errors, peers, say_failure
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import KEY_VARIABLE, given_key, tenant_key_of
 from gossip.flows.run.report import DirectWriter, RunReport
@@ -25,6 +20,7 @@ from gossip.flows.run.scan import Scan
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.settings import open_session, use_stores
 from gossip.flows.targets.mirrors import is_waiting
+from gossip.operators.compare import Settings, compare
 from gossip.operators.failures import reported
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.results import Result, TargetEnd
@@ -38,67 +34,6 @@ if TYPE_CHECKING:
     from gossip.flows.run.session import Session
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import ResultWriter
-
-Settings = dict[str, object]
-"""The values that must be equal in all processes, keyed by their descriptions in the error message."""
-
-
-class Peers(NamedTuple):
-    """The number of processes in the cluster, and the index of this one."""
-
-    processes: int = 1
-    me: int = 0
-
-
-def peers() -> Peers:
-    """The cluster as `bytewax.run`'s options and variables describe it; a single process under any other program."""
-    main = sys.modules["__main__"]
-    if main.__spec__ is None or main.__spec__.name != "bytewax.run":
-        return Peers()
-    # Bytewax gives a flow no facts about its cluster until it runs, and then only the number of workers.
-    args = main._parse_args()  # noqa: SLF001
-    return Peers(len(args.addresses.split(";")), args.process_id or 0) if args.addresses else Peers()
-
-
-def say_failure(err: BaseException) -> None:
-    """Print the error that is about to end the cluster: Bytewax hides a step's exception behind its threads' panic."""
-    say(f"gossip: {describe(err)}\n")
-
-
-def compare(flow: Dataflow, settings: Settings) -> None:
-    """Add steps that end the cluster with a MisuseError, as soon as it runs, if its processes' settings differ."""
-    keyed = op.key_on("to_comparison", op.input("settings", flow, _SettingsSource(settings)), lambda _settings: "all")
-    op.reduce_final("compare", keyed, _same)
-
-
-def _same(ours: Settings, theirs: Settings) -> Settings:
-    if different := [name for name in ours if ours[name] != theirs.get(name)]:
-        err = MisuseError(f"the processes differ in {', '.join(different)}; give all of them the same")
-        say_failure(err)
-        raise err
-    return ours
-
-
-class _SettingsSource(DynamicSource[Settings]):
-    """A source that emits the process's settings once on each worker."""
-
-    def __init__(self, settings: Settings) -> None:
-        self._settings = settings
-
-    def build(self, step_id: str, worker_index: int, worker_count: int) -> _SettingsPartition:
-        """The partition of one worker."""
-        return _SettingsPartition(self._settings)
-
-
-class _SettingsPartition(StatelessSourcePartition[Settings]):
-    """A partition that emits one item and then ends."""
-
-    def __init__(self, settings: Settings) -> None:
-        self._batches = iter([[settings]])
-
-    def next_batch(self) -> list[Settings]:
-        """The settings on the first call; later calls raise StopIteration."""
-        return next(self._batches)
 
 
 def flow(
@@ -116,6 +51,8 @@ def flow(
     The named keywords match the options of `gossip scan`; `options` are those of `gossip.flows.run.scan_config`. The
     `state` folder stays locked until the process ends. Raises MisuseError.
     """
+    explain_errors()
+    check_recovery()
     if options.get("tenant_key") is None:
         options["tenant_key"] = tenant_key_of(tenant_key_file)
     elif state is not None or tenant_key_file is not None:
@@ -182,7 +119,7 @@ def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dat
     # Bytewax gives the one partition of the results to its first worker.
     writer: ResultWriter = _RunWriter(_report(scan, typed), session) if cluster.me == 0 else _NoWriter()
     dataflow = scan.flow(lambda: writer)
-    compare(dataflow, settings)
+    compare("compare", dataflow, settings, say_failure)
     return dataflow
 
 

@@ -21,7 +21,7 @@ from gossip.flows.run.config import scan_config
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN, distinct, names_in
-from gossip.operators.rounds import INTERVAL_SECONDS
+from gossip.operators.rounds import INTERVAL_SECONDS, INTERVAL_SECONDS_MIN
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 CONFIG_BYTES_MAX = 1 << 20
-INTERVAL_SECONDS_MIN = 0.1
 Duration = Annotated[float, BeforeValidator(seconds_of), Field(ge=INTERVAL_SECONDS_MIN, allow_inf_nan=False)]
 _GLOB = re.compile(r"[*?\[]")
 

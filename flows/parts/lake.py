@@ -1,0 +1,91 @@
+"""`LakeSink`: the commit step of Gossip's own flow as a sink."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from typing import Any
+
+from bytewax.outputs import StatefulSinkPartition
+
+from gossip.connectors.state.folder import held
+from gossip.flows.parts.settings import Scan
+from gossip.flows.parts.sinks import OneWriterSink, findings_in
+from gossip.flows.process.launcher import ending_on_error
+from gossip.flows.run.session import Session
+from gossip.operators.commit import CommitLogic
+from gossip.schemas.errors import GossipError, MisuseError
+from gossip.schemas.finding import Finding
+from gossip.schemas.results import Mark, PlanResult, Result, UnitResult
+
+
+class LakeSink(OneWriterSink):
+    """Commits to the lake of a `Scan`'s state, where `gossip findings` and SQL can read it.
+
+    Given `out.results`, it writes what `gossip scan --state` writes. The ledger then says what is done, for this flow
+    and for the commands. Given findings, as from `out.findings` or a step after it, it stores only those.
+
+    One worker writes, one commit for each epoch, and holds the state folder's lock meanwhile. Delivery is exactly once,
+    with or without recovery: the lake leaves out the occurrences that it already has.
+    """
+
+    def __init__(self, run: Scan) -> None:
+        """Raises MisuseError if the scan has no state."""
+        if not isinstance(run, Scan) or run.assembled.session is None:
+            raise MisuseError('LakeSink takes a Scan that has a state folder: LakeSink(Scan([...], state="state"))')
+        self.run, self._session = run, run.assembled.session
+
+    @ending_on_error()
+    def build_part(self, step_id: str, for_part: str, resume_state: None) -> _LakePartition:
+        """The writer. Raises MisuseError if another run uses the state folder."""
+        return _LakePartition(self.run, self._session)
+
+
+class _LakePartition(StatefulSinkPartition[Any, None]):
+    """Collects the items of an epoch, and commits them at its end."""
+
+    def __init__(self, run: Scan, session: Session) -> None:
+        self._session = session
+        self._worker = replace(run.assembled.worker, rounds=run.schedule()[1])
+        self._indexes = {target.name: target.index for target in self._worker.config.targets}
+        self._report = run.assembled.report([])
+        self._logic = CommitLogic(self._worker)
+        self._waiting: list[Any] = []
+        with ExitStack() as stack:
+            stack.enter_context(held(session.state.folder))
+            session.memory.recover()
+            self._lock = stack.pop_all()
+
+    def write_batch(self, values: list[Any]) -> None:
+        """Add results or findings to the next commit."""
+        self._waiting += values
+
+    @ending_on_error()
+    def snapshot(self) -> None:
+        """Commit. Bytewax stores the epoch only afterwards, so the lake is never behind."""
+        waiting, self._waiting = self._waiting, []
+        results = [item for item in waiting if isinstance(item, Result | Mark)]
+        for result in results:
+            if isinstance(result, PlanResult):
+                self._worker.tools.follow(result.target, result.round)
+        others = [item for item in waiting if not isinstance(item, Result | Mark)]
+        self._logic.take([*results, *self._as_results(findings_in(others, "LakeSink"))])
+        for result in self._logic.commit():
+            self._report.write(result)
+
+    def _as_results(self, findings: list[Finding]) -> list[UnitResult]:
+        by_target: defaultdict[int, list[Finding]] = defaultdict(list)
+        for finding in findings:
+            if finding.target not in self._indexes:
+                raise MisuseError(f"LakeSink takes the findings of its Scan's targets, not those of {finding.target}")
+            by_target[self._indexes[finding.target]].append(finding)
+        records = self._worker.tools.records
+        return [UnitResult(target, record=records(target).findings(found)) for target, found in by_target.items()]
+
+    def close(self) -> None:
+        """Write the run's row and release the lock. Bytewax would abort the process if this raised."""
+        with self._lock, suppress(GossipError, OSError):
+            if not self._report.empty:
+                self._report.close()
+                self._session.write_run(self._report.summary)

@@ -1,0 +1,192 @@
+"""`Scan`: the targets, rules and state that the parts of one dataflow share."""
+
+from __future__ import annotations
+
+import math
+import os
+import time
+import weakref
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any
+
+from gossip.connectors.state.folder import LOCK_WAIT_SECONDS, State, is_state, open_state
+from gossip.engine.durations import option_seconds
+from gossip.engine.identity import tenant_key_id
+from gossip.flows.library import library_config
+from gossip.flows.process.launcher import check_recovery, peers
+from gossip.flows.run import scan as runs
+from gossip.flows.run.baseline import known_secrets
+from gossip.flows.run.config import scan_config
+from gossip.flows.run.keys import given_key
+from gossip.flows.run.session import Session, held_state
+from gossip.flows.scan.options import ScanOptions
+from gossip.flows.scan.settings import check_incremental, use_stores
+from gossip.flows.targets.mirrors import fetched, is_waiting, remotes_of, temporary_folder
+from gossip.flows.targets.poller import Poller
+from gossip.operators.compare import Settings
+from gossip.operators.rounds import INTERVAL_SECONDS_MIN, Polled, Rounds
+from gossip.operators.units import Once
+from gossip.schemas.config import ScanConfig
+from gossip.schemas.detection import Detection
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.finding import Finding
+from gossip.schemas.options import options_of
+
+PathName = str | os.PathLike[str]
+
+_SETTINGS = options_of(Detection, "library")
+
+
+class Scan:
+    """The targets and settings of a scan in a dataflow of one's own. It compiles the rules, and scans nothing itself.
+
+    Every process of a cluster builds its own, with the same arguments.
+    """
+
+    def __init__(  # noqa: PLR0913 - one keyword for each option
+        self,
+        targets: PathName | Iterable[PathName],
+        *,
+        interval: float | str | timedelta | None = None,
+        state: PathName | None = None,
+        lake: PathName | None = None,
+        storage_options: Mapping[str, str] | None = None,
+        kafka_options: Mapping[str, str] | None = None,
+        rules: PathName | None = None,
+        tenant_key: bytes | None = None,
+        enable_rules: Iterable[str] = (),
+        disable_rules: Iterable[str] = (),
+        baseline: PathName | None = None,
+        **settings: Any,
+    ) -> None:
+        """Check the settings. Raises GossipError.
+
+        `targets` are named as for `gossip scan`. With an `interval` (seconds, a timedelta, or a text such as `5m`) they
+        are polled without end. `state` is a state folder, which `LakeSink` needs, and `lake` the place of its lake.
+        `storage_options` and `kafka_options` are those of `--storage-option` and `--kafka-option`. The other keywords
+        are those of `Scanner`.
+        """
+        check_recovery()
+        if unknown := sorted(settings.keys() - _SETTINGS.keys()):
+            raise MisuseError(f"Scan: no such keyword: {', '.join(unknown)}")
+        names, seconds = _names(targets), None if interval is None else _seconds(interval)
+        detection = library_config(rules, tenant_key, enable_rules, disable_rules, baseline, settings)
+        config = replace(detection, targets=scan_config(names).targets)
+        _check_targets(config)
+        options = ScanOptions(
+            targets=names,
+            state=None if state is None else os.path.expanduser(_name("state", state)),
+            lake=None if lake is None else _name("lake", lake),
+            storage_options=tuple(f"{key}={value}" for key, value in (storage_options or {}).items()),
+            quiet=True,
+        )
+        use_stores(config, options)
+        _use_kafka(config, kafka_options)
+        opened = _opened_state(options, config, tenant_key)
+        config = config if opened is None else replace(config, tenant_key=opened.tenant_key)
+        self._known = None if baseline is None else known_secrets(os.fspath(baseline))
+        if self._known is not None:
+            self._known.check_key(config.tenant_key)
+        self._held = ExitStack()
+        weakref.finalize(self, self._held.close)
+        self._poller = None if seconds is None else self._polling(config, options, seconds)
+        here = self._poller.config if self._poller else self._held.enter_context(fetched(config, names, options.state))
+        self.assembled = runs.Scan(here, None if opened is None else Session(opened))
+        """The scan as Gossip's commands assemble it. It is not part of the public interface."""
+
+    def _polling(self, config: ScanConfig, options: ScanOptions, seconds: float) -> Poller:
+        interval = ("interval", repr(seconds))
+        targets = tuple(replace(t, options=tuple(sorted((*t.options, interval)))) for t in config.targets)
+        remotes = remotes_of(config, options.targets)
+        mirrors = options.state or (self._held.enter_context(temporary_folder()) if remotes else "")
+        return Poller(replace(config, targets=targets), remotes, mirrors)
+
+    def schedule(self) -> tuple[Once | Polled, Rounds]:
+        """A new schedule of the targets, and its rounds."""
+        if self._poller is not None:
+            schedule = self._poller.schedule()
+            return schedule, schedule.rounds
+        return Once(), Rounds.single(len(self.assembled.config.targets))
+
+    def reports(self, finding: Finding) -> bool:
+        """Whether a finding passes `min_confidence` and is not in the baseline."""
+        confident = finding.confidence >= self.assembled.config.min_confidence
+        return confident and (self._known is None or not self._known.covers(finding))
+
+    def compared(self) -> Settings:
+        """The settings that must be the same in all processes."""
+        config, session = self.assembled.config, self.assembled.session
+        return {
+            "their targets": config.targets,
+            "their tenant key": tenant_key_id(config.tenant_key),
+            "their rules or options": (self.assembled.worker.scope.split()[0], config.min_confidence),
+            "their lake": session and session.state.lake.uri,
+        }
+
+
+def _names(targets: PathName | Iterable[PathName]) -> tuple[str, ...]:
+    many = isinstance(targets, Iterable) and not isinstance(targets, str | bytes | os.PathLike)
+    return tuple(_name("targets", each) for each in (targets if many else (targets,)))  # type: ignore[union-attr]
+
+
+def _name(keyword: str, value: object) -> str:
+    if not isinstance(value, str | bytes | os.PathLike):
+        raise MisuseError(f"{keyword}: must be a path or a URL, not a {type(value).__name__}")
+    if not (name := os.fsdecode(value)):
+        raise MisuseError(f"{keyword}: must be a path or a URL, not an empty text (is a variable unset?)")
+    return name
+
+
+def _seconds(interval: object) -> float:
+    seconds = interval.total_seconds() if isinstance(interval, timedelta) else interval
+    if isinstance(seconds, str):
+        seconds = option_seconds("interval", seconds)
+    if (
+        isinstance(seconds, bool)
+        or not isinstance(seconds, int | float)
+        or not INTERVAL_SECONDS_MIN <= seconds < math.inf
+    ):
+        raise MisuseError(f"interval={interval!r}: must be a duration of at least {INTERVAL_SECONDS_MIN} seconds")
+    return float(seconds)
+
+
+def _check_targets(config: ScanConfig) -> None:
+    for target in config.targets:
+        if target.kind == "stdin":
+            raise MisuseError("standard input is no target of a dataflow; pass its content to `detect`")
+        if is_waiting(target) and peers().processes > 1:
+            raise MisuseError(f"{target.name}: several processes cannot share the mirror of a remote; clone it first")
+
+
+def _use_kafka(config: ScanConfig, options: Mapping[str, str] | None) -> None:
+    if any(target.kind == "kafka" for target in config.targets):
+        from gossip.connectors.kafka.security import use_options
+
+        use_options(dict(options or {}))
+    elif options:
+        raise MisuseError("kafka_options: no target is a topic; TopicSink takes options of its own")
+
+
+def _opened_state(options: ScanOptions, config: ScanConfig, key: bytes | None) -> State | None:
+    """Open the state, creating it if need be. It is not locked here, so the processes of a cluster can share it."""
+    if options.state is None:
+        if options.lake is not None:
+            raise MisuseError("lake: belongs to a state; give state= too")
+        return None
+    check_incremental(options, config)
+    key, deadline = None if key is None else bytes(key), time.monotonic() + LOCK_WAIT_SECONDS
+    while not is_state(options.state):
+        try:
+            with held_state(options.state, key, options.lake, options.storage_options) as state:
+                return state
+        except MisuseError as err:
+            if not isinstance(err.__cause__, BlockingIOError) or time.monotonic() > deadline:
+                raise
+            time.sleep(0.05)  # another process is creating it
+    from gossip.flows.run.lake_names import storage_options
+
+    stores = storage_options(options.storage_options)
+    return open_state(options.state, key=given_key(key), lake=options.lake, options=stores)
