@@ -15,9 +15,10 @@ from gossip.flows.parts.sinks import OneWriterSink, findings_in
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.session import Session
 from gossip.operators.commit import CommitLogic
+from gossip.operators.units import Once
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.finding import Finding
-from gossip.schemas.results import Mark, PlanResult, Result, UnitResult
+from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
 
 
 class LakeSink(OneWriterSink):
@@ -32,9 +33,10 @@ class LakeSink(OneWriterSink):
 
     def __init__(self, run: Scan) -> None:
         """Raises MisuseError if the scan has no state."""
-        if not isinstance(run, Scan) or run.assembled.session is None:
+        session = run.assembled.session if isinstance(run, Scan) else None
+        if session is None:
             raise MisuseError('LakeSink takes a Scan that has a state folder: LakeSink(Scan([...], state="state"))')
-        self.run, self._session = run, run.assembled.session
+        self.run, self._session = run, session
 
     @ending_on_error()
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> _LakePartition:
@@ -47,8 +49,11 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
 
     def __init__(self, run: Scan, session: Session) -> None:
         self._session = session
-        self._worker = replace(run.assembled.worker, rounds=run.schedule()[1])
+        schedule, rounds = run.schedule()
+        self._worker = replace(run.assembled.worker, rounds=rounds)
         self._indexes = {target.name: target.index for target in self._worker.config.targets}
+        self._unfinished = set(self._indexes.values()) if isinstance(schedule, Once) else set()
+        """The targets whose results have not all been committed."""
         self._report = run.assembled.report([])
         self._logic = CommitLogic(self._worker)
         self._waiting: list[Any] = []
@@ -70,9 +75,13 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
             if isinstance(result, PlanResult):
                 self._worker.tools.follow(result.target, result.round)
         others = [item for item in waiting if not isinstance(item, Result | Mark)]
+        self._unfinished.update(result.target for result in results)
         self._logic.take([*results, *self._as_results(findings_in(others, "LakeSink"))])
-        for result in self._logic.commit():
+        committed = self._logic.commit()
+        for result in committed if results else ():  # findings alone do not say how much was scanned
             self._report.write(result)
+            if isinstance(result, TargetEnd):
+                self._unfinished.discard(result.target)
 
     def _as_results(self, findings: list[Finding]) -> list[UnitResult]:
         by_target: defaultdict[int, list[Finding]] = defaultdict(list)
@@ -84,8 +93,10 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         return [UnitResult(target, record=records(target).findings(found)) for target, found in by_target.items()]
 
     def close(self) -> None:
-        """Write the run's row and release the lock. Bytewax would abort the process if this raised."""
+        """Write the run's row, if it got results, and release the lock. Bytewax would abort the process if this raised."""
         with self._lock, suppress(GossipError, OSError):
             if not self._report.empty:
+                if self._unfinished:
+                    self._report.interrupted("the flow ended before its work")
                 self._report.close()
                 self._session.write_run(self._report.summary)

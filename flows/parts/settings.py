@@ -78,8 +78,8 @@ class Scan:
         _check_targets(config)
         options = ScanOptions(
             targets=names,
-            state=None if state is None else os.path.expanduser(_name("state", state)),
-            lake=None if lake is None else _name("lake", lake),
+            state=None if state is None else os.path.expanduser(path_or_url("state", state)),
+            lake=None if lake is None else path_or_url("lake", lake),
             storage_options=tuple(f"{key}={value}" for key, value in (storage_options or {}).items()),
             quiet=True,
         )
@@ -129,10 +129,11 @@ class Scan:
 
 def _names(targets: PathName | Iterable[PathName]) -> tuple[str, ...]:
     many = isinstance(targets, Iterable) and not isinstance(targets, str | bytes | os.PathLike)
-    return tuple(_name("targets", each) for each in (targets if many else (targets,)))  # type: ignore[union-attr]
+    return tuple(path_or_url("targets", each) for each in (targets if many else (targets,)))  # type: ignore[union-attr]
 
 
-def _name(keyword: str, value: object) -> str:
+def path_or_url(keyword: str, value: object) -> str:
+    """The value of an argument as text. Raises MisuseError, which names the `keyword`."""
     if not isinstance(value, str | bytes | os.PathLike):
         raise MisuseError(f"{keyword}: must be a path or a URL, not a {type(value).__name__}")
     if not (name := os.fsdecode(value)):

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from bytewax.outputs import FixedPartitionedSink, StatefulSinkPartition
 
 from gossip.connectors.report.parquet_folder import ParquetFolder
+from gossip.flows.parts.settings import PathName, path_or_url
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.topic import event_topic
 from gossip.schemas.errors import MisuseError
@@ -50,11 +50,9 @@ class ParquetSink(OneWriterSink):
     recovery: the sink leaves out the occurrences that the folder already has, and never deletes or changes a file.
     """
 
-    def __init__(self, url: str | os.PathLike[str], storage_options: Mapping[str, Any] | None = None) -> None:
+    def __init__(self, url: PathName, storage_options: Mapping[str, Any] | None = None) -> None:
         """`url` is a path or any fsspec URL; `storage_options` go to its file system. Raises GossipError."""
-        if not isinstance(url, str | os.PathLike) or not os.fspath(url):
-            raise MisuseError("ParquetSink takes the path or the URL of a folder")
-        self._url, self._options = os.fspath(url), storage_options
+        self._url, self._options = path_or_url("ParquetSink", url), storage_options
         ParquetFolder(self._url, storage_options).check()
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> _ParquetPartition:
@@ -96,9 +94,7 @@ class TopicSink(OneWriterSink):
 
     def __init__(self, url: str, options: Mapping[str, str] | None = None) -> None:
         """`url` is `kafka://host:port/topic`; `options` are those of `--kafka-option`. Raises GossipError."""
-        if not isinstance(url, str):
-            raise MisuseError("TopicSink takes the URL of a topic, such as kafka://localhost:9092/leaks")
-        self._to = event_topic(url, dict(options or {}), 0)
+        self._to = event_topic(path_or_url("TopicSink", url), dict(options or {}), 0)
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> _TopicPartition:
         """The sender."""

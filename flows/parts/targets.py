@@ -133,7 +133,7 @@ class _TargetPartition(StatefulSourcePartition[object, Snapshot | None]):
 
 
 @operator
-def scan(step_id: str, up: Stream[object], run: Scan) -> ScanOut:
+def scan(step_id: str, up: Stream[Any], run: Scan) -> ScanOut:
     """Open, decode and scan the units of a `TargetSource`, and attribute the matches in histories to their commits.
 
     The unit of parallelism is the unit: any worker scans any unit, and reads its content itself. The findings of a
