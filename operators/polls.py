@@ -61,10 +61,12 @@ def ledger_digest(worker: Worker, target: int) -> str:
     """A digest of all that the ledger has as done for a target; empty if the ledger or the target cannot be read.
 
     A stored fingerprint is the one hint that could hide a secret. It counts only while this digest is what it was after
-    the fingerprint's round, which is not so in a lake that was deleted, replaced or restored from a backup.
+    the fingerprint's round, which is not so in a lake that was deleted, replaced or restored from a backup, nor
+    after a run under other rules, which may leave the done units of this policy as they were.
     """
     try:
         state = ledger_state(worker, target)
     except (GossipError, OSError):
         return ""
-    return blake3(" ".join((state.policy, *sorted(state.covered), *sorted(state.done))).encode()).hexdigest(16)
+    marks = state.policy, str(state.opened), state.head_unit
+    return blake3(" ".join((*marks, *sorted(state.covered), *sorted(state.done))).encode()).hexdigest(16)
