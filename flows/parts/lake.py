@@ -10,7 +10,7 @@ from typing import Any
 from bytewax.outputs import StatefulSinkPartition
 
 from gossip.connectors.state.folder import held
-from gossip.flows.parts.settings import Scan
+from gossip.flows.parts.settings import Scan, checked_scan
 from gossip.flows.parts.sinks import OneWriterSink, findings_in
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.session import Session
@@ -33,9 +33,9 @@ class LakeSink(OneWriterSink):
 
     def __init__(self, run: Scan) -> None:
         """Raises MisuseError if the scan has no state."""
-        session = run.assembled.session if isinstance(run, Scan) else None
+        session = checked_scan("LakeSink", run).assembled.session
         if session is None:
-            raise MisuseError('LakeSink takes a Scan that has a state folder: LakeSink(Scan([...], state="state"))')
+            raise MisuseError('LakeSink takes a Scan that has a state folder: Scan([...], state="state")')
         self.run, self._session = run, session
 
     @ending_on_error()
@@ -93,7 +93,7 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         return [UnitResult(target, record=records(target).findings(found)) for target, found in by_target.items()]
 
     def close(self) -> None:
-        """Write the run's row, if it got results, and release the lock. Bytewax would abort the process if this raised."""
+        """Write the run's row, if there were results, and release the lock. An error here would abort the process."""
         with self._lock, suppress(GossipError, OSError):
             if not self._report.empty:
                 if self._unfinished:

@@ -127,6 +127,13 @@ class Scan:
         }
 
 
+def checked_scan(taker: str, run: object) -> Scan:
+    """The argument of `taker`, which must be a Scan. Raises MisuseError."""
+    if not isinstance(run, Scan):
+        raise MisuseError(f"{taker} takes a Scan, not a {type(run).__name__}: {taker}(Scan([...]))")
+    return run
+
+
 def _names(targets: PathName | Iterable[PathName]) -> tuple[str, ...]:
     many = isinstance(targets, Iterable) and not isinstance(targets, str | bytes | os.PathLike)
     return tuple(path_or_url("targets", each) for each in (targets if many else (targets,)))  # type: ignore[union-attr]

@@ -13,7 +13,7 @@ from bytewax.operators import KeyedStream
 
 from gossip.engine.snapshots import Snapshot
 from gossip.flows.parts.lake import LakeSink
-from gossip.flows.parts.settings import Scan
+from gossip.flows.parts.settings import Scan, checked_scan
 from gossip.flows.parts.wiring import UnreadLosses, core_steps, readers
 from gossip.flows.process.launcher import end_with, ending_on_error, peers
 from gossip.flows.process.stdio import say
@@ -60,9 +60,7 @@ class TargetSource(FixedPartitionedSource[object, Snapshot | None]):
     """
 
     def __init__(self, run: Scan) -> None:
-        if not isinstance(run, Scan):
-            raise MisuseError(f"TargetSource takes a Scan, not a {type(run).__name__}: TargetSource(Scan([...]))")
-        self.run = run
+        self.run = checked_scan("TargetSource", run)
         self.out: ScanOut | None = None
         """The streams of the `scan` step that reads this source."""
         self.recorded = False
