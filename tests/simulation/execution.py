@@ -7,7 +7,7 @@ scan takes to run.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any, ClassVar, cast
@@ -26,6 +26,7 @@ from tests.simulation import rules
 from tests.simulation.bucket import Now
 from tests.simulation.graph import Graph, Runner, Wires
 from tests.simulation.processes import START, Process, pause
+from tests.simulation.recovery import Recovery
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -39,6 +40,7 @@ if TYPE_CHECKING:
     from gossip.schemas.summary import Summary
     from gossip.schemas.units import Target
     from tests.simulation.processes import Clock
+    from tests.simulation.recovery import RecoveryStore
     from tests.simulation.scenario import Scan
 
 
@@ -136,11 +138,13 @@ class Execution:
         scan: Scan,
         *,
         told: Callable[[str], None],
+        store: RecoveryStore,
         topic: EventTopic | None = None,
     ) -> None:
         self.rules = scan.rules
         self.rounds = _rounds(targets, scan)
         self._watch = bool(scan.watch)
+        self._polls: Counter[int] = Counter()
         self.draw = Random(scan.seed)
         self.targets = targets
         self.clock = clock
@@ -153,7 +157,9 @@ class Execution:
             self._send_to(topic, state.folder)
         self._told = told
         self.report = RunReport(self.config, [self], detector.rule_set)
-        self.wires = Wires(scan.workers, self.draw)
+        draw = Random(f"recovery {scan.seed}")  # the order of all other events does not depend on the snapshots
+        recovery = Recovery(store, store.resumed(scan.resume, draw), scan.epoch, draw)
+        self.wires = Wires(scan.workers, self.draw, recovery)
         self.queues = WorkQueue(scan.workers), WorkQueue(scan.workers)
         self._seats = [Seat.take(self, scan.workers, me) for me in range(scan.workers)]
         self._runners = [
@@ -173,13 +179,20 @@ class Execution:
 
     def poll(self, target: Target) -> bytes:
         """As a watch does, though nobody waits for it."""
+        self._polls[target.index] += 1
         return cast("IncrementalSource", self.open_source(target)).fingerprint()
 
     def source(self, seat: Seat) -> Any:
         """Where the flow begins."""
         if not self._watch:
             return PlannerSource(seat.worker, Once(), seat.member.units)
-        return Watched(seat.worker, Polled(self.rounds, self.poll), seat.member.units)
+        conditions = repr(sorted(self.session.state.unparked.items()))
+        return Watched(seat.worker, Polled(self.rounds, self.poll, conditions=conditions), seat.member.units)
+
+    @property
+    def caught_up(self) -> bool:
+        """Whether a watch has polled every target twice, so that any round after the first poll has ended."""
+        return all(self._polls[target.index] > 1 for target in self.targets)
 
     # What follows is a `Reporter`.
     def finding(self, finding: Finding) -> None:
@@ -219,6 +232,8 @@ class Execution:
         if complete:
             self.report.close()
             self.session.end(self.report.summary)
+            if not self._watch:
+                self.wires.recovery.store.clear()
         for seat in self._seats:
             Seat.free[seat.shape].append(seat)
         self._seats = []

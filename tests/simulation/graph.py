@@ -3,6 +3,9 @@
 Of its core steps those are known that flows here are made of. Whatever Bytewax leaves open, a seed decides: which
 worker owns a partition, what is read first, how much comes at once. What it promises holds: items of one sender that took
 one way keep their order, one worker has a key, and a step ends when nothing can come to it any more.
+
+As in Bytewax, the end of an epoch stores every partition and the keys that were woken, and a resumed execution builds
+the logic of every stored key before it reads anything.
 """
 
 from __future__ import annotations
@@ -24,6 +27,7 @@ if TYPE_CHECKING:
     from bytewax.dataflow import Dataflow
 
     from tests.simulation.processes import Clock
+    from tests.simulation.recovery import Recovery
 
 _hashes: dict[str, int] = {}
 
@@ -77,16 +81,23 @@ def _core(steps: list[Any]) -> Iterator[Any]:
 
 
 class Wires:
-    """What the workers of one execution send each other."""
+    """What the workers of one execution send each other, and the recovery that they share."""
 
-    def __init__(self, workers: int, draw: Random) -> None:
+    def __init__(self, workers: int, draw: Random, recovery: Recovery) -> None:
         self.workers = workers
+        self.recovery = recovery
         self.inboxes: list[dict[int, dict[Any, deque[Any]]]] = [{} for _ in range(workers)]
         """By worker, step, and the way that items took: in order."""
         self.closed: list[set[int]] = [set() for _ in range(workers)]
         """By worker: steps that will send nothing more."""
         self.parts = draw.randrange(workers)
         """Who has the first partition."""
+
+    def owner(self, key: str) -> int:
+        """The worker that has a key."""
+        if key not in _hashes:
+            _hashes[key] = route_hash(key)
+        return _hashes[key] % self.workers
 
     def over(self, steps: frozenset[int]) -> bool:
         """Whether none of the steps sends anything more, on any worker."""
@@ -107,22 +118,24 @@ class Runner:
         """Of a batch of the source: what is still to be handed on."""
         self._logics: dict[int, dict[str, Any]] = {node.number: {} for node in graph.ends}
         self._nodes = {node.number: node for node in graph.ends}
+        self._parts: dict[str, Planner] = {}
+        self._woken: dict[tuple[int, str], None] = {}
+        """The steps and keys that were called in this epoch, in order."""
         self._sink: Any = None
         self.idle = False
         """Nothing can be done before something comes, or time passes."""
 
     def run(self, source: Any) -> None:
         """From the first item to the last."""
-        names = source.list_parts()
-        mine = [name for at, name in enumerate(names) if (at + self._wires.parts) % self._wires.workers == self._me]
-        built = [source.build_part("lanes", name, None) for name in mine]
-        parts = [part for part in built if isinstance(part, Planner)]  # the others have no targets, and end at once
+        self._resume(source)
         closed = self._wires.closed[self._me]
         while True:
             pause()
-            if not parts:
+            if self._wires.recovery.is_due():
+                self._end_epoch()
+            if not self._parts:
                 closed.add(-1)
-            choices = [lambda part=part: self._read(parts, part) for part in parts]
+            choices = [lambda name=name: self._read(name) for name in self._parts]
             choices += [lambda at=at: self._take(at) for at, ways in self._wires.inboxes[self._me].items() if ways]
             choices += self._due()
             choice = self._pick(choices)
@@ -130,16 +143,51 @@ class Runner:
             if choice is not None:
                 self.idle = not choice()
             if len(closed) > len(self._nodes):
+                self._store_keys()
                 return
+
+    def _resume(self, source: Any) -> None:
+        """Build this worker's partitions, and the logics of its stored keys."""
+        wires, resumed, step = self._wires, self._wires.recovery.resumed, self._graph.source.step.step_id
+        for name in source.list_parts()[(self._me - wires.parts) % wires.workers :: wires.workers]:
+            part = source.build_part(step, name, resumed.get(step, {}).get(name))
+            if isinstance(part, Planner):  # the others have no targets, and end at once
+                self._parts[name] = part
+        for node in self._graph.ends:
+            for key, state in resumed.get(node.step.step_id, {}).items():
+                if wires.owner(key) == self._me:
+                    self._build(node, key, state)
+
+    def _build(self, node: Node, key: str, state: Any) -> None:
+        built = node.step.builder(state)
+        self._logics[node.number][key] = built.logic if isinstance(built, PacedLogic) else built  # waiting is done here
+
+    def _end_epoch(self) -> None:
+        for name, part in self._parts.items():
+            self._store_part(name, part)
+        self._store_keys()
+
+    def _store_part(self, name: str, part: Planner) -> None:
+        if self._wires.recovery.epoch:
+            self._wires.recovery.store.put(self._graph.source.step.step_id, name, part.snapshot())
+
+    def _store_keys(self) -> None:
+        recovery, woken, self._woken = self._wires.recovery, self._woken, {}
+        for number, key in woken if recovery.epoch else ():
+            step, logic = self._nodes[number].step.step_id, self._logics[number].get(key)
+            if logic is None:
+                recovery.store.discard(step, key)
+            else:
+                recovery.store.put(step, key, logic.snapshot())
 
     def _pick(self, choices: list[Callable[[], bool]]) -> Callable[[], bool] | None:
         return choices[int(self._draw.random() * len(choices))] if choices else None
 
-    def _read(self, parts: list[Any], part: Any) -> bool:
+    def _read(self, name: str) -> bool:
         try:
-            batch = self._read_ahead or part.batch()
+            batch = self._read_ahead or self._parts[name].batch()
         except StopIteration:
-            parts.remove(part)
+            self._store_part(name, self._parts.pop(name))
             return True
         if self._slow:
             batch, self._read_ahead = batch[:1], batch[1:]
@@ -171,10 +219,7 @@ class Runner:
             return int(self._draw.random() * self._wires.workers)
         if node.kind == "output":
             return self._me if isinstance(node.step.sink, LocalSink) else self._wires.parts
-        key = item[0]
-        if key not in _hashes:
-            _hashes[key] = route_hash(key)
-        return _hashes[key] % self._wires.workers
+        return self._wires.owner(item[0])
 
     def _take(self, at: int) -> bool:
         """Some of what has come to a step, by one way."""
@@ -201,8 +246,7 @@ class Runner:
             for key, values in by_key.items():
                 logics = self._logics[at]
                 if key not in logics:
-                    built = node.step.builder(None)
-                    logics[key] = built.logic if isinstance(built, PacedLogic) else built  # waiting is done here
+                    self._build(node, key, None)
                 self._said(node, key, *logics[key].on_batch(values))
         return True
 
@@ -212,6 +256,7 @@ class Runner:
         return sink.build_part("write", sink.list_parts()[0], None)
 
     def _said(self, node: Node, key: str, values: Any, over: bool) -> None:
+        self._woken[node.number, key] = None
         if over:
             del self._logics[node.number][key]
         self._emit(node.down, [(key, value) for value in values], ())

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from random import Random
 from typing import Any
 
 from tests.simulation.bucket import KEYS
+from tests.simulation.recovery import RESUMES
 from tests.simulation.repository import WAYS
 from tests.simulation.rules import SETS, WORDS
 
@@ -17,6 +18,7 @@ PAUSES = 110
 """About as long as a scan takes."""
 COMMITS = 5
 TARGETS = ("b", "b", "bb", "r", "br", "bt", "rt")
+EPOCHS = (0, 1, 3, 3, 10, 30)
 
 
 @dataclass(frozen=True)
@@ -56,9 +58,21 @@ class Scan:
     unheard: int = 0
     stale: int = 0
     unread: int = 0
+    epoch: int = 0
+    """The mean number of a worker's pauses between its snapshots; with 0, it takes none."""
+    resume: str = "latest"
+    """The snapshots that it starts from: one of RESUMES."""
 
 
-Step = Put | Scan
+@dataclass(frozen=True)
+class Restore:
+    """The lake is replaced by a copy from before an earlier execution, while the snapshots stay as they are."""
+
+    back: int = 1
+    """The number of executions that are undone. If there were no more than that, the lake is empty."""
+
+
+Step = Put | Scan | Restore
 
 
 @dataclass(frozen=True)
@@ -71,11 +85,17 @@ class Scenario:
     events: bool
     """Whether findings are sent to a topic."""
     steps: tuple[Step, ...]
+    watched: bool = False
+    """Whether a watch has to complete the work in the end, instead of a scan."""
+    resume: str = "latest"
+    """The snapshots that it starts from."""
 
     def text(self) -> str:
         """As JSON, a step a line, without what is as usual."""
         lines = ",\n  ".join(json.dumps(_plain(step)) for step in self.steps)
-        return f'{{"targets": "{self.targets}", "shards": {self.shards}, "events": {int(self.events)}, "steps": [\n  {lines}\n]}}\n'
+        world = {"targets": self.targets, "shards": self.shards, "events": int(self.events)}
+        world |= {"watched": int(self.watched), "resume": self.resume}
+        return f'{json.dumps(world)[:-1]}, "steps": [\n  {lines}\n]}}\n'
 
 
 def _plain(step: Step) -> dict[str, Any]:
@@ -88,9 +108,10 @@ def read(text: str) -> Scenario:
     found = json.loads(text)
     steps: list[Step] = []
     for step in found["steps"]:
-        kind = {"put": Put, "scan": Scan}[step.pop("do")]
+        kind = {"put": Put, "scan": Scan, "restore": Restore}[step.pop("do")]
         steps.append(kind(**{k: tuple(v) if isinstance(v, list) else v for k, v in step.items()}))
-    return Scenario(found["targets"], found["shards"], bool(found["events"]), tuple(steps))
+    ending = bool(found.get("watched")), found.get("resume", "latest")
+    return Scenario(found["targets"], found["shards"], bool(found["events"]), tuple(steps), *ending)
 
 
 @dataclass(frozen=True)
@@ -100,9 +121,13 @@ class Level:
     killed: int
     cut_off: int
     failing: int
+    stale: int
+    """So many draw their snapshots from all of RESUMES. The others resume from the latest."""
+    restored: int
+    """After so many, the lake is replaced by an earlier copy."""
 
 
-LEVELS = {"sunny": Level(0, 0, 0), "stormy": Level(60, 10, 15), "radioactive": Level(90, 20, 30)}
+LEVELS = {"sunny": Level(0, 0, 0, 0, 0), "stormy": Level(60, 10, 15, 50, 15), "radioactive": Level(90, 20, 30, 90, 30)}
 
 
 def drawn(seed: int, name: str) -> Scenario:
@@ -144,7 +169,32 @@ def drawn(seed: int, name: str) -> Scenario:
                 **(rate if failing else {}),
             )
         )
-    return Scenario(targets, 1 + draw.randrange(2), events, tuple(steps))
+    return _with_recovery(Scenario(targets, 1 + draw.randrange(2), events, tuple(steps)), level, draw)
+
+
+def _with_recovery(scenario: Scenario, level: Level, draw: Random) -> Scenario:
+    """The scenario with snapshots and restored lakes. In some, half of the executions become watches."""
+    watched = draw.random() < 0.3
+    restores = not scenario.events and draw.random() < 0.5  # a topic would get the events of the lost commits again
+
+    def resume() -> str:
+        return draw.choice(RESUMES) if draw.random() * 100 < level.stale else "latest"
+
+    steps: list[Step] = []
+    for step in scenario.steps:
+        if not isinstance(step, Scan):
+            steps.append(step)
+            continue
+        watch = step.watch or (draw.randrange(PAUSES // 3, PAUSES) if watched and draw.random() < 0.5 else 0)
+        if "r" in scenario.targets and not isinstance(steps[-1], Scan) and draw.random() * 100 < level.killed:
+            # Few other kills come while matches wait for their commits, which is when snapshots hold anything.
+            seed, workers = draw.randrange(1 << 30), 1 + draw.randrange(WORKERS_MAX)
+            kill, epoch = workers * draw.randint(4, 12), draw.randint(1, 3)
+            steps.append(Scan(seed, workers, step.rules, watch=watch, kill=kill, epoch=epoch, resume=resume()))
+        steps.append(replace(step, watch=watch, epoch=draw.choice(EPOCHS), resume=resume()))
+        if restores and draw.random() * 100 < level.restored:
+            steps.append(Restore(draw.choice((1, 1, 2, 3, STEPS_MAX))))
+    return replace(scenario, steps=tuple(steps), watched=watched, resume=resume())
 
 
 def _put(draw: Random, targets: str, at: int) -> Put:

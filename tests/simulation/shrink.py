@@ -42,6 +42,10 @@ def _simpler(scenario: Scenario) -> Iterator[Scenario]:
             yield replace(scenario, steps=(*steps[:at], simpler, *steps[at + 1 :]))
     if scenario.events:
         yield replace(scenario, events=False)
+    if scenario.watched:
+        yield replace(scenario, watched=False)
+    if scenario.resume != "latest":
+        yield replace(scenario, resume="latest")
     if scenario.shards > 1:
         yield replace(scenario, shards=1)
     if len(scenario.targets) > 1 and all(step.target == 0 for step in steps if isinstance(step, Put)):

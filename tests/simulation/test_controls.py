@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+from dataclasses import replace
 from datetime import timedelta
 from inspect import getsource
 from typing import TYPE_CHECKING, Any
@@ -18,12 +19,14 @@ from gossip.engine.incremental import plan, target
 from gossip.engine.incremental.decision import Decided, Decision
 from gossip.engine.incremental.head import HeadVersion
 from gossip.engine.incremental.target import TargetMemory
-from gossip.operators import commit
-from gossip.operators.planners import Planner
+from gossip.operators import commit, held, planners
+from gossip.operators.planners import Planner, PollingPlanner
+from gossip.schemas.results import UnitResult
+from gossip.schemas.summary import Totals
 from gossip.schemas.tables import LEDGER
 from tests.simulation import observer, world
 from tests.simulation.__main__ import broken
-from tests.simulation.scenario import Put, Scan, Scenario, Step
+from tests.simulation.scenario import Put, Restore, Scan, Scenario, Step
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -185,6 +188,48 @@ def test_control(control: Callable[[Patch], None], monkeypatch: Patch) -> None:
     assert {broken(story) for story in stories} == {None}
     control(monkeypatch)
     assert control.__name__ in map(broken, stories)
+
+
+def unchecked_fingerprint(patch: Patch) -> None:
+    """A watch trusts a stored fingerprint without comparing the ledger with it."""
+    patch.setattr(PollingPlanner, "_is_valid", lambda _self, _followed: True)
+
+
+def constant_digest(patch: Patch) -> None:
+    """All ledgers have the same digest."""
+    patch.setattr(planners, "ledger_digest", lambda _worker, _target: "digest")
+
+
+def empty_recall(patch: Patch) -> None:
+    """`held` answers with an empty result if it has no matches for a unit."""
+    scanned = held.scanned
+
+    def worse(worker: Any, unit: Any, known: UnitResult | None) -> UnitResult:
+        return scanned(worker, unit, known or UnitResult(unit.target, totals=Totals(units=1)))
+
+    patch.setattr(held, "scanned", worse)
+
+
+WATCH = Scan(watch=60, epoch=1)
+LAKE_RESTORED = [Scenario("b", 1, False, (*CLEAN, WATCH, *CONTENT, WATCH, Restore()), watched=True)]
+"""The lake loses the round that found the secrets, and the watch still has that round's fingerprint."""
+KILLED_EARLY = [Scenario("r", 1, False, (*CONTENT, Scan(kill=pauses, epoch=1))) for pauses in range(3, 7)]
+"""In some of these, the cursor names a unit whose result has not reached `held`."""
+
+
+@pytest.mark.parametrize(
+    ("control", "stories"),
+    [(unchecked_fingerprint, LAKE_RESTORED), (constant_digest, LAKE_RESTORED), (empty_recall, KILLED_EARLY)],
+    ids=["unchecked_fingerprint", "constant_digest", "empty_recall"],
+)
+def test_a_trusted_snapshot_hides_secrets(
+    control: Callable[[Patch], None], stories: list[Scenario], monkeypatch: Patch
+) -> None:
+    """Without the guard, secrets are missing from the lake, and only because of the snapshots."""
+    assert set(map(broken, stories)) == {None}
+    control(monkeypatch)
+    assert set(map(broken, stories)) - {None} == {"truth"}
+    assert {broken(replace(story, resume="none")) for story in stories} == {None}
 
 
 def test_every_check_has_a_control() -> None:

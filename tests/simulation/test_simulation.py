@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from gossip.operators import held
+from gossip.operators.planners import PollingPlanner
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.simulation import readers
-from tests.simulation.__main__ import CORPUS
+from tests.simulation.__main__ import CORPUS, broken
 from tests.simulation.readers import complaints
 from tests.simulation.scenario import LEVELS, Put, Scan, Scenario, drawn, read
 from tests.simulation.world import World
@@ -26,6 +30,12 @@ def test_what_once_went_wrong(path: Path) -> None:
     World(read(path.read_text())).play()
 
 
+@pytest.mark.parametrize("check", ["head", "truth"])
+def test_known_limits(check: str) -> None:
+    """The two cases that docs/inside/correctness.md lists as limits still fail, each with the check of its name."""
+    assert broken(read((CORPUS.parent / "limits" / f"{check}.json").read_text())) == check
+
+
 @pytest.mark.parametrize("first", range(0, SEEDS, PIECE))
 @pytest.mark.parametrize("level", LEVELS)
 def test_seeds(level: str, first: int) -> None:
@@ -40,6 +50,30 @@ def test_seeds(level: str, first: int) -> None:
             err.add_note(f"python -m tests.simulation --level {level} --first {seed} --seeds 1")
             raise
     assert complaints(lakes) == []
+
+
+def test_the_seeds_use_their_snapshots(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The seeds above reach each way in which a snapshot is used or refused, several times."""
+    seen: Counter[str] = Counter()
+    wanted = Counter(dict.fromkeys(("recalled", "missed", "fingerprint accepted", "fingerprint refused"), 3))
+    scanned, is_valid = held.scanned, PollingPlanner._is_valid
+
+    def counted_recall(worker: Any, unit: Any, known: Any) -> Any:
+        seen["missed" if known is None else "recalled"] += 1
+        return scanned(worker, unit, known)
+
+    def counted_check(planner: PollingPlanner, followed: Any) -> bool:
+        resumed, valid = followed.resumed, is_valid(planner, followed)
+        seen["fingerprint accepted" if valid else "fingerprint refused"] += resumed
+        return valid
+
+    monkeypatch.setattr(held, "scanned", counted_recall)
+    monkeypatch.setattr(PollingPlanner, "_is_valid", counted_check)
+    for seed in range(SEEDS):
+        World(drawn(seed, "radioactive")).play()
+        if seen >= wanted:
+            break
+    assert wanted - seen == Counter()
 
 
 def test_readers_complain(monkeypatch: pytest.MonkeyPatch) -> None:

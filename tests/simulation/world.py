@@ -12,6 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.state.folder import State
+from gossip.operators.polls import RETRY
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import FencedError, GossipError, RetryableError
 from gossip.schemas.ledger import Status
@@ -24,8 +25,9 @@ from tests.simulation.execution import Execution
 from tests.simulation.lake import Commit, MemoryLake, Trouble, rows_of
 from tests.simulation.observer import Observer, Violation
 from tests.simulation.processes import Clock
+from tests.simulation.recovery import RecoveryStore
 from tests.simulation.repository import Forge
-from tests.simulation.scenario import Put, Scan, Scenario
+from tests.simulation.scenario import Put, Restore, Scan, Scenario
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,7 +38,17 @@ KEY = bytes(range(32))
 LINGER = 40
 """Pauses of the processes that are left when one was killed, until their supervisor has ended them."""
 PAUSES_MAX = 3_000
+UNTIL_CAUGHT_UP = -1
+"""The `Scan.watch` of a watch that is stopped once it has dealt with every target."""
 _numbers = itertools.count()
+
+
+class Backup(NamedTuple):
+    """The state of a lake at some moment, and the occurrences that had been reported by then."""
+
+    tables: tuple[str, ...] = ()
+    commits: int = 0
+    reported: frozenset[str] = frozenset()
 
 
 class World:
@@ -57,6 +69,11 @@ class World:
         self._targets = tuple(place.target for place in self._places)
         self._unparked: dict[str, int] = {}
         self._zombies: list[Execution] = []
+        self._stores = {"scan": RecoveryStore(), "watch": RecoveryStore()}
+        self._history: list[tuple[str, Commit]] = []
+        """All commits of the lake in order, each with its table."""
+        self._backups: list[Backup] = []
+        """One from before each execution."""
         self._commits = 0
         """Since the last scan began."""
         self.crashes = 0
@@ -72,6 +89,8 @@ class World:
                     self._scan(step, puts)
                     while puts:
                         self._put(puts.pop())
+                elif isinstance(step, Restore):
+                    self._restore(step.back)
                 elif step.at:
                     puts.append(step)
                 else:
@@ -80,14 +99,30 @@ class World:
                 self._put(put)
             self._heal()
         finally:
-            for zombie in self._zombies:
-                zombie.end(complete=False)
+            self._end_zombies()
             for folder in (self._folder, f"{self._folder}-git"):
                 shutil.rmtree(folder, ignore_errors=True)
 
     def _committed(self, table: str, commit: Commit) -> None:
         self._commits += 1
+        self._history.append((table, commit))
         self.observer.committed(table, commit)
+
+    def _end_zombies(self) -> None:
+        while self._zombies:
+            self._zombies.pop().end(complete=False)
+
+    def _restore(self, back: int) -> None:
+        """Put the lake back by some executions. The observer goes back too, because what was lost is found again."""
+        self._end_zombies()
+        backup = self._backups[-min(back, len(self._backups))] if self._backups else Backup()
+        del self._backups[-back:]
+        kept, self._history = self._history[: backup.commits], []
+        self.observer, self.lake.logs = Observer(), {table: [] for table in backup.tables}
+        self.observer.reported = set(backup.reported)
+        for table, commit in kept:
+            self.lake.logs[table].append(commit)
+            self._committed(table, commit)
 
     def _put(self, put: Put) -> None:
         data = b"\n".join(rules.WORDS[word] for word in put.words) if put.words else None
@@ -104,7 +139,8 @@ class World:
         topic = None if self.broker is None else self.broker.topic
         state = State(self._folder, self.lake, self._scenario.shards, KEY, self._unparked)  # type: ignore[arg-type]
         sources = self._open(watch=scan.watch)
-        return Execution(state, self._targets, sources, self.clock, scan, told=self.observer.told, topic=topic)
+        told, store = self.observer.told, self._stores["watch" if scan.watch else "scan"]
+        return Execution(state, self._targets, sources, self.clock, scan, told=told, store=store, topic=topic)
 
     def _trouble(self, scan: Scan) -> None:
         """What fails from now on."""
@@ -120,6 +156,7 @@ class World:
     def _scan(self, scan: Scan, puts: list[Put]) -> bool:
         """One execution, whatever becomes of it. Returns whether it came to its end."""
         self.scans += 1
+        self._backups.append(Backup(tuple(self.lake.logs), len(self._history), frozenset(self.observer.reported)))
         self._trouble(scan)
         try:
             execution = self._start(scan)
@@ -133,7 +170,8 @@ class World:
         for pauses in itertools.count(1):
             while puts and puts[0].at <= pauses:
                 self._put(puts.pop(0))
-            if pauses == scan.watch and execution.rounds is not None:
+            if pauses == scan.watch or (scan.watch == UNTIL_CAUGHT_UP and execution.caught_up):
+                assert execution.rounds is not None
                 execution.rounds.stop()
             if not end and (pauses == scan.kill or 0 < scan.commits <= self._commits):
                 self.crashes += 1
@@ -183,9 +221,7 @@ class World:
         """No fault any more: one scan completes everything, and the next one has nothing to do. With the first rules of
         the story, and then with the last ones.
         """
-        for zombie in self._zombies:
-            zombie.end(complete=False)
-        self._zombies = []
+        self._end_zombies()
         self._unparked = {
             of[2]: attempts
             for of, (attempts, status) in self.observer.units.items()
@@ -198,8 +234,13 @@ class World:
             self.observer.sent(self.broker.events)
 
     def _complete(self, number: int) -> None:
-        last = Scan(seed=1, workers=2, rules=number)
-        assert self._scan(last, [])
+        last = Scan(seed=1, workers=2, rules=number, resume=self._scenario.resume)
+        if self._scenario.watched:  # a scan would make up for whatever a watch leaves out because of its snapshots
+            self.clock.advance(2 * RETRY.cap)
+            assert self._scan(replace(last, watch=UNTIL_CAUGHT_UP), [])
+            self._compare(number)
+        else:
+            assert self._scan(last, [])
         self.observer.settled()
         before = {name: len(log) for name, log in self.lake.logs.items() if name != "runs"}
         told = len(self.observer.reported)
