@@ -143,8 +143,9 @@ def _traced_scan(target: str, state: Path, jobs: int, units: int | None = None) 
     """Scan, and kill the scan after that many units. Returns the end of each unit's scan, and the time of the end."""
     trace = state.with_suffix(".trace")
     trace.write_text("")
-    line = [sys.executable, "-c", TRACED, "scan", "-q", "-o", os.devnull, "-f", "jsonl", "-j", str(jobs), "--state"]
-    process = subprocess.Popen([*line, str(state), target], env=os.environ | KEY | {"TRACE": str(trace)})
+    line = [sys.executable, "-c", TRACED, "scan", "-qf", "jsonl", "-j", str(jobs), "--state"]
+    environment = os.environ | KEY | {"TRACE": str(trace)}
+    process = subprocess.Popen([*line, str(state), target], env=environment, stdout=subprocess.DEVNULL)
     while process.poll() is None and (units is None or trace.read_text().count("\n") < units):
         time.sleep(0.02)
     process.kill()
