@@ -68,6 +68,11 @@ def _pace(_thread: int) -> Pace:
     return Pace()
 
 
+def hurry() -> None:
+    """Keep the calling worker from sleeping in its next passes."""
+    _pace(threading.get_ident()).hurry()
+
+
 class PacedPartition(StatefulSourcePartition[X, Snapshot | None]):
     """A source partition that is polled again at once after it gave items, and otherwise after `pause` seconds."""
 

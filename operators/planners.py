@@ -148,11 +148,22 @@ class Planner(PacedPartition[Emitted]):
 
     def batch(self) -> list[Emitted]:
         """The next items to emit. Raises StopIteration at the end."""
+        self._note(waiting=False)
         return self._cursor.passing(self.plan())
 
     def snapshot(self) -> Snapshot:
         """The state that a restarted planner resumes from."""
+        self._note(waiting=True)
         return packed(self._state(), self._worker.scope)
+
+    def close(self) -> None:
+        """Stop holding back the workers."""
+        if self._spread is not None and self._spread.closing is not None:
+            self._spread.closing.remove(self._spread.me, self)
+
+    def _note(self, *, waiting: bool) -> None:
+        if self._spread is not None and self._spread.closing is not None:
+            self._spread.closing.note(self._spread.me, self, waiting=waiting)
 
     def _state(self) -> dict[str, Any]:
         return {"units": {self._name(index): units for index, units in self._cursor.snapshot().items()}}

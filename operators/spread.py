@@ -18,7 +18,8 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
-from gossip.operators.pace import AT_ONCE
+from gossip.operators.epochs import Closing
+from gossip.operators.pace import AT_ONCE, hurry
 from gossip.operators.shared import shared_counters
 
 X = TypeVar("X")
@@ -123,8 +124,9 @@ class Offer(NamedTuple, Generic[X]):
 class Spread:
     """One worker's view of a `WorkQueue`."""
 
-    def __init__(self, queue: WorkQueue, me: int) -> None:
+    def __init__(self, queue: WorkQueue, me: int, closing: Closing | None = None) -> None:
         self.queue = queue
+        self.closing = closing
         self.me = me
         self.keys = worker_keys(queue.workers)
         self.givers: set[object] = set()
@@ -150,6 +152,11 @@ class Spread:
         """Whether this worker should offer more items before taking any, so that the others do not run out."""
         return bool(self.givers) and self.queue.left < _BACKLOG_ITEMS * self.queue.workers
 
+    @property
+    def held_back(self) -> bool:
+        """Whether this worker should take nothing now, so that the epoch that has ended gets stored."""
+        return self.closing is not None and self.closing.holds_back()
+
 
 class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
     """Takes one item at a time, so that the worker can plan and send results in between."""
@@ -166,6 +173,9 @@ class TakeLogic(StatefulBatchLogic[Offer[X], Y, None]):
 
     def on_notify(self) -> tuple[Iterable[Y], bool]:
         """The result of the next item that nobody else has taken, if there is one."""
+        if self._spread.held_back:
+            hurry()
+            return (), StatefulBatchLogic.RETAIN
         while self._offers and not self._spread.gives:
             giver, number, item = self._offers.popleft()
             if self._spread.queue.take(giver, number):

@@ -10,7 +10,7 @@ from bytewax import operators as op
 from bytewax.dataflow import Dataflow
 
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
-from gossip.operators.epochs import Epochs
+from gossip.operators.epochs import Closing, Epochs
 from gossip.operators.planners import PlannerSource
 from gossip.operators.rounds import Assigned, Polled
 from gossip.operators.scan import scan
@@ -48,11 +48,11 @@ class ClusterFlows:
     ) -> None:
         self._worker, self._schedule, self._committed = worker, schedule, committed
         self.units, self._walks = WorkQueue(processes), WorkQueue(processes)
-        self._epochs = epochs
+        self._epochs, self._closing = epochs, Closing(processes)
 
     def __call__(self, writer: Callable[[], ResultWriter], number: int) -> Dataflow:
         """The flow of the process with this number."""
-        spreads = Spread(self.units, number), Spread(self._walks, number)
+        spreads = Spread(self.units, number, self._closing), Spread(self._walks, number, self._closing)
         member = Member(*spreads, partial(self._committed, number), self._epochs)
         return build_flow(self._worker, self._schedule, writer, member)
 
