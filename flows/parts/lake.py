@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections import defaultdict
 from contextlib import ExitStack, suppress
 from dataclasses import replace
@@ -19,6 +20,9 @@ from gossip.operators.units import Once
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.finding import Finding
 from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
+
+_WRITING: set[str] = set()
+"""The state folders that sinks of this process have locked."""
 
 
 class LakeSink(OneWriterSink):
@@ -58,7 +62,11 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         self._logic = CommitLogic(self._worker)
         self._waiting: list[Any] = []
         with ExitStack() as stack:
+            if (folder := os.path.realpath(session.state.folder)) in _WRITING:
+                raise MisuseError(f"{folder}: two LakeSinks write to this state; name all targets in one Scan")
             stack.enter_context(held(session.state.folder))
+            _WRITING.add(folder)
+            stack.callback(_WRITING.discard, folder)
             session.memory.recover()
             self._lock = stack.pop_all()
 

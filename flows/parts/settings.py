@@ -25,6 +25,7 @@ from gossip.flows.run.session import Session, held_state
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.settings import check_incremental, use_stores
 from gossip.flows.targets.mirrors import fetched, is_waiting, remotes_of, temporary_folder
+from gossip.flows.targets.naming import followed_targets
 from gossip.flows.targets.poller import Poller
 from gossip.operators.compare import Settings
 from gossip.operators.rounds import INTERVAL_SECONDS_MIN, Polled, Rounds
@@ -74,11 +75,13 @@ class Scan:
             raise MisuseError(f"Scan: no such keyword: {', '.join(unknown)}")
         names, seconds = _names(targets), None if interval is None else _seconds(interval)
         detection = library_config(rules, tenant_key, enable_rules, disable_rules, baseline, settings)
-        config = replace(detection, targets=scan_config(names).targets)
+        config = replace(
+            detection, targets=followed_targets(names) if seconds and names else scan_config(names).targets
+        )
         _check_targets(config)
         options = ScanOptions(
             targets=names,
-            state=None if state is None else os.path.expanduser(path_or_url("state", state)),
+            state=None if state is None else os.path.abspath(os.path.expanduser(path_or_url("state", state))),
             lake=None if lake is None else path_or_url("lake", lake),
             storage_options=tuple(f"{key}={value}" for key, value in (storage_options or {}).items()),
             quiet=True,

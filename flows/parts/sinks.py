@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from bytewax.outputs import FixedPartitionedSink, StatefulSinkPartition
@@ -11,7 +12,7 @@ from gossip.connectors.report.parquet_folder import ParquetFolder
 from gossip.flows.parts.settings import PathName, path_or_url
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.topic import event_topic
-from gossip.schemas.errors import MisuseError
+from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.finding import Finding
 
 if TYPE_CHECKING:
@@ -81,7 +82,9 @@ class _ParquetPartition(StatefulSinkPartition[Any, None]):
         self._folder.append(waiting)
 
     def close(self) -> None:
-        """Close the connection, if there is one."""
+        """Write what an interrupted flow has left, and close the connection. An error here would abort the process."""
+        with suppress(GossipError):
+            self._folder.append(self._waiting)
         self._folder.close()
 
 

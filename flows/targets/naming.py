@@ -57,6 +57,24 @@ def targets_of(paths: Iterable[str], mode: str, options: dict[str, str]) -> tupl
     return tuple(found.values())
 
 
+def followed_targets(paths: Iterable[str]) -> tuple[Target, ...]:
+    """Return targets that are polled without ever being resolved again.
+
+    A local one need not exist yet, and may become a repository or stop being one.
+    """
+    from gossip.connectors.git.remote.urls import is_remote
+    from gossip.flows.targets.sources import FOLLOWED
+    from gossip.flows.targets.urls import is_url
+
+    options = ((FOLLOWED, "yes"), ("mode", "history"))
+    return tuple(
+        _target(name, index, "history", {})
+        if name == STDIN or is_remote(name) or is_url(name)
+        else Target("git", name, name, options, index)
+        for index, name in enumerate(distinct(paths))
+    )
+
+
 def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target:
     from gossip.connectors.git.detect import is_repository
     from gossip.connectors.git.refs.selection import OPTION, OPTION_EXCLUDED

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING
@@ -31,12 +32,19 @@ SOURCES = MappingProxyType(
 GROUP = "gossip.connectors"
 """Entry point group for plugins: URL scheme to `module:SourceClass`. Plugins cannot replace entries of `SOURCES`."""
 
+FOLLOWED = "followed"
+"""Option of a local target that is read as a repository or as plain files, whichever it is when it is opened."""
+
 PACKS_HELD_MAX = 128
 """Most packs opened in advance; each holds two file handles. Further repositories are opened on demand."""
 
 
 def open_source(target: Target) -> Source:
     """Open the source of a target, importing its module on first use. Errors of the source propagate."""
+    if target.option(FOLLOWED):
+        from gossip.connectors.git.detect import is_repository
+
+        target = replace(target, kind="git" if is_repository(target.location) else "files")
     place = SOURCES.get(target.kind) or SOURCES.get(f"{target.kind}://")
     if place is not None:
         module, _, name = place.partition(":")
