@@ -93,7 +93,7 @@ class Model:
             raise reached.counterexample(first[lakes[number]], check + when)
 
     def steps(self, world: World) -> Iterator[tuple[str, World]]:
-        """What may happen next."""
+        """The possible next steps."""
         undisturbed = world.lake if self.together == 1 or not self.overlap else None
         asked, had = {}, {}
         for number, answers in world.alive:

@@ -12,7 +12,7 @@ class Fault(NamedTuple):
     """A function of the program with a double around it, which is given that function and its arguments."""
 
     guard: str
-    """What no longer holds."""
+    """The guarantee that the fault removes."""
     owner: object
     name: str
     double: Callable[..., Any]

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 ITEM = bytes.fromhex(digest("repo"))
 
 FOUND = {"a": {"x": (1,), "y": (2,)}, "b": {"x": (1, 3)}, "c": {}, "d": {"x": (4,)}}
-"""By unit and rule: the places of secrets. Place 1 is in two units, as after a repository was packed anew."""
+"""By unit and rule: the places of secrets. Place 1 is in two units, as after a repository was repacked."""
 
 
 _UNANSWERED = object()
@@ -45,7 +45,7 @@ Answers = tuple[Any, ...]
 
 
 class Scan(NamedTuple):
-    """What one execution comes upon: units, one letter each, and the rules that it has.
+    """The input of one execution: its units, one letter each, and its rules.
 
     A capital is a unit that cannot be read to its end: it gives what it has found so far, and is lost.
     """
@@ -159,7 +159,7 @@ def run(scan: Scan, library: Library) -> None:
 
 
 def _results(scan: Scan, tools: _Tools, plan: list[Any]) -> Iterator[list[Result | Mark]]:
-    """What comes to the commit step: what the plan says, which no scan of a unit holds up, and unit by unit."""
+    """The batches that reach the commit step: the plan's results, which wait for no unit, and one for each unit."""
     if not scan.long:
         yield plan_results(plan[-1], ends=not scan.history)
     collector = history.Collector()

@@ -41,7 +41,7 @@ class Reached(Generic[State]):
         return True
 
     def counterexample(self, state: State, broken: str) -> CounterexampleError:
-        """What is wrong with a state, and how it is reached."""
+        """The error in a state, and the trace that reaches it."""
         trace = []
         while (before := self._came[state]) is not None:
             state, step = before

@@ -42,7 +42,7 @@ class Lake(NamedTuple):
 
 
 class Question(NamedTuple):
-    """What an execution asks of the world: `read` a table, `look` whether it has grown, `append` to it, or `choose` yes
+    """A request of an execution: `read` a table, `look` whether it has grown, `append` to it, or `choose` yes
     or no.
     """
 
@@ -72,7 +72,7 @@ class Commit(NamedTuple):
     shard: str
     seq: int
     said: dict[str, str]
-    """What the log says beside."""
+    """The commit's metadata in the log."""
 
 
 class Commits:
@@ -103,7 +103,7 @@ class Commits:
         return self._tables[name, log]
 
     def batches(self, name: str, log: Log, columns: list[str], condition: Any) -> list[Any]:
-        """What a read of some columns gives."""
+        """The result of reading some columns."""
         key = (name, log, tuple(columns), str(condition))
         if key not in self._batches:
             self._batches[key] = self.table(name, log).filter(condition).select(columns).to_batches()

@@ -118,7 +118,7 @@ FAULTS = (
 
 
 def search(model: Model) -> int:
-    """States of a model, searched anew."""
+    """States of a model, counted by a new search."""
     with in_memory():
         return Model(model.scans, model.together, overlap=model.overlap).check()
 

@@ -96,7 +96,7 @@ class Model:
         self.reached = Reached(start())
 
     def steps(self, state: State) -> Iterator[tuple[str, State]]:
-        """What may happen next. What is refused changes nothing."""
+        """The possible next steps. A step that is refused changes nothing."""
         if len(state.leases) < self.bounds.leases:
             for shard, worker in product(state.records.shards, (0, 1)):
                 book = Book.restored(state.records)

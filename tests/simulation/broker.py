@@ -93,7 +93,7 @@ class Consumer:
         self._group = group
 
     def committed(self, _part: Any, **_more: Any) -> Any:
-        """What the group stored last."""
+        """The position that the group stored last."""
         from kafka.structs import OffsetAndMetadata
 
         found = self._broker.groups.get(self._group)

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
 
 class Seat:
-    """What one process of an execution needs: a worker, and the flow that was built around it."""
+    """The parts of one process of an execution: a worker, and the flow that was built around it."""
 
     free: ClassVar[defaultdict[Any, list[Seat]]] = defaultdict(list)
 
@@ -217,7 +217,7 @@ class Execution:
 
     @property
     def error(self) -> BaseException | None:
-        """What the first process that failed failed with."""
+        """The error of the first process that failed."""
         return next((process.error for process in self.processes if process.error is not None), None)
 
     def step(self) -> None:

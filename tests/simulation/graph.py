@@ -81,7 +81,7 @@ def _core(steps: list[Any]) -> Iterator[Any]:
 
 
 class Wires:
-    """What the workers of one execution send each other, and the recovery that they share."""
+    """The items that the workers of one execution send each other, and the recovery that they share."""
 
     def __init__(self, workers: int, draw: Random, recovery: Recovery) -> None:
         self.workers = workers
@@ -115,7 +115,7 @@ class Runner:
         self._clock = clock
         self._slow = slow
         self._read_ahead: list[Any] = []
-        """Of a batch of the source: what is still to be handed on."""
+        """The items of the source's last batch that have not been handed on."""
         self._logics: dict[int, dict[str, Any]] = {node.number: {} for node in graph.ends}
         self._nodes = {node.number: node for node in graph.ends}
         self._parts: dict[str, Planner] = {}

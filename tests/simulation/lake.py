@@ -36,7 +36,7 @@ class Trouble:
 
 @dataclass
 class Commit:
-    """What one commit of a table's log holds of one shard."""
+    """One shard's part of a commit in a table's log."""
 
     columns: Columns
     app_id: str
@@ -116,7 +116,7 @@ class MemoryTable:
         pause()
 
     def write_ahead_records(self, shard: str, after: int) -> list[tuple[int, Columns]]:
-        """What later commits of a shard promised the ledger."""
+        """The write-ahead records of a shard's later commits."""
         found = [c for c in self._log[: self.seen] if c.app_id == shard and c.version > after]
         return [(commit.version, commit.write_ahead) for commit in found if commit.write_ahead is not None]
 

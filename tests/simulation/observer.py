@@ -28,7 +28,7 @@ class Violation(BaseException):
 
 
 class Observer:
-    """What the tables and the readers of a world were told so far."""
+    """The record of a world's commits and reported findings so far."""
 
     def __init__(self) -> None:
         self.numbers: defaultdict[tuple[str, str], int] = defaultdict(int)
@@ -90,7 +90,7 @@ class Observer:
     def _ledger(self, rows: dict[str, list[Any]]) -> None:
         names = ("tenant", "policy_hash", "unit_id", "status", "attempts", "findings")
         counts: dict[Unit, int] = {}
-        """What the last attempt of this commit at each unit says."""
+        """By unit, the number of findings of its last attempt in this commit."""
         for tenant, policy, unit, label, attempts, findings in zip(*(rows[name] for name in names), strict=True):
             of, status = (tenant, policy, unit), STATUS_OF_LABEL[label]
             before = self.units.get(of, (0, Status.FAILED_RETRYABLE))

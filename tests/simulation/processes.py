@@ -40,7 +40,7 @@ class Process(greenlet):
         self._main = main
         self.killed = False
         self.error: BaseException | None = None
-        """What ended it."""
+        """The error that ended it."""
 
     def _run(self) -> None:
         try:

@@ -1,4 +1,4 @@
-"""A repository that is pushed to, rewritten and packed anew while it is scanned. Real Git objects, in memory."""
+"""A repository that is pushed to, rewritten and repacked while it is scanned. Real Git objects, in memory."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ class Forge:
             self._writer.commit(files, parents, ref=ref)
 
     def _tidy(self) -> None:
-        """What refs lead to is in one pack then, and the rest is gone."""
+        """Put all reachable objects into one pack, and remove the others."""
         repo, objects = self._writer.repo, self._path / "objects"
         tips = [repo.references[name].target for name in repo.references]
         old = set((objects / "pack").iterdir())

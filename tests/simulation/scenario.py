@@ -1,4 +1,4 @@
-"""What happens in a simulated world: a list of plain steps, drawn from a seed, that can be read, cut down and kept."""
+"""The story of a simulated world: a list of plain steps, drawn from a seed, that can be read, cut down and kept."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Put:
     key: int = 0
     words: tuple[int, ...] = ()
     way: str = "main"
-    """Of a repository: one of its WAYS."""
+    """The kind of change to a repository: one of its WAYS."""
     at: int = 0
     """In the middle of the scan that follows, after so many pauses; 0: before it."""
 
@@ -39,7 +39,7 @@ class Scan:
     """An execution. Rates are in parts of a million."""
 
     seed: int = 0
-    """Of all that the system decides: who goes on, how much comes at once, who owns what."""
+    """The seed of all that the system decides: who goes on, how much comes at once, who owns what."""
     workers: int = 1
     rules: int = 0
     slow: bool = False
@@ -77,7 +77,7 @@ Step = Put | Scan | Restore
 
 @dataclass(frozen=True)
 class Scenario:
-    """A world's story. It always ends well: whatever is broken is mended, and a last scan comes to its end."""
+    """A world's story. It always ends well: whatever is broken is fixed, and a last scan comes to its end."""
 
     targets: str
     """A letter for each: `b` for a bucket, `r` for a repository, `t` for the first one under another name."""

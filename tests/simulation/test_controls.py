@@ -178,7 +178,7 @@ CONTROLS: dict[Callable[[Patch], None], list[tuple[Step, ...]]] = {
     rules: [(Scan(), Scan(rules=1))],
     truth: [()],
 }
-"""What is broken, by the check that sees it, and what has to happen for that: one of some stories."""
+"""The controls, each named after the check that catches it, with stories of which at least one must fail."""
 
 
 @pytest.mark.parametrize("control", CONTROLS, ids=lambda control: control.__name__)

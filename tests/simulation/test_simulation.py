@@ -26,7 +26,7 @@ TABLES = (OCCURRENCES, LEDGER)
 
 @pytest.mark.parametrize("path", sorted(CORPUS.glob("*.json")), ids=lambda path: path.stem)
 def test_what_once_went_wrong(path: Path) -> None:
-    """Small cases of errors that were found and mended."""
+    """Small cases of errors that were found and fixed."""
     World(read(path.read_text())).play()
 
 
@@ -77,7 +77,7 @@ def test_the_seeds_use_their_snapshots(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_readers_complain(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of a ledger that has lost a commit, and of a view that shows what no longer holds."""
+    """The readers notice a ledger that has lost a commit, and a view that shows what no longer holds."""
     worlds = [World(Scenario("b", 1, False, (Put(words=(3,)), Scan(), Scan(rules=1)))) for _ in range(2)]
     for world in worlds:
         world.play()

@@ -1,4 +1,4 @@
-"""Plays a scenario: first everything goes wrong, then the world is mended and must come to what it would be anyway."""
+"""Plays a scenario: first everything goes wrong, then the world is fixed and must come to what it would be anyway."""
 
 from __future__ import annotations
 
@@ -143,7 +143,7 @@ class World:
         return Execution(state, self._targets, sources, self.clock, scan, told=told, store=store, topic=topic)
 
     def _trouble(self, scan: Scan) -> None:
-        """What fails from now on."""
+        """Set the failure rates for a scan."""
         self._draw.seed(scan.seed)
         self._commits = 0
         self.lake.trouble = Trouble(scan.refused, scan.unheard)
@@ -262,7 +262,7 @@ class World:
             if isinstance(place, Clone):
                 continue  # whichever name came first has what was found
             mine = {
-                name: held for name, held in found.items() if held.target.removesuffix("-twin") == place.target.name
+                name: held for name, held in found.items() if held.target.removesuffix("-clone") == place.target.name
             }
             if any(held.rows > 1 for held in mine.values()):
                 raise Violation("owners", f"{place.target.name}: an occurrence holds in more than one row")
@@ -285,7 +285,7 @@ class Clone:
     def __init__(self, place: Bucket | Forge, number: int) -> None:
         self._place = place
         self.put = place.put
-        self.target = replace(place.target, index=number, name=f"{place.target.name}-twin")
+        self.target = replace(place.target, index=number, name=f"{place.target.name}-clone")
 
     def opened(self) -> Callable[[], Source]:
         """Its source for each process of an execution."""
@@ -302,11 +302,11 @@ class Held(NamedTuple):
     """If nothing else gave it away; else empty."""
     object_id: str
     rows: int
-    """Of one policy; where rules went back and forth it may hold under several, and is shown once."""
+    """The number of its rows under one policy; where rules went back and forth it may hold under several, and is shown once."""
     marks: frozenset[str]
     """Fingerprints of the rules by which it holds."""
     present: bool | None
-    """What was last said of it."""
+    """Its presence according to the last event."""
 
 
 def holding(lake: MemoryLake) -> dict[str, Held]:
