@@ -23,6 +23,17 @@ _OLD_FOLDER = "pending"
 """The cache of matches that earlier releases kept instead."""
 _DATABASE = "part-0.sqlite3"
 _EMPTY = "empty"
+_IMPLAUSIBLE = """
+SELECT (SELECT user_version FROM pragma_user_version) != 5
+    OR EXISTS (SELECT 1 FROM parts WHERE part_index != 0 OR part_count != 1)
+    OR EXISTS (SELECT 1 FROM exs WHERE (ex_num | resume_epoch) >> 40 OR worker_count >> 16)
+    OR EXISTS (SELECT 1 FROM fronts WHERE (ex_num | worker_index | worker_frontier) >> 40)
+    OR EXISTS (SELECT 1 FROM commits WHERE commit_epoch > (SELECT max(worker_frontier) FROM fronts))
+"""
+"""Finds values that pass SQLite's own check, and on which Bytewax 0.21 would fail or count for hours.
+
+A shift finds numbers that are too large or negative.
+"""
 
 
 class RecoveryFolder:
@@ -40,7 +51,7 @@ class RecoveryFolder:
 
         _remove(self._state / _OLD_FOLDER)
         try:
-            if not self._is_private() or shutil.disk_usage(self._state).free < FREE_BYTES_MIN:
+            if not self._is_private() or not self.has_room():
                 self.discard()
                 return False
             if not self._is_usable():
@@ -53,6 +64,12 @@ class RecoveryFolder:
                 raise
             self.discard()
             return False
+        return True
+
+    def has_room(self) -> bool:
+        """Whether the disk has enough free space for snapshots, or cannot tell. Never raises."""
+        with suppress(OSError):
+            return shutil.disk_usage(self.path.parent).free >= FREE_BYTES_MIN
         return True
 
     def discard(self) -> None:
@@ -79,6 +96,8 @@ class RecoveryFolder:
         try:
             with closing(_connected(database)) as connection, connection:
                 _check(connection)
+                if connection.execute(_IMPLAUSIBLE).fetchone() != (False,):
+                    return False
                 for (data,) in connection.execute("SELECT ser_change FROM snaps WHERE ser_change IS NOT NULL"):
                     _BuiltInsOnly(io.BytesIO(data)).load()
                 # Bytewax keeps a row for each key that it has ever discarded.

@@ -17,6 +17,10 @@ _RECOVERY_MARKS = (
     "recovery DB",
     "recovery directory",
     "Sqlite",
+    "SqlInputError",
+    "Migration",
+    "error unpacking",
+    "this worker's routing map",  # a snapshot names a partition that does not exist
     "PartitionsError",
     "No partitions found",
 )

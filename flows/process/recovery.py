@@ -18,6 +18,8 @@ SECONDS = {"scan": 10.0, "watch": 60.0}
 """The length of an epoch by the kind of run. No planner is polled while an epoch is being stored."""
 _SECONDS_MIN, _SECONDS_MAX = 0.1, 86_400.0
 _SQLITE_MESSAGE = re.compile(r'Some\("([^"]+)"\)')
+_HIDDEN_CAUSE = re.compile("(Send|Recv) thread panic")
+"""With several processes, this is all that Bytewax says of any panic, and so of every failure of the store."""
 
 
 class Recovery:
@@ -45,18 +47,26 @@ class Recovery:
 
     @contextmanager
     def explaining(self) -> Iterator[None]:
-        """If the store makes the block fail, remove the snapshots and raise RecoveryError."""
+        """If the store may have made the block fail, remove the snapshots and raise RecoveryError."""
         try:
             yield
         except Exception as err:
             text = f"{err} {describe(err)}"
             ours = err.kind if isinstance(err, ClusterError) else isinstance(err, GossipError)
-            if ours or not is_of_recovery(text):
+            if ours or not (is_of_recovery(text) or _HIDDEN_CAUSE.search(text)):
                 raise
-            self._failed = True
+            reason, self._failed = self._reason(text), True
             self.folder.discard()
-            reason = found[1] if (found := _SQLITE_MESSAGE.search(text)) else "the database cannot be used"
             raise RecoveryError(f"{self.folder.path}: {reason}; it was removed, and the lake is intact") from err
+
+    def _reason(self, text: str) -> str:
+        if found := _SQLITE_MESSAGE.search(text):
+            return found[1]
+        if not self.folder.has_room():
+            return "database or disk is full"
+        if is_of_recovery(text):
+            return "the database cannot be used"
+        return "the workers failed, possibly because of this database"
 
 
 def _seconds(default: float) -> float:
