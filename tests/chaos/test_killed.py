@@ -20,6 +20,8 @@ from gossip.connectors.lake.shard import HOOK_POINTS
 from tests.chaos.making import COMMITS, FILES_PER_COMMIT, TREE_FILES, all_files, ended, make_targets, run, start, tables
 from tests.support.cli import TOKEN_RULES
 from tests.support.repos import plain_token
+from tests.support.resuming import HELD, stored
+from tests.support.streaming import eventually
 from tests.support.warm import Process
 from tests.support.watching import Watching
 
@@ -31,6 +33,8 @@ JOBS = (1, 2, 4)
 SERIES = int(os.environ.get("GOSSIP_CHAOS_SERIES", "6"))
 WATCHES = SERIES // 2
 KILLS_PER_SERIES = 5
+SHORT_EPOCHS = "0.1"
+"""The seconds between snapshots, so that most runs resume from one."""
 FINDINGS = COMMITS * FILES_PER_COMMIT // 2 + 1 + TREE_FILES * 2 // 3
 
 
@@ -54,6 +58,12 @@ class World:
         assert verify(location(str(lake))).violations == ()
 
 
+@pytest.fixture(autouse=True)
+def short_epochs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give all commands short epochs."""
+    monkeypatch.setenv("GOSSIP_SNAPSHOT_SECONDS", SHORT_EPOCHS)
+
+
 @pytest.fixture(scope="module")
 def world(tmp_path_factory: pytest.TempPathFactory) -> World:
     """One for all tests: only read."""
@@ -67,7 +77,7 @@ def test_any_number_of_processes_leaves_the_same_tables(world: World, tmp_path: 
     assert (ran.code, ran.err, len(ran.findings)) == (1, b"", FINDINGS)
     world.check(tmp_path / "state" / "lake")
     again = run(tmp_path / "state", world.rules, world.targets, jobs)
-    # The checkout is compared with HEAD anew; nothing is read of the rest.
+    # The checkout is compared with HEAD again; nothing is read of the rest.
     assert (again.code, again.err, again.findings, again.summary["documents"]) == (0, b"", [], 0)
     world.check(tmp_path / "state" / "lake")
 
@@ -147,9 +157,14 @@ def test_two_executions_on_a_copied_state(world: World, tmp_path: Path) -> None:
 
 def test_the_state_holds_no_secret(world: World, tmp_path: Path) -> None:
     """Neither a token nor a line around it is in any file, as it lies there or as Parquet gives it back."""
-    # The repository alone: its second commit comes after a unit of its history, which is pending then.
-    ended(start(tmp_path / "state", world.rules, world.targets[:1], 2, GOSSIP_TEST_CRASH="after-occurrences:2"))
-    assert any((tmp_path / "state" / "pending").rglob("*"))
+    delayed = {"GOSSIP_TEST_DELAY": str(tmp_path / "never")}
+    process = start(tmp_path / "state", world.rules, world.targets[:1], 2, **delayed)
+    try:
+        assert eventually(lambda: HELD in stored(tmp_path / "state/recovery/scan"))
+        assert eventually(lambda: any(tmp_path.glob("state/lake/ledger/*.parquet")))
+    finally:
+        os.killpg(process.pid, signal.SIGKILL)
+    ended(process)
     search(tmp_path / "state")
     run(tmp_path / "state", world.rules, world.targets, 2, "--show-secrets")
     search(tmp_path / "state")

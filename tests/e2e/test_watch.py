@@ -100,7 +100,7 @@ def test_what_comes_is_found_once(world: World, jobs: str) -> None:
 
 
 def test_a_stop_is_noticed_though_nothing_is_due(world: World) -> None:
-    """A shard that waits an hour for its next look ends all the same."""
+    """A shard that waits an hour for its next poll ends all the same."""
     world.config.write_text(CONFIG.replace("200ms", "1h").replace("0.3", "1h"))
     with world.watch("-j", "2") as watch:
         watch.until(lambda w: w.paths == ["first", "one"])
@@ -182,7 +182,9 @@ def test_a_target_that_goes_and_comes(world: World) -> None:
         (gone / "b").write_bytes(body(plain_token(801)))
         os.kill(watch.process.pid, signal.SIGHUP)
         assert watch.stop() == 0
-    with world.watch("-j", "1") as watch:
+    # The next watch keeps the back-off, which the driver shortens.
+    shortened = {"module": "tests.chaos.driver", "GOSSIP_TEST_RETRY": "0.1"}
+    with Watching(world.folder / "watch", world.config, "-j", "1", **shortened) as watch:
         watch.until(lambda w: w.paths == ["b"])
         assert watch.stop() == 0
     assert world.kept() == ["a", "b", "first", "one", "second"]
@@ -218,7 +220,7 @@ def test_another_execution_on_the_same_lake_ends_it(world: World) -> None:
                     break
             assert next(each.process.returncode for each in ended()) == 4
             assert ended()[0].heard("giving up: the same would happen again")
-            # Killed between the two tables of a commit, the other one would leave what only a next scan mends.
+            # Killed between the two tables of a commit, the other one would leave what only a next scan fixes.
             for other in {one, two} - set(ended()):
                 other.until(lambda _: not verify(location(str(lake))).violations)
                 other.stop()
