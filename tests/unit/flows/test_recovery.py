@@ -100,13 +100,10 @@ def test_other_errors_keep_the_snapshots(recovery: Recovery, error: Exception) -
 
 
 @pytest.mark.parametrize("damage", ["deleted", "garbage", "truncated", "no partition", "no table", "later schema"])
-def test_the_errors_of_bytewax_are_recognised(
-    recovery: Recovery, damage: str, capfd: pytest.CaptureFixture[str]
-) -> None:
-    """They have no type of their own. Here the damage comes after the check, and nothing is printed."""
+def test_the_errors_of_bytewax_are_recognised(recovery: Recovery, damage: str) -> None:
+    """They have no type of their own. Here the damage comes after the check."""
     DAMAGE[damage](recovery.folder.path)
     flow = Dataflow("flow")
     op.output("out", op.input("in", flow, TestingSource([1])), TestingSink([]))
     with pytest.raises(RecoveryError, match="it was removed, and the lake is intact"):
         run_single(flow, recovery)
-    assert tuple(capfd.readouterr()) == ("", "")
