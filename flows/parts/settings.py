@@ -12,6 +12,8 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
+from blake3 import blake3
+
 from gossip.connectors.state.folder import LOCK_WAIT_SECONDS, State, is_state, open_state
 from gossip.engine.durations import option_seconds
 from gossip.engine.identity import tenant_key_id
@@ -79,15 +81,16 @@ class Scan:
             detection, targets=followed_targets(names) if seconds and names else scan_config(names).targets
         )
         _check_targets(config)
+        stores = options_dict("storage_options", storage_options)
         options = ScanOptions(
             targets=names,
             state=None if state is None else os.path.abspath(os.path.expanduser(path_or_url("state", state))),
             lake=None if lake is None else path_or_url("lake", lake),
-            storage_options=tuple(f"{key}={value}" for key, value in (storage_options or {}).items()),
+            storage_options=tuple(f"{key}={value}" for key, value in stores.items()),
             quiet=True,
         )
         use_stores(config, options)
-        _use_kafka(config, kafka_options)
+        _use_kafka(config, options_dict("kafka_options", kafka_options))
         opened = _opened_state(options, config, tenant_key)
         config = config if opened is None else replace(config, tenant_key=opened.tenant_key)
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
@@ -119,13 +122,18 @@ class Scan:
         confident = finding.confidence >= self.assembled.config.min_confidence
         return confident and (self._known is None or not self._known.covers(finding))
 
+    def reporting(self) -> str:
+        """A text that differs whenever `reports` may give other answers."""
+        hashes = () if self._known is None else sorted({known.secret_hash for known in self._known.baseline.entries})
+        return f"{self.assembled.config.min_confidence} {blake3(' '.join(hashes).encode()).hexdigest(16)}"
+
     def compared(self) -> Settings:
         """The settings that must be the same in all processes."""
         config, session = self.assembled.config, self.assembled.session
         return {
             "their targets": config.targets,
             "their tenant key": tenant_key_id(config.tenant_key),
-            "their rules or options": (self.assembled.worker.scope.split()[0], config.min_confidence),
+            "their rules or options": (self.assembled.worker.scope.split()[0], self.reporting()),
             "their lake": session and session.state.lake.uri,
         }
 
@@ -151,6 +159,13 @@ def path_or_url(keyword: str, value: object) -> str:
     return name
 
 
+def options_dict(keyword: str, value: object) -> dict[str, Any]:
+    """The value of an argument as a dict, which is empty for None. Raises MisuseError, which names the `keyword`."""
+    if not isinstance(value, Mapping | None):
+        raise MisuseError(f"{keyword}: must be a dict, not a {type(value).__name__}")
+    return dict(value or {})
+
+
 def _seconds(interval: object) -> float:
     seconds = interval.total_seconds() if isinstance(interval, timedelta) else interval
     if isinstance(seconds, str):
@@ -172,11 +187,11 @@ def _check_targets(config: ScanConfig) -> None:
             raise MisuseError(f"{target.name}: several processes cannot share the mirror of a remote; clone it first")
 
 
-def _use_kafka(config: ScanConfig, options: Mapping[str, str] | None) -> None:
+def _use_kafka(config: ScanConfig, options: dict[str, str]) -> None:
     if any(target.kind == "kafka" for target in config.targets):
         from gossip.connectors.kafka.security import use_options
 
-        use_options(dict(options or {}))
+        use_options(options)
     elif options:
         raise MisuseError("kafka_options: no target is a topic; TopicSink takes options of its own")
 

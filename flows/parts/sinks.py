@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from bytewax.outputs import FixedPartitionedSink, StatefulSinkPartition
 
 from gossip.connectors.report.parquet_folder import ParquetFolder
-from gossip.flows.parts.settings import PathName, path_or_url
+from gossip.flows.parts.settings import PathName, options_dict, path_or_url
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.topic import event_topic
 from gossip.schemas.errors import GossipError, MisuseError
@@ -53,8 +53,8 @@ class ParquetSink(OneWriterSink):
 
     def __init__(self, url: PathName, storage_options: Mapping[str, Any] | None = None) -> None:
         """`url` is a path or any fsspec URL; `storage_options` go to its file system. Raises GossipError."""
-        self._url, self._options = path_or_url("ParquetSink", url), storage_options
-        ParquetFolder(self._url, storage_options).check()
+        self._url, self._options = path_or_url("ParquetSink", url), options_dict("storage_options", storage_options)
+        ParquetFolder(self._url, self._options).check()
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> _ParquetPartition:
         """The writer."""
@@ -97,7 +97,7 @@ class TopicSink(OneWriterSink):
 
     def __init__(self, url: str, options: Mapping[str, str] | None = None) -> None:
         """`url` is `kafka://host:port/topic`; `options` are those of `--kafka-option`. Raises GossipError."""
-        self._to = event_topic(path_or_url("TopicSink", url), dict(options or {}), 0)
+        self._to = event_topic(path_or_url("TopicSink", url), options_dict("options", options), 0)
 
     def build_part(self, step_id: str, for_part: str, resume_state: None) -> _TopicPartition:
         """The sender."""

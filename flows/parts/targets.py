@@ -67,8 +67,8 @@ class TargetSource(FixedPartitionedSource[object, Snapshot | None]):
         """Whether a `LakeSink` writes the ledger, which then says what is done."""
         schedule, self._rounds = run.schedule()
         config, worker = run.assembled.config, run.assembled.worker
-        # A lower `min_confidence` wants the findings that were left out before.
-        scope = f"{worker.scope} {config.min_confidence}"
+        # A lower `min_confidence` or a shorter baseline wants the findings that were left out before.
+        scope = f"{worker.scope} {run.reporting()}"
         self.progress = ProgressSink(config, self._rounds, scope)
         self._of_lake = replace(worker, rounds=self._rounds)
         self.worker = replace(self._of_lake, ledger=self._known, scope=scope)
