@@ -1,0 +1,38 @@
+"""Fixtures of the tests of `gossip.dataflow`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from gossip.operators import planners, units
+from tests.chaos.making import KEY
+from tests.support.cli import TOKEN_RULES
+from tests.unit.dataflow.flows import KEY_FILE, RULES, make_targets
+
+
+@pytest.fixture(autouse=True)
+def _targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Work in a folder with the targets and the rules. A planner emits one item in each epoch, and never pauses."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(planners, "BATCH_UNITS", 1)
+    for pause in ("_IDLE_SECONDS", "_RUNNING_SECONDS", "_POLLING_SECONDS", "_WAITING_SECONDS", "_QUIET_NAP_SECONDS"):
+        monkeypatch.setattr(planners, pause, 0.0)
+    Path(KEY_FILE).write_text(KEY)
+    Path(RULES).write_text(TOKEN_RULES)
+    make_targets()
+
+
+@pytest.fixture
+def read_units(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The ids of the units whose content this process reads."""
+    read, scan_unit = [], units.scan_unit
+
+    def noted(tools: Any, unit: Any) -> Any:
+        read.append(unit.id)
+        return scan_unit(tools, unit)
+
+    monkeypatch.setattr(units, "scan_unit", noted)
+    return read
