@@ -17,6 +17,8 @@ from tests.tidy.test_tidy import PRODUCT, ROOT
 
 RUNS_CODE = frozenset({"cloudpickle", "dill", "jsonpickle", "marshal", "pickle", "shelve"})
 """Modules whose readers run what they read."""
+SNAPSHOT_CHECK = ROOT / "connectors" / "state" / "recovery.py"
+"""Loads snapshots with an unpickler that refuses every class, before Bytewax loads them with one that does not."""
 OWN_PICKLES = ROOT / "connectors" / "conformance.py"
 """A suite for connectors: it pickles units that it was given, and reads them back at once."""
 SAFE_YAML = ROOT / "engine" / "yamltext.py"
@@ -67,7 +69,7 @@ def findings() -> dict[Path, tuple[list[str], list[str]]]:
 def test_nothing_that_is_read_is_run(findings: dict[Path, tuple[list[str], list[str]]]) -> None:
     """No pickle, no marshal, no `eval`, no shell, no YAML that makes objects."""
     found = {path: code for path, (code, _) in findings.items() if code}
-    assert found == {OWN_PICKLES: ["pickle"], SAFE_YAML: ["yaml.load"]}
+    assert found == {OWN_PICKLES: ["pickle"], SNAPSHOT_CHECK: ["pickle"], SAFE_YAML: ["yaml.load"]}
     with pytest.raises(ValueError, match="could not determine a constructor"):
         read_yaml("!!python/object/apply:os.getpid []")
 
