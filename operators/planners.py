@@ -68,7 +68,7 @@ def _digest(text: str) -> str:
 
 @dataclass(frozen=True)
 class Part:
-    """What one planner is built from: its targets by index, its worker's place in the cluster, and its snapshot."""
+    """The inputs of one planner: its targets by index, its worker's place in the cluster, and its snapshot."""
 
     worker: Worker
     targets: Sequence[int]

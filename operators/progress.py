@@ -100,14 +100,14 @@ class ProgressSink(FixedPartitionedSink[Result | Mark | Started, Snapshot]):
     def __init__(self, config: ScanConfig, rounds: Rounds, scope: str) -> None:
         self.config, self.rounds, self.scope = config, rounds, scope
         self.done: dict[str, dict[str, Done]] = {}
-        """What is done, by planner and target name, in the partitions that are open in this process."""
+        """The done units, by planner and target name, in the partitions that are open in this process."""
 
     def known(self, target: int, item: str) -> LedgerState:
         """The state to plan a target with. Only the worker of the target's planner may ask."""
         return self.done_in(target, item).state()
 
     def done_in(self, target: int, item: str) -> Done:
-        """What is done in a target that has this item id."""
+        """The done units of a target that has this item id."""
         named = self.config.targets[target]
         targets = self.done.setdefault(planner_of(named), {})
         if named.name not in targets or targets[named.name].item != item:
