@@ -17,10 +17,10 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 from multiprocessing.connection import Connection, wait
-from typing import IO, TYPE_CHECKING, Any, NamedTuple
+from typing import IO, TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from bytewax.dataflow import Dataflow
 
@@ -155,16 +155,22 @@ def _quiet_runtime() -> Iterator[None]:
     are not errors here. What Python code writes to `sys.stderr` still arrives.
     """
     sys.stderr.flush()
-    kept, python_stderr = os.dup(2), sys.stderr
-    with _scratch() as captured, open(kept, "w", buffering=1, closefd=False) as direct:
-        os.dup2(captured.fileno(), 2)
+    direct, python_stderr = _second_stderr(), sys.stderr
+    os.dup2(2, direct.fileno(), inheritable=False)
+    with _scratch() as captured:
         sys.stderr = direct
+        os.dup2(captured.fileno(), 2)
         try:
             yield
         finally:
+            os.dup2(direct.fileno(), 2)
             sys.stderr = python_stderr
-            os.dup2(kept, 2)
-            os.close(kept)
+
+
+@cache
+def _second_stderr() -> TextIO:
+    """A stream on a copy of stderr. It is never closed, because the progress bar's thread may be about to write."""
+    return open(os.dup(2), "w", buffering=1, closefd=False)
 
 
 def _scratch() -> IO[bytes]:
