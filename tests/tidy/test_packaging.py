@@ -29,7 +29,7 @@ BACKEND = "from setuptools import build_meta as b; print(b.build_sdist('dist'));
 def expected(suffixes: Collection[str] = SUFFIXES) -> set[str]:
     """Names, inside the distribution, of all product files of the checkout, and the marker of typed packages."""
     found = {path for folder in PACKAGES for path in (ROOT / folder).rglob("*") if path.suffix in suffixes}
-    own = {"gossip/__init__.py", "gossip/__main__.py", "gossip/py.typed"}
+    own = {"gossip/__init__.py", "gossip/__main__.py", "gossip/dataflow.py", "gossip/py.typed"}
     return own | {f"gossip/{path.relative_to(ROOT)}" for path in found}
 
 
