@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 
 from gossip.engine.decode.documents.limits import (
     LABEL_CHARS_MAX,
@@ -24,10 +25,18 @@ class Part:
     text: bytes
     """The extracted text as UTF-8, or the raw bytes of binary content (an attachment, a BLOB)."""
     label: str = ""
-    """A location to display: `cell 3`, `users.token`, `page 2`, an attachment's name. Printable, but untrusted."""
+    """Where in the document the part is: `cell 3`, `page 2`, `table users, column token`. Printable, but untrusted."""
     start: int = 0
     """The part came from the document's bytes [start, end). That is the whole document if no closer span is known."""
     end: int = 0
+    file: str = ""
+    """The name of an embedded file (an attachment, a BLOB). Its bytes are recognised like those of any other file."""
+    locate: Callable[[int], str] | None = None
+    """Returns a more exact label for an offset in `text`, such as `sheet Servers, cell B2`."""
+
+    def label_at(self, offset: int) -> str:
+        """Return where in the document the text at `offset` is, or an empty string."""
+        return self.label if self.locate is None else _printable(self.locate(offset))
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +53,8 @@ class Extracted:
     """A description of damage, encryption or refusal, or empty. It never quotes the document. Anything read before the
     problem is in `parts`.
     """
+    cause: str = "damaged"
+    """The kind of the first problem: `damaged`, `encrypted` or `unsupported`."""
 
 
 class FullError(Exception):
@@ -59,20 +70,37 @@ class Output:
         self.parts: list[Part] = []
         self.truncated = False
         self.problems: list[str] = []
+        self._cause = ""
         self._room = OUTPUT_BYTES_MAX
 
-    def add(self, text: bytes | str, label: str = "", start: int = 0, end: int | None = None) -> None:
+    def add(
+        self,
+        text: bytes | str,
+        label: str = "",
+        start: int = 0,
+        end: int | None = None,
+        *,
+        locate: Callable[[int], str] | None = None,
+    ) -> None:
         """Add a part, unless it is empty; `end` is the document's end by default. Raises FullError at a cap, after
         keeping the beginning of the text that still fits.
         """
-        if not text:
-            return
         # Lone surrogates come from escapes in JSON; they have no bytes.
         data = text if isinstance(text, bytes) else text.encode("utf-8", "replace")
+        self._keep(Part(data, _printable(label), start, self.size if end is None else end, locate=locate))
+
+    def attach(self, data: bytes, name: str, label: str = "", start: int = 0, end: int | None = None) -> None:
+        """Add an embedded file, as `add` adds text. Findings in it are shown as `document!name`."""
+        self._keep(Part(data, _printable(label), start, self.size if end is None else end, _printable(name) or "file"))
+
+    def _keep(self, part: Part) -> None:
+        data = part.text
+        if not data:
+            return
         kept = data[: self._room]
         if kept and len(self.parts) < PARTS_MAX:
             self._room -= len(kept)
-            self.parts.append(Part(kept, _printable(label), start, self.size if end is None else end))
+            self.parts.append(part if len(kept) == len(data) else replace(part, text=kept))
         else:
             kept = b""
         if len(kept) < len(data):
@@ -89,12 +117,25 @@ class Output:
 
     def damaged(self, why: str) -> None:
         """Record a problem, ignoring duplicates. `why` must not quote the document."""
+        self._problem("damaged", why)
+
+    def encrypted(self, why: str) -> None:
+        """Record that the document, or a part of it, cannot be read without a password."""
+        self._problem("encrypted", why)
+
+    def unsupported(self, why: str) -> None:
+        """Record that the document is sound, but uses a version or feature that cannot be read."""
+        self._problem("unsupported", why)
+
+    def _problem(self, cause: str, why: str) -> None:
+        self._cause = self._cause or cause
         if why not in self.problems:
             self.problems.append(why)
 
     def extracted(self, kind: str) -> Extracted:
         """Return everything collected so far."""
-        return Extracted(kind, tuple(self.parts), self.truncated, "; ".join(self.problems)[:PROBLEM_CHARS_MAX])
+        problem = "; ".join(self.problems)[:PROBLEM_CHARS_MAX]
+        return Extracted(kind, tuple(self.parts), self.truncated, problem, self._cause or "damaged")
 
 
 def _printable(label: str) -> str:
