@@ -1,0 +1,208 @@
+"""Splits stored text into stretches of one encoding each.
+
+Programs append to a file without regard to its encoding: Windows PowerShell's `>>` writes UTF-16, and its `Add-Content`
+8-bit text. So the encoding may change any number of times, also at odd offsets. 8-bit text has no NUL, and wide text
+has one in every ASCII character. A NUL therefore starts a search for wide text, and a line without one ends it.
+"""
+
+from __future__ import annotations
+
+import codecs
+import re
+from functools import cache
+from typing import NamedTuple
+
+from gossip.engine.decode.offsets import NARROW, UNIT_BYTES
+
+PIECE_BYTES = 2048
+"""Most bytes of wide text that are converted at once."""
+_LINE_BYTES = 2048
+"""How far the start or the end of a line is looked for."""
+AHEAD_BYTES = PIECE_BYTES + 2 * _LINE_BYTES
+"""No decision depends on bytes that lie further ahead, so the result does not depend on the sizes of chunks."""
+BEHIND_BYTES = 2
+"""Nor on bytes that lie further back."""
+
+MARKS = {
+    codecs.BOM_UTF32_LE: "utf-32le",  # before UTF-16, whose mark it begins with
+    codecs.BOM_UTF32_BE: "utf-32be",
+    codecs.BOM_UTF16_LE: "utf-16le",
+    codecs.BOM_UTF16_BE: "utf-16be",
+}
+NULS = "nuls"
+"""Takes the place of an encoding for a run of NUL bytes that are not part of a character."""
+
+_CONTROLS = bytes({*range(1, 32), 127} - set(b"\a\b\t\n\v\f\r\x1a\x1b"))
+_SPACING = dict.fromkeys(b"\a\b\t\n\v\f\r\x1a\x1b\xa0\xad") | dict.fromkeys(
+    (*range(0x2000, 0x2030), 0x3000, 0xFEFF), None
+)
+"""Characters that occur in text although Python does not call them printable."""
+_PROBE_BYTES = 64
+_LINE_FEED = ord("\n")
+
+
+class Stretch(NamedTuple):
+    """The half-open span of stored bytes that have one encoding."""
+
+    start: int
+    end: int
+    encoding: str
+
+
+class _Patterns:
+    """The regular expressions. They are compiled at the first NUL, because most scans meet none."""
+
+    def __init__(self) -> None:
+        char = rb"[\t\n\r\x1b -~]"
+        self.nuls = re.compile(rb"\0+")
+        self.ascii = {
+            "utf-32le": re.compile(rb"(?:%s\0\0\0){3}" % char),
+            "utf-32be": re.compile(rb"(?:\0\0\0%s){3}" % char),
+            "utf-16le": re.compile(rb"[\xc0-\xfc]\0(?:%s\0){2}|(?:%s\0){3}|\r\0\n\0" % (char, char)),
+            "utf-16be": re.compile(rb"\0[\xc0-\xfc](?:\0%s){2}|(?:\0%s){3}|\0\r\0\n" % (char, char)),
+        }
+        # The bytes of Chinese and Japanese characters are often printable, so a few such bytes prove nothing. Every
+        # second byte of kana is the digit 0.
+        utf8 = rb"(?:[\t -~]|[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2,3})"
+        line = rb"(?:[^\0-\x08\n-\x1f]{0,1024}+\r\n|(?!.{0,8}0.0.0)%s{6,512}+(?:\n(?!\0)|(?<=[^\0]{16})\n|\Z))" % utf8
+        run = rb"(?=[\t -~]{20})(?!.{0,15}0.0.0)|(?=[\t -~]{256})(?!.{0,200}(?:0.){8})"
+        ends = rb"(?s)\0\0|\xff\xfe|\xfe\xff|(?:%s){4}|(?<=%s)%s|%s"
+        self.ends = {
+            "utf-16le": re.compile(ends % (rb"\0" + char, rb"\n\0", line, run)),
+            "utf-16be": re.compile(ends % (char + rb"\0", rb"\0\n", line, run)),
+        }
+        self.characters = {
+            "utf-32le": re.compile(rb"(?s)(?:(?!\0\0\0)..[\0-\x10]\0)*"),
+            "utf-32be": re.compile(rb"(?s)(?:\0(?!\0\0\0)[\0-\x10]..)*"),
+        }
+
+
+_patterns = cache(_Patterns)
+
+
+def oddities(stored: bytes, encoding: str) -> int:
+    """Return the number of characters in a stretch that text does not usually contain."""
+    if encoding == NARROW:
+        return len(stored) - len(stored.translate(None, _CONTROLS))
+    text = stored.decode(encoding, "replace").translate(_SPACING)
+    return text.count("\ufffd") + (0 if text.isprintable() else len(text) - sum(map(str.isprintable, text)))
+
+
+class Splitter:
+    """Finds one stretch after the other. Byte order marks belong to no stretch."""
+
+    def __init__(self) -> None:
+        self._encoding = NARROW
+        self._begun = False
+
+    def next(self, data: bytes, at: int, *, last: bool) -> Stretch:
+        """Return the stretch at `at`, which may be empty. Unless `data` is the `last`, AHEAD_BYTES must follow."""
+        if not self._begun:
+            self._begun = True
+            for mark, encoding in MARKS.items():
+                if data.startswith(mark, at) and not _is_narrow(data[at + len(mark) : at + _LINE_BYTES], 24):
+                    self._encoding = encoding
+                    at += len(mark)
+                    break
+        if self._encoding != NARROW:
+            return self._wide(data, at, at)
+        nul = data.find(b"\0", at)
+        if nul < 0 and last:
+            return Stretch(at, len(data), NARROW)
+        if nul < 0 or nul - at > _LINE_BYTES:
+            return Stretch(at, (len(data) if nul < 0 else nul) - _LINE_BYTES, NARROW)
+        wide = self._wide_start(data, at, nul)
+        if wide is None:
+            nuls = _patterns().nuls.match(data, at, at + PIECE_BYTES)
+            return Stretch(at, nul, NARROW) if nuls is None else Stretch(at, nuls.end(), NULS)
+        if wide.start > at:
+            return Stretch(at, wide.start, NARROW)
+        self._encoding = wide.encoding
+        # The first character is taken in any case, so that the splitter always advances.
+        return self._wide(data, wide.end, wide.end + UNIT_BYTES[wide.encoding])
+
+    def _wide_start(self, data: bytes, at: int, nul: int) -> Stretch | None:
+        """Return the span of the mark, possibly empty, that begins the wide text to which the NUL belongs."""
+        for mark, encoding in MARKS.items():
+            start = data.find(mark, at, nul + 4)
+            if 0 <= start <= nul and _is_wide(data, start + len(mark), encoding):
+                return Stretch(start, start + len(mark), encoding)
+        # A line may begin with characters that have no NUL, such as Cyrillic or Chinese ones.
+        start = _line_start(data, at, nul)
+        if nul - start > 1 and not _is_narrow(data[start:nul], 0):
+            for encoding in ("utf-16le", "utf-16be") if (nul - start) % 2 else ("utf-16be", "utf-16le"):
+                if _is_wide(data, start, encoding) and _has_ascii(data, start, encoding):
+                    return Stretch(start, start, encoding)
+        # Without a mark, ASCII reads the same in both byte orders, one byte apart. Lines begin after a line break.
+        big_first = nul - at > 1 and data[nul - 1] == _LINE_FEED
+        for encoding in sorted(_patterns().ascii, key=lambda name: name.endswith("be") != big_first):
+            start = nul if encoding.endswith("be") else nul - 1
+            if start >= at and _patterns().ascii[encoding].match(data, start):
+                return Stretch(start, start, encoding)
+        return None
+
+    def _wide(self, data: bytes, start: int, checked: int) -> Stretch:
+        """Return the next piece of wide text, which does not end before `checked`."""
+        encoding = self._encoding
+        end = min(len(data), start + PIECE_BYTES)
+        if UNIT_BYTES[encoding] == 4:
+            characters = _patterns().characters[encoding].match(data, min(checked, end), end)
+            stop = characters.end() if characters else end
+        else:
+            stop = _utf16_end(data, checked, end, encoding)
+        if stop < end:
+            self._encoding = NARROW
+        elif UNIT_BYTES[encoding] == 2 and end < len(data) and 0xD8 <= data[end - 1 - encoding.endswith("be")] < 0xDC:
+            stop -= 2  # a surrogate pair stays in one piece
+        return Stretch(start, stop, encoding)
+
+
+def _utf16_end(data: bytes, start: int, end: int, encoding: str) -> int:
+    """Return the offset of the first character in [start, end) that is not UTF-16 of this byte order, or `end`."""
+    big = encoding.endswith("be")
+    low, high = data[start + big : end : 2], data[start + 1 - big : end : 2]
+    if high.count(0) == len(low) and 0 not in low:
+        return end
+    at = start
+    while (found := _patterns().ends[encoding].search(data, at, end + _LINE_BYTES)) and found.start() < end:
+        if (found.start() - start) % 2 == 0:
+            return found.start()
+        at = found.start() + 1
+    return end
+
+
+def _line_start(data: bytes, floor: int, at: int) -> int:
+    """Return the offset after the last 8-bit line before `at`. A byte of a wide character may look like a line feed."""
+    while (feed := data.rfind(b"\n", floor, at)) >= 0:
+        at = max(floor, data.rfind(b"\n", floor, feed) + 1)
+        if data.endswith(b"\r", at, feed) or (at < feed and _is_narrow(data[at:feed], 0)):
+            return feed + 1
+    return floor
+
+
+def _is_narrow(stored: bytes, size_min: int) -> bool:
+    """Whether the bytes are UTF-8 text of at least this size. The last character may be cut."""
+    if len(stored) < size_min or 0 in stored or oddities(stored, NARROW):
+        return False
+    try:
+        codecs.utf_8_decode(stored, "strict", False)  # noqa: FBT003
+    except UnicodeDecodeError:
+        return False
+    return True
+
+
+def _is_wide(data: bytes, start: int, encoding: str) -> bool:
+    """Whether the bytes at `start` begin like text in this encoding. Only the first line is looked at."""
+    unit = UNIT_BYTES[encoding]
+    probe = data[start : start + _PROBE_BYTES]
+    text = probe[: len(probe) // unit * unit].decode(encoding, "replace")
+    line = text.partition("\n")[0].removesuffix("\ufffd").translate(_SPACING)
+    return bool(text) and line.isprintable() and "\ufffd" not in line
+
+
+def _has_ascii(data: bytes, start: int, encoding: str) -> bool:
+    """Whether UTF-16 at `start` soon has ASCII characters. Almost any bytes would pass for Chinese without these."""
+    found = _patterns().ascii[encoding].search(data, start, start + 2 * _LINE_BYTES)
+    if found is not None and (found.start() - start) % 2:
+        found = _patterns().ascii[encoding].match(data, found.start() + 1)
+    return found is not None and not oddities(data[start : found.start()], encoding)
