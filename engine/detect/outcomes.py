@@ -140,6 +140,11 @@ def _key(kind: bytes, rule: int, data: bytes, window: tuple[int, int], seen: tup
 def text_key(child: Buffer, depth: int) -> bytes:
     """The key of a text decoded from a document."""
     head = b"%s %d %d " % (child.steps[0].encode(), child.escaped, depth)
+    if child.undecorated and child.parent is not None:
+        # Which matches count depends on where the decoration stood, and on whether the text is cut off.
+        (low, high), stored = child.span, child.parent.data
+        head += b"%d %d %d " % (len(child.data), not low, high == len(stored))
+        return blake3(head + child.data + stored[max(0, low - 1) : high]).digest()
     return blake3(head + child.data).digest()
 
 

@@ -8,6 +8,11 @@ from typing import NamedTuple, Protocol
 Origin = Callable[[int, int], tuple[int, int]]
 """Maps a half-open span of decoded bytes to the half-open span of the buffer that they were decoded from."""
 
+DECORATION = "decoration"
+"""The step that removes decoration, such as colour codes or a prefix on each line. It is not an encoding: it does not
+count towards the depth or the budget of decoding.
+"""
+
 
 class Form(NamedTuple):
     """An expression that finds encoded text without knowing any rule."""

@@ -213,7 +213,7 @@ GATES = (
     Gate(
         "safelist",
         "it is a documented example or noise; for every rule, but not in decoded text",
-        passes=lambda one: bool(one.buffer.steps) or not documented(one.match),
+        passes=lambda one: bool(one.buffer.depth) or not documented(one.match),
         measured=lambda _one: "the match must not be documentation or noise",
     ),
     Gate(
