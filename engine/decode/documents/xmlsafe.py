@@ -9,7 +9,8 @@ from xml.parsers import expat
 from gossip.engine.decode.documents.limits import DEPTH_MAX, XML_EVENTS_MAX, XML_TAG_BYTES_MAX
 from gossip.engine.decode.documents.parts import Output
 
-_LONG_TAG = re.compile(rb"<[^<]{%d}" % XML_TAG_BYTES_MAX)
+_LONG_RUN = re.compile(rb"<[^<]{%d}" % XML_TAG_BYTES_MAX)
+_TAG = re.compile(rb"""<(?:[^"'>]++|"[^"]*+"|'[^']*+')*+>""")
 
 
 class Handler(Protocol):
@@ -29,10 +30,24 @@ class _RefusedError(Exception):
     """The document declares entities or is nested too deeply."""
 
 
-def read_xml(data: bytes, handler: Handler, out: Output) -> None:
+def attribute(attributes: dict[str, str], name: str, default: str = "") -> str:
+    """Return the value of the attribute `name`, whatever its namespace prefix."""
+    for key, value in attributes.items():
+        if key.rpartition(":")[2] == name:
+            return value
+    return default
+
+
+def number(text: str, default: int) -> int:
+    """Return the natural number that `text` spells, or `default`."""
+    return int(text) if len(text) < 10 and text.isdecimal() else default
+
+
+def read_xml(data: bytes, handler: Handler, out: Output, elements_max: int = XML_EVENTS_MAX) -> None:
     """Feed `data` to `handler`. Damage, entity declarations and caps are noted in `out` and end the reading."""
-    if _LONG_TAG.search(data):
-        out.damaged(f"XML has a tag or a text of more than {XML_TAG_BYTES_MAX} bytes")
+    # A long text is fine: flat office files hold their pictures as base64.
+    if any(not _TAG.match(data, *run.span()) for run in _LONG_RUN.finditer(data)):
+        out.damaged(f"XML has a tag of more than {XML_TAG_BYTES_MAX} bytes")
         return
     parser = expat.ParserCreate()
     parser.buffer_text = True
@@ -44,7 +59,7 @@ def read_xml(data: bytes, handler: Handler, out: Output) -> None:
         events += 1
         if depth > DEPTH_MAX:
             raise _RefusedError("XML is nested too deeply")
-        if events > XML_EVENTS_MAX:
+        if events > elements_max:
             out.stop()
         handler.start(name.rpartition(":")[2], attributes)
 

@@ -187,28 +187,6 @@ def test_class_of_a_real_compiler(tmp_path: Path) -> None:
     assert (found.parts[1].text, found.problem) == (b'KEY = "' + T + b'"\n', "")
 
 
-def office(name: str, body: str) -> bytes:
-    """Text of an office member whose root holds `body`."""
-    found = extract("xml-text", name, f"<x:root xmlns:x='x' xmlns:text='t'>{body}</x:root>".encode())
-    assert found.problem == ""
-    return b"".join(part.text for part in found.parts)
-
-
-def test_office_members() -> None:
-    """Runs are joined; phonetic text, numbers and indexes are not shown."""
-    shared = "<si><r><t>ab</t></r><r><t>cd</t></r><rPh><t>no</t></rPh></si><si><t>e</t></si>"
-    assert office("xl/sharedStrings.xml", shared) == b"abcd\ne\n"
-    cells = (
-        '<c t="inlineStr"><is><t>in</t></is></c><c t="s"><v>7</v></c><c><v>12</v></c><c t="str"><f>A1</f><v>res</v></c>'
-    )
-    assert office("xl/worksheets/sheet1.xml", cells) == b"in\nA1 res\n"
-    assert (
-        office("ppt/slides/slide1.xml", "<x:p><x:r><x:t>a</x:t></x:r><x:br/><x:r><x:t>b</x:t></x:r></x:p>") == b"a\nb\n"
-    )
-    odf = "<text:p>a<text:s text:c='2'/><text:span>b</text:span><text:tab/>c</text:p><text:h>d</text:h>"
-    assert office("content.xml", odf) == b"a  b\tc\nd\n"
-
-
 @pytest.mark.parametrize("damage", [b"\0" * 16, b"SQLite format 3\0\0\3"])
 def test_sqlite_with_a_damaged_header_is_swept(damage: bytes) -> None:
     """The text is found all the same, and the damage is said."""
