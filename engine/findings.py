@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
+from gossip.engine.decode.documents.recognise import is_dotenv_name
 from gossip.engine.detect.confidence import Evidence, confidence
 from gossip.engine.identity import (
     TenantKey,
@@ -117,6 +118,8 @@ class FindingMaker:
     def finding(self, redacted: RedactedMatch, place: Place, target: str, item: bytes) -> Finding | None:
         """The finding for a match at a place, or None if a gate rejects that path or commit."""
         inside = redacted.container_path
+        if redacted.only_as and (redacted.only_as == "dotenv") != is_dotenv_name(display_path(place.path)):
+            return None
         if self._detector.place_rejects(redacted.rule, redacted.pending, place.path, place.commit, inside):
             return None
         rule = self._detector.rule_set.rules[redacted.rule]

@@ -70,8 +70,8 @@ class Rereader:
                     return
 
     def _in_text(self, text: Text, sought: set[Sought]) -> Iterator[tuple[Sought, Reading]]:
-        here = [one for one in sought if one.place.decode_path[: len(text.steps)] == text.steps]
-        decoded = [one for one in here if one.place.decode_path]
+        here = [one for one in sought if text.steps_at or one.place.decode_path[: len(text.steps)] == text.steps]
+        decoded = [one for one in here if one.place.decode_path or text.steps]
         if text.steps:
             held = _Excerpts([(0, HELD_BYTES_MAX)] if any(one.companions for one in here) else [])
         else:
@@ -81,7 +81,7 @@ class Rereader:
             yield from self._matched(decoded, matches, held)
         elif here:
             deque(held.taken_from(text.chunks, to_end=False), 0)
-        for one in here:
+        for one in () if text.steps else here:
             place = one.place
             if not place.decode_path and self._hash(secret := held.cut(place.start, place.end)) == place.secret_hash:
                 yield one, _reading(secret, one.companions, held.near(place.start, place.end), {})

@@ -6,13 +6,15 @@ import time
 from array import array
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 
 from gossip.engine.decode.content import Left, Text, contents, is_plain
+from gossip.engine.decode.documents.recognise import needs_name
 from gossip.engine.decode.standins import stand_in
 from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Base, Detector, Scanned
+from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.detect.match import Match
-from gossip.engine.detect.readings import without_repeats
 from gossip.engine.findings import display_path
 from gossip.engine.limits import SEARCHED_BYTES_MAX
 from gossip.operators.worker import Tools
@@ -37,6 +39,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
             elif isinstance(opened, Skip):
                 result.totals.skipped[opened.reason] += 1
                 if opened.path is not None:
+                    result.totals.name_skipped(opened.reason, display_path(opened.path))
                     _by_path(tools, unit.target, opened, result)
             else:
                 _scan_document(tools, searched, unit, opened, result)
@@ -81,71 +84,81 @@ class _Searched:
 
 
 def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: Document, result: UnitResult) -> None:
-    target = unit.target
-    lineage = document.lineage
-    data = None if lineage is None or tools.config.whole_blobs else lineage.data
-    if lineage is not None and data is not None:
+    lineage, name = document.lineage, _base_name(document)
+    data = None if lineage is None else lineage.data
+    if data is not None and not name and tools.policy.archives and needs_name(data):
+        _scan_under_both_names(tools, unit, replace(document, chunks=(data,)), result)
+        return
+    if lineage is not None and data is not None and not tools.config.whole_blobs:
         whole = result.totals.whole if document.object_id else Counter[str]()  # reported for blobs only
-        if is_plain(_base_name(document), data, tools.policy):
+        if is_plain(name, data, tools.policy):
             hits = _search(searched.detector, lineage, data, whole)
-            if not _is_placeholder(data, result):
+            if not _is_placeholder(document, data, result):
                 searched.add(document, data, hits)
             result.totals.bytes += len(data)
             result.totals.documents += 1
             if document.path is not None:
-                _by_path(tools, target, document, result)
+                _by_path(tools, unit.target, document, result)
             return
         whole["content"] += 1
-    counted = _Counted(document.chunks)
-    redacted_matches: list[tuple[Match, tuple[str, ...]]] = []
+    _scan_contents(tools, searched.detector, unit, document, name, result)
+
+
+def _scan_under_both_names(tools: Tools, unit: ScanUnit, document: Document, result: UnitResult) -> None:
+    """Scan a blob both as plain text and as a dotenv file. Each path that it turns out to have selects one reading."""
+    before, other = len(result.redacted_matches), UnitResult(unit.target)
+    _scan_contents(tools, tools.detector, unit, document, "", result)
+    _scan_contents(tools, tools.detector, unit, document, ".env", other)
+    plain, dotenv = result.redacted_matches[before:], other.redacted_matches
+    if plain != dotenv:
+        result.redacted_matches[before:] = [
+            *(match._replace(only_as="plain") for match in plain),
+            *(match._replace(only_as="dotenv") for match in dotenv),
+        ]
+
+
+def _scan_contents(
+    tools: Tools, detector: Detector | DeltaDetector, unit: ScanUnit, document: Document, name: str, result: UnitResult
+) -> None:
+    """Scan all texts of a document, and account for everything else in it as a loss or as left out."""
+    counted, found = _Counted(document.chunks), DocumentMatches(tools.detector)
     members: dict[tuple[str, ...], None] = {}
     scanned = 0
     try:
-        for item in contents(_base_name(document), counted, tools.policy, time.monotonic, document.seekable):
+        for item in contents(name, counted, tools.policy, time.monotonic, document.seekable):
             members[item.container] = None
             if isinstance(item, Text):
                 scanned += 1
                 # A text with several readings needs all rules: one rule's match may duplicate another's in another
                 # reading.
-                detector = searched.detector if item.alone else tools.detector
-                matches = tools.observer.timed(CONFIRM, _scan_text)(detector, document, item, result)
-                redacted_matches.extend((match, item.container) for match in matches)
+                scan = tools.observer.timed(CONFIRM, (detector if item.alone else tools.detector).scan)
+                found.add(item, _matches(document, item.container, scan(item.chunks), result))
             elif isinstance(item, Left):
                 result.totals.skipped[item.reason] += 1
+                result.totals.name_skipped(item.reason, inside(document.name, item.container), item.detail)
             else:
                 result.losses.append(Loss(item.reason, inside(document.name, item.container), item.detail))
     except (GossipError, OSError) as err:
         result.losses.append(Loss(_kind(err), document.name, str(err)))
     result.totals.bytes += counted.size
     result.totals.documents += bool(scanned)
-    if not _is_placeholder(counted.first, result) and redacted_matches:
-        _report(tools, target, document, _chosen(tools, unit, redacted_matches), result)
+    chosen = [
+        (match, container) for match, container in found.chosen() if unit.again is None or match.rule in unit.again
+    ]
+    if not _is_placeholder(document, counted.first, result) and chosen:
+        _report(tools, unit.target, document, chosen, result)
     _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
-        _by_path(tools, target, document, result)
+        _by_path(tools, unit.target, document, result)
 
 
-def _is_placeholder(data: bytes, result: UnitResult) -> bool:
+def _is_placeholder(document: Document, data: bytes, result: UnitResult) -> bool:
     """Return whether `data` is Git's placeholder for a file, and note it if so. It holds no real secrets."""
     kind = stand_in(data)
     if kind:
         result.totals.notes[kind] += 1
+        result.totals.name_skipped(kind, document.name)
     return bool(kind)
-
-
-def _chosen(
-    tools: Tools, unit: ScanUnit, redacted_matches: list[tuple[Match, tuple[str, ...]]]
-) -> list[tuple[Match, tuple[str, ...]]]:
-    """Return a document's matches without duplicates; in a rescan, only those of the rules being rescanned."""
-    inside: dict[tuple[str, ...], list[Match]] = {}
-    for match, container in redacted_matches:
-        inside.setdefault(container, []).append(match)
-    return [
-        (match, container)
-        for container, matches in inside.items()
-        for match in without_repeats(matches, tools.detector.generic)
-        if unit.again is None or match.rule in unit.again
-    ]
 
 
 def times(count: int) -> str:
@@ -210,20 +223,6 @@ def _matches(document: Document, container: tuple[str, ...], scanned: Scanned, r
         detail = f"{times(count)}; the rest of the document was scanned"
         result.losses.append(Loss(f"budget-{cause}", inside(document.name, container), detail))
     return scanned.matches
-
-
-def _scan_text(detector: Detector | DeltaDetector, document: Document, text: Text, result: UnitResult) -> list[Match]:
-    """Return the matches of one text, with their offsets mapped back to the stored bytes."""
-    found = _matches(document, text.container, detector.scan(text.chunks), result)
-    if not text.steps:
-        return found
-    return [_as_stored(match, text) for match in found]
-
-
-def _as_stored(match: Match, text: Text) -> Match:
-    start, end = text.origin(match.start, match.end) if text.origin else (match.start, match.end)
-    placed = match._replace(start=start, end=end, decode_path=(*text.steps, *match.decode_path))
-    return placed if text.spot is None else placed._replace(**text.spot(start, end)._asdict())
 
 
 def _report(

@@ -37,19 +37,20 @@ class Matches:
 
     @classmethod
     def of(cls, result: UnitResult) -> Matches | None:
-        """The part of a result that is kept; None if it has no match, or has findings, losses or secrets."""
+        """The part of a result that is kept; None if it has no match, or has what the stored form leaves out."""
         if result.record is None or result.findings or result.losses or not result.redacted_matches:
             return None
-        if any(match.secret is not None for match in result.redacted_matches):
+        if any(match.secret is not None or match.only_as for match in result.redacted_matches):
             return None
         return cls(result.record.unit_id, result.redacted_matches, result.totals)
 
     def stored(self) -> dict[str, Any]:
         """The form for JSON: one list of values for each field of the matches."""
         columns = dict(zip(RedactedMatch._fields, zip(*self.matches, strict=True), strict=True))
-        del columns["secret"]
+        del columns["secret"], columns["only_as"]
         columns |= {name: tuple(value.hex() for value in columns[name]) for name in _BYTES}
-        return {"unit": self.unit_id, "totals": vars(self.totals), "matches": columns}
+        totals = {name: value for name, value in vars(self.totals).items() if name != "skipped_named"}
+        return {"unit": self.unit_id, "totals": totals, "matches": columns}
 
     @classmethod
     def restored(cls, stored: dict[str, Any]) -> Matches:

@@ -17,6 +17,8 @@ DecodeMode = Literal["off", "anchors", "thorough"]
 
 _FIRST_POLICY = ("decode", "decode_depth", "archives", "scan_binary", "reachable_only")
 """Fields in the policies of the first release. Existing states store their hash, so never change this."""
+_READING = "reading=2"
+"""Part of the policy. It changes when content is read that earlier versions passed over, so that states rescan it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -111,7 +113,7 @@ class Detection:
     def policy_text(self) -> bytes:
         """Return the settings that, together with the rules, decide whether an earlier scan is still valid.
 
-        Fields added after the first release are included only if set, so that older states keep their policy.
+        Fields added after the first release are included only if set, so that a new field alone causes no rescan.
         """
         later = sorted(
             "=".join(words).lstrip("-")
@@ -119,7 +121,7 @@ class Detection:
             if one.in_policy and name not in _FIRST_POLICY
             for words in one.spelled(getattr(self, name))
         )
-        return repr((*(getattr(self, name) for name in _FIRST_POLICY), *later)).encode()
+        return repr((*(getattr(self, name) for name in _FIRST_POLICY), _READING, *later)).encode()
 
 
 DETECTION_OPTIONS: Mapping[str, Option] = {each.name: each.metadata[Option] for each in fields(Detection)}

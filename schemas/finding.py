@@ -14,6 +14,8 @@ Validation = Literal["valid", "invalid", "indeterminate", "none"]
 
 LEVELS: tuple[Level, ...] = ("high", "medium", "low")
 """Levels in display order."""
+LOCATION = "location"
+"""The name of the fact that says where in a document a secret is."""
 BLOB_SHORT_CHARS = 8
 LEVEL_HIGH_MIN = 7
 LEVEL_MEDIUM_MIN = 4
@@ -87,7 +89,9 @@ class Finding(NamedTuple):
     validation: Validation = "none"
     """Result of the rule's offline validator."""
     facts: tuple[tuple[str, str], ...] = ()
-    """Named values that the validator extracted from the secret: an account number, an algorithm, an expiry time."""
+    """Named values that the validator extracted from the secret (an account number, an algorithm, an expiry time), and
+    the secret's `location` in a structured document.
+    """
     parts: tuple[Part, ...] = ()
     """The components of a multi-part rule, in the rule's order."""
     rule_fingerprint: str = ""
@@ -141,6 +145,11 @@ class Finding(NamedTuple):
         '<blob 12345678>'
         """
         return self.path or (f"<blob {self.object_id[:BLOB_SHORT_CHARS]}>" if self.unreachable else self.target)
+
+    @property
+    def location(self) -> str:
+        """Where in a structured document the secret is, such as `page 3` or `sheet Servers, cell B2`; else empty."""
+        return dict(self.facts).get(LOCATION, "")
 
     @property
     def alert_rule_id(self) -> str:

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 LOSSES_NAMED_MAX = 50
 """Most losses of each kind that a summary names; the counters stay exact."""
+
+SKIPPED_NAMED_MAX = 1000
+"""Most files that a summary names for each reason for leaving them out; the counters stay exact."""
+
+MEDIA = "image, font, sound or video"
+"""The description of binary files that are least likely to hold a secret. They are named last."""
 
 LOSSES_REMEMBERED_MAX = 1 << 20
 """Most lost objects that are tracked so that each counts once. Beyond that, every report of an object counts."""
@@ -38,6 +45,20 @@ class Loss:
     """The reason, in a few words. Never contains document bytes."""
 
 
+class Skipped(NamedTuple):
+    """A file that was left out without making the run incomplete."""
+
+    where: str
+    """Display form of the path or object id."""
+    detail: str = ""
+    """What the file is, if that is known."""
+
+
+def _first_named(named: Iterable[Skipped]) -> list[Skipped]:
+    """Return the files to name. The choice does not depend on the order in which they were seen."""
+    return sorted(set(named), key=lambda one: (one.detail == MEDIA, one))[:SKIPPED_NAMED_MAX]
+
+
 @dataclass(kw_only=True)
 class Totals:
     """The counters of scanned content: of one unit, a round, a run or a service."""
@@ -55,6 +76,22 @@ class Totals:
     """Git blobs that were scanned in full and not as a delta from their base, by reason; shown with --debug."""
     notes: Counter[str] = field(default_factory=Counter)
     """Counts of remarks about the content (`shallow`, `lfs`, ...). They are not losses: the run stays complete."""
+    skipped_named: dict[str, list[Skipped]] = field(default_factory=dict)
+    """The files behind the counts of `skipped` and `notes`, by the key of the count, in no order."""
+
+    def name_skipped(self, reason: str, where: str, detail: str = "") -> None:
+        """Name a file that is counted under `reason` in `skipped` or `notes`."""
+        self._name(reason, [Skipped(where, detail)])
+
+    def _name(self, reason: str, files: list[Skipped]) -> None:
+        named = self.skipped_named.setdefault(reason, [])
+        named += files
+        if len(named) > 2 * SKIPPED_NAMED_MAX:
+            named[:] = _first_named(named)
+
+    def named(self, reason: str) -> list[Skipped]:
+        """Return the first SKIPPED_NAMED_MAX files counted under `reason`: media last, and otherwise by name."""
+        return _first_named(self.skipped_named.get(reason, ()))
 
     def add(self, other: Totals) -> None:
         """Add the counters of `other` to these."""
@@ -65,6 +102,8 @@ class Totals:
         self.suppressed.update(other.suppressed)
         self.whole.update(other.whole)
         self.notes.update(other.notes)
+        for reason, files in other.skipped_named.items():
+            self._name(reason, files)
 
 
 @dataclass
@@ -113,6 +152,7 @@ class Summary(Totals):
 
     def to_record(self) -> dict[str, Any]:
         """Return the summary as a mapping with `type` first and sorted counters."""
+        named = [{"reason": key, **one._asdict()} for key in sorted(self.skipped_named) for one in self.named(key)]
         return {
             "type": "summary",
             "status": self.status,
@@ -123,6 +163,7 @@ class Summary(Totals):
             "documents": self.documents,
             "bytes": self.bytes,
             "skipped": dict(sorted(self.skipped.items())),
+            **({"skipped_named": named} if named else {}),
             "losses": dict(sorted(self.losses.items())),
             "losses_named": [
                 {"kind": loss.kind, "where": loss.where, "detail": loss.detail}

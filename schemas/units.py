@@ -6,7 +6,7 @@ Types that are sent by the thousand are named tuples, which pickle several times
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 if TYPE_CHECKING:
     from gossip.schemas.finding import Part, Validation
@@ -150,6 +150,8 @@ class RedactedMatch(NamedTuple):
     """See `Finding.characters`."""
     unix_hash: bytes = b""
     """See `Finding.unix_hash`."""
+    only_as: Literal["", "dotenv", "plain"] = ""
+    """For a blob that is read differently under a name such as `.env`, the reading in which this match was found."""
 
 
 class BlobPlace(NamedTuple):

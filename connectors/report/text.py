@@ -40,6 +40,7 @@ def render_finding(finding: Finding, columns: int | None, *, color: bool, debug:
     text += wrapped(f"  {visible(finding.description)}", columns, _LEVEL_CHARS, _LEVEL_CHARS + len(rule)) + "\n"
     rows = [
         ("at", location(finding)),
+        ("in", visible(finding.location)),
         ("secret", visible(finding.preview)),
         # Only with --show-secrets; line breaks of keys are shown as escapes like everything else.
         ("value", visible(finding.secret or "")),

@@ -1,32 +1,40 @@
 """Extraction of everything in one stored document that can be scanned as text.
 
-Archives are opened, UTF-16 and UTF-32 are converted, structured documents yield their extracted text as well as their
-raw bytes, and binary content is left out. Whatever cannot be read is reported, and reading continues.
+Every file goes through the same recognition, whether it is the document itself, a member of an archive or embedded in
+another document: archives and binary formats first, then the text encoding, then text formats. Structured documents
+yield their extracted text as well as their raw bytes. Readers only return what they covered and why they stopped; this
+module turns the rest into gaps, and names what is left out.
 """
 
 from __future__ import annotations
 
-import itertools
+import os
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from io import BytesIO
 from typing import BinaryIO, NamedTuple
 
-from gossip.engine.decode.archives import archive_kind
-from gossip.engine.decode.documents import Part, extract, extractor_for
-from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
-from gossip.engine.decode.segment import Segment, Spot
-from gossip.engine.decode.transforms.utf import WideText, utf_encoding
-from gossip.engine.limits import BINARY_SNIFF_BYTES
+from gossip.engine.decode.archives.kinds import ZIP_TAIL_BYTES, archive_kind, ends_like_zip, may_precede_zip
+from gossip.engine.decode.binary import description, is_binary
+from gossip.engine.decode.chunks import gather, peek
+from gossip.engine.decode.documents import Extracted, Part, extract
+from gossip.engine.decode.documents.limits import (
+    EMBEDDED_BYTES_FLOOR,
+    EMBEDDED_DEPTH_MAX,
+    EMBEDDED_RATIO_MAX,
+    INPUT_BYTES_MAX,
+    OUTPUT_BYTES_MAX,
+    WORKBOOK_BYTES_MAX,
+    WORKBOOK_MEMBERS_MAX,
+)
+from gossip.engine.decode.documents.recognise import binary_kind, text_kind
+from gossip.engine.decode.encodings import Converter, needs_no_conversion, text_reader, wide_strings
+from gossip.engine.decode.extracted import Original, gaps_of, in_utf8
+from gossip.engine.decode.items import Container, Content, Gap, Left, Span, Text
+from gossip.schemas.summary import MEDIA
 
-Span = tuple[int, int]
-_SEARCHED_BYTES_MAX = 1 << 20
-"""Most bytes of a part's stored span that are searched to locate one match."""
-
-
-def is_binary(data: bytes) -> bool:
-    """Whether content that begins with `data` is binary: a NUL within the first 8 KiB, as Git decides it."""
-    return data.find(b"\0", 0, BINARY_SNIFF_BYTES) >= 0
+__all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary", "is_plain"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,39 +45,6 @@ class Policy:
     """Open archives and structured documents."""
     binary: bool = False
     """Scan binary content of no known format."""
-
-
-class Text(NamedTuple):
-    """Bytes to scan. `chunks` can be read once, and must be read before the next text is requested."""
-
-    chunks: Iterable[bytes]
-    container: tuple[str, ...] = ()
-    steps: tuple[str, ...] = ()
-    """The decode path so far: an encoding such as `utf-16le`, or the kind of a structured document."""
-    origin: Callable[[int, int], Span] | None = None
-    """Maps a half-open span of the text to the stored bytes; None if they are equal. Call it after reading `chunks`."""
-    spot: Callable[[int, int], Spot] | None = None
-    """Maps a half-open span of the stored bytes to its line and column; None if those in the text are to be used."""
-    alone: bool = True
-    """False if other texts come from the same bytes, and so may yield the same matches."""
-
-
-class Gap(NamedTuple):
-    """Content that should have been scanned and was not."""
-
-    reason: str
-    container: tuple[str, ...]
-    detail: str
-
-
-class Left(NamedTuple):
-    """Content that the policy leaves out."""
-
-    reason: str
-    container: tuple[str, ...] = ()
-
-
-Content = Text | Gap | Left
 
 
 def contents(
@@ -83,99 +58,265 @@ def contents(
 
     Each item must be consumed before the next one is requested.
     """
-    head, whole = _peek(chunks)
-    kind = archive_kind(name, head) if policy.archives else None
-    if kind is None:
-        yield from _leaf(name, head, whole, (), policy)
-        return
-    from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, expand
-
-    stream: BinaryIO = ChunkStream(whole) if seekable is None else seekable()  # type: ignore[assignment]
-    with stream:
-        for item in expand(kind, name, stream, ArchiveLimits(), clock):
-            if isinstance(item, Member):
-                first, rest = _peek(item.chunks)
-                yield from _leaf(item.path[-1] if item.path else name, first, rest, item.path, policy)
-            else:
-                yield Gap(f"archive-{item.reason}", item.path, item.detail)
+    return _Reader(policy, clock).file(_File(name), chunks, seekable)
 
 
 def is_plain(name: str, data: bytes, policy: Policy) -> bool:
     """Whether `contents` would yield only `data`, unchanged. Also False if a quick check cannot tell."""
-    if is_binary(data):  # also true of UTF-16 and UTF-32, which have NUL bytes
+    if not needs_no_conversion(data):
         return False
-    if not policy.archives:
+    return not (policy.archives and _has_format(name, data))
+
+
+def _has_format(name: str, data: bytes) -> bool:
+    if archive_kind(name, data) or binary_kind(name, data) or text_kind(name, data):
         return True
-    return archive_kind(name, data) is None and extractor_for(name, data) is None
+    return may_precede_zip(data) and ends_like_zip(data)
 
 
-def _peek(chunks: Iterable[bytes]) -> tuple[bytes, Iterator[bytes]]:
-    """Return enough leading bytes to recognise the format, and an iterator over the whole content."""
-    rest = iter(chunks)
-    head = next(rest, b"")
-    while len(head) < BINARY_SNIFF_BYTES:
-        more = next(rest, None)
-        if more is None:
-            return head, iter((head,))
-        head += more
-    return head, itertools.chain((head,), rest)
+class _File(NamedTuple):
+    """The name and position of a file within the stored document."""
+
+    name: str
+    container: Container = ()
+    depth: int = 0
+    """The number of documents and programs around it. The archive readers limit the nesting of archives."""
 
 
-def _leaf(
-    name: str, head: bytes, whole: Iterator[bytes], container: tuple[str, ...], policy: Policy
-) -> Iterator[Content]:
-    kind = extractor_for(name, head) if policy.archives else None
-    if kind is not None:
-        yield from _document(kind, name, head, whole, container, policy)
-        return
-    encoding = utf_encoding(head)
-    if encoding is not None:
-        text = WideText(encoding)
-        yield Text(text.chunks(whole), container, (encoding,), text.origin)
-    elif policy.binary or not is_binary(head):
-        yield Text(whole, container)
-    else:
-        yield Left("binary", container)
+class _Reader:
+    """Reads one stored document, and bounds what the files embedded in it may expand to."""
 
+    def __init__(self, policy: Policy, clock: Callable[[], float]) -> None:
+        self._policy = policy
+        self._clock = clock
+        self._room = EMBEDDED_BYTES_FLOOR
 
-def _document(
-    kind: str, name: str, head: bytes, whole: Iterator[bytes], container: tuple[str, ...], policy: Policy
-) -> Iterator[Content]:
-    """Yield the raw bytes of a structured document, if they are text, and the text extracted from it."""
-    held = BytesIO()
-    for chunk in whole:
-        held.write(chunk)
-        if held.tell() > INPUT_BYTES_MAX:
-            yield Gap("document-too-large", container, f"a {kind} document of more than {INPUT_BYTES_MAX} bytes")
-            rest = itertools.chain((held.getvalue(),), whole)
-            yield Left("binary", container) if is_binary(head) and not policy.binary else Text(rest, container)
+    def file(
+        self, file: _File, chunks: Iterable[bytes], seekable: Callable[[], BinaryIO] | None = None
+    ) -> Iterator[Content]:
+        """Yield the contents of a file that may be an archive."""
+        head, whole = peek(chunks)
+        kind = archive_kind(file.name, head) if self._policy.archives else None
+        if kind is not None:
+            return self._archive(kind, file, whole, seekable)
+        return self._unpacked(file, head, whole, seekable)
+
+    def _unpacked(
+        self, file: _File, head: bytes, whole: Iterator[bytes], seekable: Callable[[], BinaryIO] | None = None
+    ) -> Iterator[Content]:
+        """Yield the contents of a file that does not begin like an archive. A program may still end in a zip."""
+        if not (self._policy.archives and may_precede_zip(head)):
+            yield from self._leaf(file, head, whole)
             return
-    data = held.getvalue()
-    readable = policy.binary or not is_binary(head)
-    if readable:
-        yield Text((data,), container, alone=False)
-    extracted = extract(kind, name, data)
-    spot = Segment(data, 0, 0, 0, last=True).spot if readable else None
-    for part in extracted.parts:
-        if readable and part.text == data[part.start : part.end]:
-            continue  # already scanned in the raw bytes
-        origin = _found(part, data) if readable else _fixed(part)
-        yield Text((part.text,), container, (extracted.kind,), origin, spot, alone=False)
-    if extracted.problem:
-        yield Gap("document-damaged", container, extracted.problem)
-    if extracted.truncated:
-        yield Gap("document-truncated", container, f"a {kind} document holds more text than is taken from one")
+        data = gather(whole, INPUT_BYTES_MAX) if seekable is None else whole
+        if isinstance(data, bytes):
+            whole, seekable = iter((data,)), lambda: BytesIO(data)
+        elif seekable is None:
+            yield from self._large_program(file, head, data)
+            return
+        if file.depth < EMBEDDED_DEPTH_MAX and ends_like_zip(_tail(seekable)):
+            yield from self._archive("zip-behind", file._replace(depth=file.depth + 1), whole, seekable)
+        else:
+            yield from self._leaf(file, head, whole)
+
+    def _large_program(self, file: _File, head: bytes, whole: Iterator[bytes]) -> Iterator[Content]:
+        """Yield the contents of a streamed program that is too large to hold, and a gap if it ends in a zip."""
+        tail = bytearray()
+
+        def watched() -> Iterator[bytes]:
+            for chunk in whole:
+                tail.extend(chunk[-ZIP_TAIL_BYTES:])
+                del tail[:-ZIP_TAIL_BYTES]
+                yield chunk
+
+        chunks = watched()
+        yield from self._leaf(file, head, chunks)
+        deque(chunks, 0)
+        if ends_like_zip(bytes(tail)):
+            detail = f"a zip behind a program of more than {INPUT_BYTES_MAX} bytes is read only from a file"
+            yield Gap("archive-too-large", file.container, detail)
+
+    def _archive(
+        self, kind: str, file: _File, whole: Iterator[bytes], seekable: Callable[[], BinaryIO] | None
+    ) -> Iterator[Content]:
+        from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, expand
+
+        workbooks: dict[Container, dict[str, bytes]] = {}
+        stream: BinaryIO = ChunkStream(whole) if seekable is None else seekable()  # type: ignore[assignment]
+        with stream:
+            for item in expand(kind, file.name, stream, ArchiveLimits(), self._clock):
+                container = (*file.container, *item.path)
+                yield from self._workbooks(workbooks, file, container)
+                if not isinstance(item, Member):
+                    yield Gap(f"archive-{item.reason}", container, item.detail)
+                    continue
+                charged = bool(file.depth) and kind != "zip-behind"
+                chunks = self._charged(item.chunks) if charged else item.chunks
+                if item.path:
+                    yield from self._member(_File(item.path[-1], container, file.depth), chunks, workbooks)
+                else:
+                    yield from self._leaf(file, *peek(chunks))
+                if charged:
+                    deque(chunks, 0)
+                    if self._room < 0:
+                        yield _too_much(file)
+                        break
+        yield from self._workbooks(workbooks, file, None)
+
+    def _member(
+        self, file: _File, chunks: Iterator[bytes], workbooks: dict[Container, dict[str, bytes]]
+    ) -> Iterator[Content]:
+        """Yield the contents of an archive's member, or hold it in `workbooks` until the others that it needs came."""
+        from gossip.engine.decode.documents.workbook import is_workbook_member
+
+        if is_workbook_member(file.name):
+            members = workbooks.setdefault(file.container[:-1], {})
+            room = WORKBOOK_BYTES_MAX - sum(map(len, members.values())) if len(members) < WORKBOOK_MEMBERS_MAX else -1
+            data = chunks if file.name in members else gather(chunks, room)
+            if isinstance(data, bytes):
+                members[file.name] = data
+                return
+            yield Gap("document-too-large", file.container, "the workbook is too large to be read as tables")
+            chunks = data
+        yield from self._unpacked(file, *peek(chunks))
+
+    def _workbooks(
+        self, workbooks: dict[Container, dict[str, bytes]], root: _File, reached: Container | None
+    ) -> Iterator[Content]:
+        """Yield the contents of the workbooks whose zip has ended, now that the member at `reached` has come."""
+        for container in [one for one in workbooks if reached is None or reached[: len(one)] != one]:
+            from gossip.engine.decode.documents.workbook import extract_workbook
+
+            members = workbooks.pop(container)
+            texts = list(extract_workbook(members))
+            whole = not any(extracted.problem or extracted.truncated for _, extracted in texts)
+            for name, data in members.items():
+                # Shared strings are reported in the cells that show them.
+                if not is_binary(data) and not (whole and "sharedstrings" in name.lower()):
+                    yield Text((data,), (*container, name), alone=False)
+            for name, extracted in texts:
+                file, data = _File(name, (*container, name), root.depth), members.get(name, b"")
+                original = Original(Text((), file.container), None if is_binary(data) else data)
+                yield from self._parts(extracted, file, original)
+
+    def _charged(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
+        """Yield chunks for as long as embedded files may expand."""
+        for chunk in chunks:
+            self._room -= len(chunk)
+            yield chunk
+            if self._room < 0:
+                return
+
+    def _leaf(self, file: _File, head: bytes, whole: Iterator[bytes]) -> Iterator[Content]:
+        """Yield the contents of a file that is no archive."""
+        opens = self._policy.archives
+        kind = binary_kind(file.name, head) if opens else None
+        if kind is not None:
+            readable = self._policy.binary or not is_binary(head)
+            yield from self._document(kind, file, Text(whole, file.container), readable=readable)
+            return
+        converter = text_reader(head, scan_binary=self._policy.binary)
+        if converter is None and is_binary(head):
+            if self._policy.binary:
+                yield from _binary(file, whole)
+            else:
+                yield Left("binary", file.container, description(head))
+            return
+        # Text that begins in 8 bits may go on in UTF-16, so all of it passes through a converter.
+        converter = converter or Converter()
+        steps = () if needs_no_conversion(head) else (converter.name,)
+        head, whole = peek(converter.chunks(whole))
+        raw = Text(whole, file.container, steps, converter.origin, steps_at=converter.steps)
+        kind = text_kind(file.name, head) if opens else None
+        if converter.binary:
+            yield Left("binary", file.container)
+        elif kind is None:
+            yield raw
+        else:
+            yield from self._document(kind, file, raw, readable=True)
+
+    def _document(self, kind: str, file: _File, raw: Text, *, readable: bool) -> Iterator[Content]:
+        """Yield the raw bytes of a structured document, if they are to be scanned, and what is extracted from it."""
+        data = gather(iter(raw.chunks), INPUT_BYTES_MAX)
+        if not isinstance(data, bytes):
+            yield Gap("document-too-large", file.container, f"a {kind} document of more than {INPUT_BYTES_MAX} bytes")
+            yield raw._replace(chunks=data) if readable else Left("binary", file.container)
+            return
+        if readable:
+            yield raw._replace(chunks=(data,), alone=False)
+        if not file.depth:
+            self._room += EMBEDDED_RATIO_MAX * len(data)
+        extracted = extract(kind, file.name, in_utf8(data) if raw.steps else data)
+        yield from self._parts(extracted, file, Original(raw, data if readable else None))
+
+    def _parts(self, extracted: Extracted, file: _File, original: Original) -> Iterator[Content]:
+        for part in extracted.parts:
+            if file.depth:
+                self._room -= len(part.text)
+            if self._room < 0:
+                yield _too_much(file)
+                break
+            if part.file and (_has_format(part.file, part.text) or text_reader(part.text) is not None):
+                yield from self._embedded(part, file, original.span(part))
+            elif part.file and is_binary(part.text) and description(part.text) == MEDIA and not self._policy.binary:
+                yield Left("binary", (*file.container, part.file), MEDIA)
+            elif not original.holds(part):
+                yield original.text_of(part, extracted.kind)
+        yield from gaps_of(extracted, file.container)
+
+    def _embedded(self, part: Part, file: _File, span: Span) -> Iterator[Content]:
+        """Yield the contents of an embedded file that has a format or an encoding of its own."""
+        inner = _File(part.file, (*file.container, part.file), file.depth + 1)
+        if inner.depth > EMBEDDED_DEPTH_MAX:
+            yield Gap("document-too-deep", inner.container, f"more than {EMBEDDED_DEPTH_MAX} documents in one another")
+            return
+        for item in self.file(inner, (part.text,), lambda: BytesIO(part.text)):
+            if isinstance(item, Text):
+                around = ((file.container, span), *item.embedded)
+                yield item._replace(alone=False, embedded=around, locate=_after(part.label, item.locate))
+            else:
+                yield item
 
 
-def _fixed(part: Part) -> Callable[[int, int], Span]:
-    return lambda _start, _end: (part.start, part.end)
+def _binary(file: _File, whole: Iterator[bytes]) -> Iterator[Content]:
+    """Yield the bytes of a binary file, and then its UTF-16 strings, which are collected while the bytes are read."""
+    converter, strings = wide_strings(), BytesIO()
+    taken: list[bytes] = []
+
+    def feed() -> Iterator[bytes]:
+        for chunk in whole:
+            taken.append(chunk)
+            yield chunk
+
+    def watched() -> Iterator[bytes]:
+        for text in converter.chunks(feed()):
+            if strings.tell() <= OUTPUT_BYTES_MAX:
+                strings.write(text)
+            while taken:
+                yield taken.pop(0)
+
+    stored = watched()
+    yield Text(stored, file.container)
+    deque(stored, 0)
+    if strings.tell():
+        yield Text((strings.getvalue(),), file.container, (converter.name,), converter.origin, steps_at=converter.steps)
+    if strings.tell() > OUTPUT_BYTES_MAX:
+        yield Gap("document-truncated", file.container, f"more than {OUTPUT_BYTES_MAX} bytes of UTF-16 strings")
 
 
-def _found(part: Part, data: bytes) -> Callable[[int, int], Span]:
-    """Return an origin that finds a span's bytes verbatim in the document, or falls back to the whole part."""
+def _after(label: str, locate: Callable[[int], str] | None) -> Callable[[int], str] | None:
+    """Return a locator that names the place of an embedded file before the place within it."""
+    if not label:
+        return locate
+    return lambda offset: ", ".join(filter(None, (label, locate(offset) if locate else "")))
 
-    def origin(start: int, end: int) -> Span:
-        at = data.find(part.text[start:end], part.start, min(part.end, part.start + _SEARCHED_BYTES_MAX))
-        return (part.start, part.end) if at < 0 else (at, at + end - start)
 
-    return origin
+def _too_much(file: _File) -> Gap:
+    detail = f"embedded files expand to more than {EMBEDDED_RATIO_MAX} times the size of their document"
+    return Gap("document-truncated", file.container, detail)
+
+
+def _tail(seekable: Callable[[], BinaryIO]) -> bytes:
+    with seekable() as stream:
+        stream.seek(max(0, stream.seek(0, os.SEEK_END) - ZIP_TAIL_BYTES))
+        return stream.read()

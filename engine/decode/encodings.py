@@ -97,7 +97,7 @@ class _WideStrings(Converter):
         char = rb"[\t\n\r -~\xc0-\xfc]"
         strings = re.compile(rb"\0(?<=%s\0)(?:%s\0){5,%d}(%s)?" % (char, char, _STRING_BYTES_MAX // 2, char))
         data, base, at = b"", 0, 0
-        for chunk, last in itertools.chain(zip(stored, itertools.repeat(False)), ((b"", True),)):  # noqa: FBT003
+        for chunk, last in itertools.chain(zip(stored, itertools.repeat(False)), ((b"", True),)):
             cut = max(0, at - BEHIND_BYTES)
             data, base, at = data[cut:] + chunk, base + cut, at - cut
             limit = len(data) - (0 if last else _STRING_BYTES_MAX + 4)

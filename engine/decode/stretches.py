@@ -185,7 +185,7 @@ def _is_narrow(stored: bytes, size_min: int) -> bool:
     if len(stored) < size_min or 0 in stored or oddities(stored, NARROW):
         return False
     try:
-        codecs.utf_8_decode(stored, "strict", False)  # noqa: FBT003
+        codecs.utf_8_decode(stored, "strict", False)
     except UnicodeDecodeError:
         return False
     return True

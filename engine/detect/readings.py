@@ -5,12 +5,17 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
+from itertools import islice
 
 from gossip.engine.decode.documents import EXTRACTORS
 from gossip.engine.detect.match import Match
+from gossip.schemas.finding import LOCATION
 
 _PUNCTUATION = re.compile(rb'[\s",\\]+')
 """The characters that JSON puts between and inside the pieces of a text."""
+_COMPRESSED = frozenset({"gzip", "zlib"})
+_LOCATIONS_MAX = 5
+"""Most locations that one finding lists."""
 
 
 def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[Match]:
@@ -18,44 +23,74 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
 
     A raw match and an extracted match are one leak if their secrets differ only in punctuation, or if the extracted one
     lies inside the raw one. A specific rule's match is preferred to a generic one. Of two generic matches, the raw one
-    is kept if the secrets are equal, and otherwise the extracted one, which was properly decoded.
+    is kept if the secrets are equal, and otherwise the extracted one, which was properly decoded. A match that is kept
+    takes over the locations of its duplicates.
     """
     found = list(matches)
-    read = [match for match in found if match.decode_path and match.decode_path[0] in EXTRACTORS]
+    read = sorted(filter(_is_extracted, found), key=lambda match: match.start)
     if not read:
         return found
-    read.sort(key=lambda match: match.start)
-    extracted = set(map(id, read))
-    starts = [match.start for match in read]
-    by_secret: dict[bytes, list[Match]] = {}
-    for match in read:
-        by_secret.setdefault(_bare(match.secret), []).append(match)
-
-    def counterparts(plain: Match) -> Iterator[Match]:
-        yield from by_secret.get(_bare(plain.secret), ())
-        for match in read[bisect_left(starts, plain.full_start) : bisect_left(starts, plain.full_end)]:
-            if match.end <= plain.full_end:
-                yield match
-
-    dropped = {
-        id(worse)
-        for plain in found
-        if id(plain) not in extracted
-        for match in counterparts(plain)
-        if (worse := _worse(plain, match, generic)) is not None
-    }
+    dropped = _duplicates([match for match in found if not _is_extracted(match)], read, generic)
+    locations = _Locations(read)
     seen: set[tuple[int, bytes, int]] = set()
     kept = []
     for match in found:
-        if id(match) in dropped:
-            continue
-        if id(match) in extracted:
-            place = (match.rule, match.secret, match.start)
-            if place in seen:
-                continue
+        place = (match.rule, match.secret, match.start)
+        if id(match) not in dropped and not (_is_extracted(match) and place in seen):
             seen.add(place)
-        kept.append(match)
+            kept.append(locations.added_to(match))
     return kept
+
+
+def is_extracted(steps: tuple[str, ...]) -> bool:
+    """Whether a decode path leads into text that was extracted from a document. An encoding may come before that."""
+    return any(step in EXTRACTORS for step in steps[:2])
+
+
+def _is_extracted(match: Match) -> bool:
+    return is_extracted(match.decode_path)
+
+
+def _duplicates(raw: list[Match], read: list[Match], generic: frozenset[int]) -> set[int]:
+    """Return the ids of the matches to drop. `read` holds the extracted matches in order of position."""
+    dropped: set[int] = set()
+    # Matches with the same rule and secret fare alike, so a token with thousands of places is compared only once.
+    extracted: dict[bytes, list[list[Match]]] = {}
+    for group in _grouped(read):
+        extracted.setdefault(_bare(group[0].secret), []).append(group)
+    for group in _grouped(raw):
+        for others in extracted.get(_bare(group[0].secret), ()):
+            worse = _worse(group[0], others[0], generic)
+            if worse is not None:
+                dropped.update(map(id, group if worse is group[0] else others))
+    starts = [match.start for match in read]
+    for plain in raw:
+        for match in _inside(plain, read, starts):
+            if (worse := _worse(plain, match, generic)) is not None:
+                dropped.add(id(worse))
+    return dropped
+
+
+def _grouped(matches: Iterable[Match]) -> Iterable[list[Match]]:
+    groups: dict[tuple[int, bytes], list[Match]] = {}
+    for match in matches:
+        groups.setdefault((match.rule, match.secret), []).append(match)
+    return groups.values()
+
+
+def _inside(plain: Match, read: list[Match], starts: list[int]) -> Iterator[Match]:
+    """Yield the extracted matches that lie inside a raw one.
+
+    All secrets in a compressed span have the whole span as their place, so there the values must overlap too.
+    """
+    for index in range(bisect_left(starts, plain.full_start), bisect_left(starts, plain.full_end)):
+        match = read[index]
+        if match.end <= plain.full_end and (_COMPRESSED.isdisjoint(plain.decode_path) or _overlap(plain, match)):
+            yield match
+
+
+def _overlap(one: Match, other: Match) -> bool:
+    return one.secret in other.secret or other.secret in one.secret
 
 
 def _worse(plain: Match, extracted: Match, generic: frozenset[int]) -> Match | None:
@@ -70,3 +105,32 @@ def _worse(plain: Match, extracted: Match, generic: frozenset[int]) -> Match | N
 
 def _bare(secret: bytes) -> bytes:
     return _PUNCTUATION.sub(b"", secret)
+
+
+class _Locations:
+    """The locations of extracted matches, by secret and position."""
+
+    def __init__(self, read: Iterable[Match]) -> None:
+        self._by_place: dict[tuple[bytes, int], dict[str, None]] = {}
+        self._by_secret: dict[bytes, dict[str, None]] = {}
+        for match in read:
+            if location := dict(match.facts).get(LOCATION):
+                self._by_place.setdefault((match.secret, match.start), {})[location] = None
+                self._by_secret.setdefault(match.secret, {})[location] = None
+
+    def added_to(self, match: Match) -> Match:
+        """Return the match with all locations at its position. In a binary document, all pages have one position."""
+        locations = self._by_place.get((match.secret, match.start))
+        if locations is None:
+            locations = self._by_secret.get(match.secret, {})
+            if len(locations) != 1:
+                return match
+        named = list(islice(locations, _LOCATIONS_MAX))
+        more = f" and {len(locations) - len(named):,} more" if len(locations) > len(named) else ""
+        return located(match, "; ".join(named) + more)
+
+
+def located(match: Match, location: str) -> Match:
+    """Return the match with `location` as its place in the document."""
+    others = tuple(fact for fact in match.facts if fact[0] != LOCATION)
+    return match._replace(facts=(*others, (LOCATION, location)) if location else others)

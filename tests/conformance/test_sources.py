@@ -221,7 +221,7 @@ def test_the_contract_notices_a_source_that_loses_something() -> None:
     """A suite that nothing can fail would be worth nothing."""
 
     class Forgetful(FileSource):
-        def open(self, unit):  # type: ignore[no-untyped-def]  # noqa: ANN001, ANN202
+        def open(self, unit):  # type: ignore[no-untyped-def]
             yield from list(super().open(unit))[1:]
 
     world = World(

@@ -205,11 +205,31 @@ def docx(token: str = TOKEN) -> bytes:
 DOTENV = f'# c\nexport A=\'{TOKEN} # no\'\nB=plain # yes\n\nC="two\\nlines \\" $x"\nE=#none\nF="a\nb" # c\nD=\'open # c\nG = x#y\n'.encode()
 
 
+def dex(text: str = TOKEN) -> bytes:
+    """A dex file with only a table of strings."""
+    strings = [b"\3La;\0", bytes([len(text)]) + text.encode() + b"\0"]
+    header = b"dex\n035\0".ljust(56, b"\0") + struct.pack("<II", 2, 112)
+    return header.ljust(112, b"\0") + struct.pack("<II", 120, 120 + len(strings[0])) + b"".join(strings)
+
+
+def tfplan(text: str = TOKEN) -> bytes:
+    """The member `tfplan` of a saved plan, with one variable and one change."""
+
+    def field(number: int, data: bytes) -> bytes:
+        return bytes([number << 3 | 2, len(data)]) + data
+
+    value = b"\xd9" + bytes([len(text)]) + text.encode()
+    variable = field(1, b"db_password") + field(2, field(1, value))
+    change = field(13, b"db.main") + field(9, field(1, b"\x81\xa8password" + value))
+    return b"\x08\x03" + field(2, variable) + field(3, change)
+
+
 def samples() -> list[tuple[str, str, bytes]]:
     """(kind, name, document) of every kind."""
     auth = base64.b64encode(f"bob:{TOKEN}".encode()).decode()
     return [
         ("class", "K.class", java_class()),
+        ("dex", "classes.dex", dex()),
         ("docker-config", "config.json", json.dumps({"auths": {"reg.example": {"auth": auth}}}).encode()),
         ("dotenv", ".env", DOTENV),
         ("eml", "a.eml", eml()),
@@ -225,6 +245,7 @@ def samples() -> list[tuple[str, str, bytes]]:
         ("pyc", "a.pyc", pyc()),
         ("pypirc", ".pypirc", f"[pypi]\nusername = __token__\npassword: {TOKEN}\n".encode()),
         ("sqlite", "a.db", users()),
+        ("tfplan", "tfplan", tfplan()),
         ("tfstate", "a.tfstate", tfstate()),
         ("xml-text", "word/document.xml", docx()),
     ]

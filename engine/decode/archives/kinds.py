@@ -42,15 +42,15 @@ _PATTERNS = {
     **dict.fromkeys(range(0x50, 0x60), (_SKIPPABLE, "zstd")),
 }
 _OCTAL = frozenset(bytes((digit,)) for digit in b" 01234567")
-_PREPENDED = lazy.regex(rb"MZ|\x7fELF|#!|Cr24")
-_PREPENDED_NAMES = (".exe", ".zip", ".jar", ".war", ".pyz", ".pex", ".par", ".crx", ".run", ".sfx", ".xpi")
+ZIP_TAIL_BYTES = 22 + 0xFFFF
+"""The end record of a zip with the longest comment."""
 
 
 def archive_kind(name: str, head: bytes) -> str | None:
     """Return the kind of archive that a document is, given its name and first bytes, or None.
 
     `head` must hold at least 512 bytes, unless the document is shorter. The content decides. The name matters only for
-    formats without a magic number: raw lzma, and programs with an appended zip.
+    raw lzma, which has no magic number, if it was made with unusual settings.
     """
     if not head:
         return None
@@ -62,10 +62,20 @@ def archive_kind(name: str, head: bytes) -> str | None:
     maybe_tar = head[257:262] == b"ustar" or (len(head) >= 512 and head[511] == 0 and head[124:125] in _OCTAL)
     if maybe_tar and parse(head[:512]) is not None:
         return "tar"
-    if name.endswith(".lzma") and _LZMA.match(head):
+    if (first == 0x5D or name.endswith(".lzma")) and _LZMA.match(head):
         return "lzma"
     if (pattern := _PATTERNS.get(first)) is not None:
         return pattern[1] if pattern[0].match(head) else None
-    if name and _PREPENDED.match(head) and name.lower().endswith(_PREPENDED_NAMES):
-        return "zip-behind"
     return None
+
+
+def may_precede_zip(head: bytes) -> bool:
+    """Whether content begins like a program or script, to which a zip may be appended (kind `zip-behind`)."""
+    return head.startswith((b"#!", b"MZ", b"\x7fELF", b"Cr24", b"\xcf\xfa\xed\xfe"))
+
+
+def ends_like_zip(data: bytes) -> bool:
+    """Whether the last ZIP_TAIL_BYTES of `data` hold the end record of a zip with at least one file."""
+    at = data.rfind(b"PK\x05\x06\0\0\0\0", max(0, len(data) - ZIP_TAIL_BYTES))
+    count = data[at + 8 : at + 10]
+    return at >= 0 and count != b"\0\0" and count == data[at + 10 : at + 12]

@@ -46,14 +46,14 @@ def _emit(message: list[Leaf], label: str, out: Output) -> None:
     text = body.get("text")
     if text is not None:
         encoding = body.get("encoding")
-        out.add(_decoded(text.value, encoding.value if encoding else "", out), f"{label} body", text.start, text.end)
+        content = _decoded(text.value, encoding.value if encoding else "", out)
+        out.attach(content, "body", f"{label} body", text.start, text.end)
 
 
-def _decoded(text: str, encoding: str, out: Output) -> bytes | str:
-    if encoding.lower() != "base64":
-        return text
-    try:
-        return base64.b64decode(text)
-    except ValueError:
-        out.damaged("a body is not the base64 it is said to be")
-        return text
+def _decoded(text: str, encoding: str, out: Output) -> bytes:
+    if encoding.lower() == "base64":
+        try:
+            return base64.b64decode(text)
+        except ValueError:
+            out.damaged("a body is not the base64 it is said to be")
+    return text.encode("utf-8", "replace")

@@ -7,10 +7,17 @@ MIB = 1024 * 1024
 INPUT_BYTES_MAX = 64 * MIB
 """A larger document is not opened at all: most formats must be held whole, and cost several times their size."""
 
-OUTPUT_BYTES_MAX = 8 * MIB
-"""Text of all parts of one document. It is generous because a single data frame or database page can exceed a cap such
-as 32 KiB, and any secret after the cap is missed.
-"""
+OUTPUT_BYTES_MAX = 64 * MIB
+"""Text and embedded files of one document together."""
+
+EMBEDDED_DEPTH_MAX = 8
+"""Documents embedded in one another, such as a workbook attached to a PDF attached to a mail."""
+
+EMBEDDED_BYTES_FLOOR, EMBEDDED_RATIO_MAX = 256 * MIB, 128
+"""All files embedded in one stored document may expand to the floor plus this many times the document's size."""
+
+WORKBOOK_BYTES_MAX, WORKBOOK_MEMBERS_MAX = 256 * MIB, 4096
+"""The sheets and shared strings of one workbook, which are held together."""
 
 PARTS_MAX = 50_000
 """Parts of one document; each costs a scan of its own."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from gossip.engine.decode.documents.limits import (
     LABEL_CHARS_MAX,
@@ -31,7 +31,7 @@ class Part:
     end: int = 0
     file: str = ""
     """The name of an embedded file (an attachment, a BLOB). Its bytes are recognised like those of any other file."""
-    locate: Callable[[int], str] | None = None
+    locate: Callable[[int], str] | None = field(default=None, compare=False)
     """Returns a more exact label for an offset in `text`, such as `sheet Servers, cell B2`."""
 
     def label_at(self, offset: int) -> str:

@@ -46,7 +46,7 @@ class _Lines:
         """Add the collected values to `out`."""
         out.add("".join(self._lines))
         for path, blob in self._blobs:
-            out.add(blob, path or "data")
+            out.attach(blob, path or "data", path or "data")
 
 
 class _Reader(_Lines):

@@ -86,10 +86,11 @@ def test_gzip_name() -> None:
 
 
 def test_lzma_alone() -> None:
-    """The old lzma format is known by its ending."""
+    """The old lzma format is known by its usual first bytes, or else by its ending."""
     data = lzma.compress(NOISE, lzma.FORMAT_ALONE)
     assert expanded(data, "a.lzma") == ([(("a",), NOISE)], [])
-    assert archive_kind("a", data[:512]) is None
+    assert [archive_kind(name, b"\x5e" + data[1:512]) for name in ("a", "a.lzma")] == [None, "lzma"]
+    assert archive_kind("", data[:512]) == "lzma"
 
 
 def test_deb() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.decode.documents import EXTRACTORS, Extracted, Part, extract, extractor_for
-from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX, OUTPUT_BYTES_MAX
+from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
 from tests.support import documents
 from tests.support.documents import TOKEN
 
@@ -58,6 +58,11 @@ EXPECTED: dict[str, list[tuple[str, int, int, bytes]]] = {
     ],
     "config.json": [("reg.example", 35, 97, b'reg.example.username = "bob"\nreg.example.password = "' + T + b'"\n')],
     ".env": [("", 0, len(documents.DOTENV), b"A=" + T + b' # no\nB=plain\nC=two\nlines " $x\nE=\nF=a\nb\nD=\'open\nG=x#y\n')],
+    "classes.dex": [("strings", 0, 167, b"La;\n" + T + b"\n")],
+    "tfplan": [
+        ("variable db_password", 0, 130, b'db_password = "' + T + b'"\n'),
+        ("", 0, 130, b'db.main\npassword = "' + T + b'"\n'),
+    ],
     "a.eml": MAIL,
     "a.har": [
         ("entry 1 request", 62, 296, b"POST\nhttps://example.org/?k=1\nAuthorization: Bearer " + T + b"\n"),
@@ -102,7 +107,7 @@ EXPECTED: dict[str, list[tuple[str, int, int, bytes]]] = {
             + b'"\naws_db_instance.main.tags.env = "x"\naws_db_instance.main[1].password = "second"\n',
         ),
     ],
-    "word/document.xml": [("document", 0, 412, b"key " + T + b"\tx\ntwo & more\n")],
+    "word/document.xml": [("paragraph 1", 0, 412, b"key " + T + b"\tx\ntwo & more\n")],
 }  # fmt: skip
 
 
@@ -216,13 +221,13 @@ def test_sqlite_without_rowid_overflow_freed_pages_and_utf16() -> None:
     assert any(b"gone-" + T in text for label, text in texts.items() if "deleted" in label)
 
 
-def test_caps_and_unknown_kinds() -> None:
+def test_caps_and_unknown_kinds(monkeypatch) -> None:
     """Too much input, too much output and a wrong kind are said in the result."""
     big = extract("dotenv", ".env", bytes(INPUT_BYTES_MAX + 1))
     assert (big.parts, big.truncated, "at most" in big.problem) == ((), True, True)
-    notebook = b'{"cells":[{"source":"' + b"x" * (OUTPUT_BYTES_MAX + 9) + b'"}]}'
-    cut = extract("ipynb", "a.ipynb", notebook)
-    assert (len(cut.parts), len(cut.parts[0].text), cut.truncated) == (1, OUTPUT_BYTES_MAX, True)
+    monkeypatch.setattr("gossip.engine.decode.documents.parts.OUTPUT_BYTES_MAX", 1000)
+    cut = extract("ipynb", "a.ipynb", b'{"cells":[{"source":"' + b"x" * 1009 + b'"}]}')
+    assert (len(cut.parts), len(cut.parts[0].text), cut.truncated) == (1, 1000, True)
     assert "no extractor" in extract("nothing", "x", b"x").problem
     assert extract("pdf", "a.pdf", b"") == Extracted("pdf", ())
 
@@ -257,22 +262,3 @@ def test_encrypted_pdf() -> None:
         found.append(extract("pdf", "a.pdf", stream.getvalue()))
     assert [part.text for part in found[0].parts if part.label == "page 1"] == [T]
     assert (found[0].problem, found[1].parts, found[1].problem) == ("", (), "encrypted with a password")
-
-
-@pytest.mark.parametrize(
-    ("name", "head", "kind"),
-    [
-        ("a/.ENV", b"", "dotenv"), ("x\\.env.prod", b"", "dotenv"), (".envrc", b"", None), ("my.env", b"", None),
-        ("A.IPYNB", b"{", "ipynb"), ("x", b"%PDF-1", "pdf"), ("x", b"SQLite format 3\0", "sqlite"), ("x", b"SQLi", None),
-        ("fat", b"\xca\xfe\xba\xbe\0\0\0\x02", None), ("A", b"\xca\xfe\xba\xbe\0\0\0\x34", "class"), ("A.class", b"text", None),
-        ("m.pyc", b"x", None), ("cacerts", b"\xfe\xed\xfe\xed", "keystore"), ("a.pfx", b"0", None),
-        ("terraform.tfstate.backup", b"{", "tfstate"), ("x.backup", b"{", None), ("config.json", b'{"auths"', "docker-config"),
-        ("config.json", b"{}", None), ("f.docx!/word/Document.xml", b"<", "xml-text"), ("keyword/document.xml", b"<", None),
-        ("d/xl/worksheets/sheet12.xml", b"<", "xml-text"), ("xl/styles.xml", b"<", None), ("content.xml", b"<a>", None),
-        ("content.xml", b"urn:oasis:names:tc:opendocument", "xml-text"), ("f.docx", b"PK", None), ("README.md", b"# x", None),
-        ("", b"", None), ("x", b"bplist00", "plist"),
-    ],
-)  # fmt: skip
-def test_recognition(name: str, head: bytes, kind: str | None) -> None:
-    """Names in any case, with either slash, and first bytes."""
-    assert extractor_for(name, head) == kind
