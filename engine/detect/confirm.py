@@ -266,7 +266,7 @@ class Confirmer:
             judged = self._judge.judge(one)
             if isinstance(judged, Gate):
                 rejected[judged.name] = rejected.get(judged.name, 0) + 1
-            else:
+            elif buffer.reveals(*one.full):
                 span, full = buffer.outer(*one.span, top), buffer.outer(*one.full, top)
                 kept.append(Kept(rule, span, full, judged, one.secret, buffer.steps, buffer.escaped))
         return kept

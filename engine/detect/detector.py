@@ -20,10 +20,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from gossip.engine.decode.segment import Segment, segments
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.confirm import Confirmer
+from gossip.engine.detect.decoration import children, without_decorated
 from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.judge import Judge, Witness
 from gossip.engine.detect.match import Match, by_place, without_shadowed
-from gossip.engine.detect.nested import REFUSALS, Budget, children
+from gossip.engine.detect.nested import REFUSALS, Budget
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, holds_for, more, text_key
 from gossip.engine.detect.parts import Joiner
 from gossip.engine.detect.prefilter import Prefilter
@@ -190,6 +191,7 @@ class Detector:
         return Scanned(self._joined(self._unshadowed(found)) if found else found, budget.refused)
 
     def _unshadowed(self, found: list[Match]) -> list[Match]:
+        found = without_decorated(found)
         unsure = [match for match in found if match.rule in self.joiner.unsure]
         if unsure:
             found = [match for match in found if match.rule not in self.joiner.unsure]
