@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.buffer import Buffer
     from gossip.engine.detect.match import Match
+    from gossip.engine.rules.model import RuleSet
 
 
 def children(buffer: Buffer, encoded: dict[int, list[Hit]], budget: nested.Budget) -> Iterator[Buffer]:
@@ -19,6 +20,6 @@ def children(buffer: Buffer, encoded: dict[int, list[Hit]], budget: nested.Budge
     return nested.children(buffer, encoded, budget)
 
 
-def without_decorated(matches: list[Match]) -> list[Match]:
+def without_decorated(matches: list[Match], _rule_set: RuleSet | None = None) -> list[Match]:
     """Return one match for each secret that was found both with and without its decoration."""
     return matches
