@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.content import Policy, Text, contents
+from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.identity import unit_id
 from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted
@@ -30,7 +31,11 @@ if TYPE_CHECKING:
 KIND_MESSAGES = "messages"
 """The `kind` of ledger rows for messages. A row's version says which messages it covers."""
 
-_ARCHIVES = (b"\x1f\x8b\x08", b"PK\x03\x04", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ\x00")
+_ARCHIVES = (
+    *(b"\x1f\x8b\x08", b"PK\x03\x04", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ\x00", b"7z\xbc\xaf\x27\x1c"),
+    *(b"%PDF-", b"SQLite format 3\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"),
+)
+"""The first bytes of messages that are opened like a file: archives, and documents in a binary format."""
 _QUIET_KEYS_MAX = 10_000
 """Most message keys cached as free of secrets, so that they are not scanned again. Most topics have few keys."""
 
@@ -187,17 +192,18 @@ class PartitionJudge:
     def _scan_archive(self, seen: MessageText, data: bytes, outcome: _Outcome, result: UnitResult) -> None:
         """Scan compressed content. A secret cannot be redacted inside it, so the whole part is replaced."""
         part = seen.source.part
+        found = DocumentMatches(self._detector)
         for item in contents("", iter([data]), self._policy, time.monotonic, None):
             if not isinstance(item, Text):
-                reason = getattr(item, "reason", "unreadable")
-                result.losses.append(Loss(reason, self._where(seen.source.message), "inside the message"))
+                result.losses.append(Loss(item.reason, self._where(seen.source.message), "inside the message"))
                 continue
             matches, dropped = self._detector.scan(item.chunks)
             self._note(dropped, seen.source.message, result)
-            for match in matches:
-                finding = self._finding(match, seen.source, result, item.container)
-                if finding is not None:
-                    outcome.spans.setdefault(part, []).append(Span(0, len(data), finding.secret_hash))
+            found.add(item, matches)
+        for match, container in found.chosen():
+            finding = self._finding(match, seen.source, result, container)
+            if finding is not None:
+                outcome.spans.setdefault(part, []).append(Span(0, len(data), finding.secret_hash))
 
     def _note(self, dropped: Counter[str], message: Message, result: UnitResult) -> None:
         for cause, count in sorted(dropped.items()):

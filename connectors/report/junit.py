@@ -71,6 +71,7 @@ def _found(finding: Finding, path: str) -> _Case:
         ("date", finding.date),
         ("unreachable", "no ref leads to this object" if finding.unreachable else ""),
         ("archive member", "!".join(finding.container_path)),
+        ("in the document", finding.location),
         ("decoded from", ", ".join(finding.decode_path)),
         ("target", finding.target),
         ("finding id", finding.finding_id),

@@ -69,6 +69,8 @@ class Row(NamedTuple):
     """Triage status or scan state to show; empty if the secret is simply open."""
     live: str = ""
     """The provider's verdict: `live`, `limited`, `unclear` or `revoked`; empty if the secret was not verified."""
+    location: str = ""
+    """Where in a structured document the secret is, such as `page 3`."""
 
 
 def urgency(row: Row) -> tuple[int, int, float, str, int]:
@@ -96,7 +98,7 @@ def listed(rows: Sequence[Row], columns: int | None, *, color: bool, now: dateti
     if not rows:
         return ""
     cells = [_cells(row, now) for row in rows]
-    paths = [f"{visible(row.file)}:{row.line}" for row in rows]
+    paths = [visible(f"{row.file}:{row.line}{f' ({row.location})' if row.location else ''}") for row in rows]
     room = columns or sys.maxsize
 
     def too_long(layout: _Layout) -> int:

@@ -127,6 +127,8 @@ def _result(finding: Finding, rule_index: int, path: str) -> dict[str, Any]:
     if finding.container_path:
         name = "!".join(finding.container_path)
         location["logicalLocations"] = [{"fullyQualifiedName": name, "kind": "archiveMember"}]
+    if finding.location:
+        location.setdefault("logicalLocations", []).append({"name": finding.location, "kind": "element"})
     record = finding.to_record()
     names = [name for name in _PROPERTIES if record[name] not in ("", []) and record[name] is not False]
     names += [name for name in Liveness._fields if record.get(name)]

@@ -9,7 +9,7 @@ module turns the rest into gaps, and names what is left out.
 from __future__ import annotations
 
 import os
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from io import BytesIO
@@ -250,6 +250,7 @@ class _Reader:
         yield from self._parts(extracted, file, Original(raw, data if readable else None))
 
     def _parts(self, extracted: Extracted, file: _File, original: Original) -> Iterator[Content]:
+        names = Counter[str]()
         for part in extracted.parts:
             if file.depth:
                 self._room -= len(part.text)
@@ -257,16 +258,19 @@ class _Reader:
                 yield _too_much(file)
                 break
             if part.file and (_has_format(part.file, part.text) or text_reader(part.text) is not None):
-                yield from self._embedded(part, file, original.span(part))
+                # Findings are told apart by their container, so files of one name are numbered.
+                names[part.file] += 1
+                name = part.file if names[part.file] == 1 else f"{part.file}~{names[part.file]}"
+                yield from self._embedded(part, name, file, original.span(part))
             elif part.file and is_binary(part.text) and description(part.text) == MEDIA and not self._policy.binary:
                 yield Left("binary", (*file.container, part.file), MEDIA)
             elif not original.holds(part):
                 yield original.text_of(part, extracted.kind)
         yield from gaps_of(extracted, file.container)
 
-    def _embedded(self, part: Part, file: _File, span: Span) -> Iterator[Content]:
+    def _embedded(self, part: Part, name: str, file: _File, span: Span) -> Iterator[Content]:
         """Yield the contents of an embedded file that has a format or an encoding of its own."""
-        inner = _File(part.file, (*file.container, part.file), file.depth + 1)
+        inner = _File(part.file, (*file.container, name), file.depth + 1)
         if inner.depth > EMBEDDED_DEPTH_MAX:
             yield Gap("document-too-deep", inner.container, f"more than {EMBEDDED_DEPTH_MAX} documents in one another")
             return

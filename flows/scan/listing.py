@@ -77,6 +77,7 @@ class ListReporter(CollectingReporter):
             preview=first.preview,
             file=from_here(file_of(target, shown.shown_path, shown.container_path)),
             line=shown.line,
+            location=shown.location,
             author=first.author,
             since=commit_time(first.date),
             presence=presence if self._targets[first.target].kind == "git" else "",
