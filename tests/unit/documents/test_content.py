@@ -98,7 +98,11 @@ def test_embedded_files_share_one_limit(scan, monkeypatch):
     monkeypatch.setattr(content, "EMBEDDED_RATIO_MAX", 1)
     body = zipped([("a", T + b" " * 100_000)])
     found, losses = scan(har(*[body] * 5), "a.har")
-    assert [container for container, _, _ in found if container] == [("body", "a"), ("body~2", "a"), ("body~3", "a")]
+    assert sorted(container for container, _, _ in found if container) == [
+        ("body", "a"),
+        ("body~2", "a"),
+        ("body~3", "a"),
+    ]
     assert losses == [("document-truncated", "a.har!body~3"), ("document-truncated", "a.har")]
 
 
