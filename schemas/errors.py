@@ -5,6 +5,8 @@ A message says what failed, where, with which value, and what to try. It never h
 
 from __future__ import annotations
 
+from gossip.schemas.credentials import without_credentials
+
 
 class GossipError(Exception):
     """Base of every error that Gossip raises on purpose. `str(error)` is one line, fit for a terminal."""
@@ -12,6 +14,10 @@ class GossipError(Exception):
     loss_kind = "unreadable"
     """Kind of the loss that is reported if the error kept something from being scanned."""
     permanent = False
+
+    def __init__(self, *args: object) -> None:
+        """Remove logins from the message, because it often repeats what was typed or what a library said."""
+        super().__init__(*(without_credentials(one, message=True) if isinstance(one, str) else one for one in args))
 
 
 class Interruption(Exception):

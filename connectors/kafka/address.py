@@ -42,8 +42,8 @@ def parse_address(url: str) -> Address:
     rest = url.removeprefix(SCHEME)
     if "@" in rest:
         raise MisuseError(f"{SCHEME}...: an address holds no credentials; give them as docs/use/stream.md says")
-    if "?" in rest:
-        raise MisuseError(f"{SCHEME}{rest.partition('?')[0]}: an address has no options; use --kafka-option KEY=VALUE")
+    if options := re.search(r"[?#;&]", rest):
+        raise MisuseError(f"{SCHEME}{rest[: options.start()]}: an address has no options; use --kafka-option KEY=VALUE")
     hosts, _, topic = rest.partition("/")
     brokers = []
     for host in hosts.split(","):

@@ -11,6 +11,7 @@ from urllib.parse import unquote, urlsplit
 
 from gossip.connectors.lake.storage import LakeMissingError, Storage
 from gossip.connectors.lake.table import LakeTable
+from gossip.schemas.credentials import split_url, without_credentials
 from gossip.schemas.errors import MisuseError
 
 LAKE_FOLDER = "lake"
@@ -30,7 +31,10 @@ class Location(Storage):
 def location(place: str, options: Mapping[str, str] | None = None) -> Location:
     """Return the lake at a folder or URI. Raises MisuseError for a path that Delta cannot handle."""
     if "://" in place and not place.startswith("file://"):
+        if split_url(*place.split("://", 1)).is_ambiguous:
+            raise MisuseError(f"{place}: no login fits into a lake's URI; use the environment or --storage-option")
         return Location(place.rstrip("/"), dict(options or {}))
+    refuse_login(place)
     path = unquote(urlsplit(place).path) if place.startswith("file://") else os.path.abspath(place)
     if "%" in path:
         # The Delta library decodes a path twice, and would read from another folder than it wrote to.
@@ -39,6 +43,16 @@ def location(place: str, options: Mapping[str, str] | None = None) -> Location:
         return Location(Path(path).as_uri().rstrip("/"), dict(options or {}))
     except UnicodeEncodeError as err:
         raise MisuseError(f"{path!a}: a lake's path must be UTF-8; choose another folder") from err
+
+
+def refuse_login(folder: str) -> None:
+    """Raise MisuseError for a new folder whose name is a URL with a login, which would be written to the disk."""
+    there = folder
+    while there and not os.path.lexists(there):
+        there = os.path.dirname(there)
+    new = folder[len(there) :]
+    if not folder.startswith("file://") and without_credentials(new, message=True) != new:
+        raise MisuseError(f"{folder}: a folder is needed here, and this is a URL with a login")
 
 
 def find_location(place: str, options: Mapping[str, str] | None = None) -> Location:

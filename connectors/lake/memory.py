@@ -18,7 +18,7 @@ from gossip.connectors.lake.triage import Verdicts
 from gossip.engine.identity import match_id, tenant_id
 from gossip.engine.incremental.ledger import ledger_state
 from gossip.engine.incremental.policies import LedgerRow, Running, Standing, standing
-from gossip.engine.incremental.records import Records
+from gossip.engine.incremental.records import Records, shard_of
 from gossip.engine.incremental.target import TargetMemory
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
@@ -87,6 +87,10 @@ class LakeMemory:
         """Return a target's standing, which is the same for every caller until the run ends, and its ledger rows."""
         rows = list(self._rows(target_id, shard))
         return standing(rows, self.context, self._running), rows
+
+    def has_target(self, target_id: str) -> bool:
+        """Whether the ledger has a row of a target, under any policy."""
+        return any(True for _ in self._rows(target_id, shard_of(target_id, self.shards)))
 
     def _rows(self, target_id: str, shard: int) -> Iterator[LedgerRow]:
         named = ("policy_hash", "unit_id", "kind", "status", "attempts", "version", "loss_names", "findings")

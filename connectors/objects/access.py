@@ -6,14 +6,17 @@ They are not part of any target, so they are never stored, hashed or shown. A sp
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from gossip.connectors.objects.names import Place
 
-_logins: dict[str, tuple[str, str]] = {}
+_places: dict[str, Place] = {}
+"""The places that were given with a login or a query, by their location."""
+_earlier: set[str] = set()
+"""The URLs that a state knows with their signature, because an earlier version of Gossip scanned them."""
 _options: dict[str, str] = {}
 
 _PREFIXES = MappingProxyType({"AWS_": "s3", "AZURE_": "abfs", "GOOGLE_": "gcs"})
@@ -43,8 +46,30 @@ READ_SECONDS = 30
 
 def remember_login(place: Place) -> None:
     """Keep the credentials of a URL for the sources that open it later."""
-    if place.login is not None:
-        _logins[place.url] = place.login
+    if place.login is not None or place.query != place.shown_query:
+        _places[place.location] = place
+
+
+def with_login(place: Place) -> Place:
+    """Return the place of a target's location as it was given, with its credentials."""
+    return _places.get(place.location, place)
+
+
+def logins_digest(locations: Iterable[str]) -> int:
+    """Return a number that changes, within this process, when the credentials of one of the targets do."""
+    return hash(tuple(map(_places.get, locations)))
+
+
+def keep_identity(place: Place) -> None:
+    """Identify a place by its whole URL from now on, as the state does that knows it."""
+    _earlier.add(place.url)
+
+
+def identity_of(place: Place) -> str:
+    """Return the URL that identifies a place. It may hold secrets, and is only ever hashed."""
+    if place.protocol == "sftp" and place.login is not None and "@" not in place.address.split("/")[2]:
+        return place.url.replace("://", f"://{quote(place.login[0])}@", 1)  # a user name that looks like a token
+    return place.url if place.url in _earlier else place.address + place.selecting
 
 
 def use_options(options: Mapping[str, str]) -> None:
@@ -80,14 +105,14 @@ def storage_options(place: Place, permits: int) -> dict[str, Any]:
         # Gossip retries by itself, and two layers of retries would multiply.
         found["config_kwargs"] = {**timeouts, "max_pool_connections": permits, "retries": {"max_attempts": 0}}
     elif protocol in ("http", "https"):
-        found.setdefault("client_kwargs", {}).update(_http_client(place))
+        found.setdefault("client_kwargs", {})["timeout"] = _timeouts()
     elif protocol == "gcs":
         found.setdefault("requests_timeout", _timeouts())
     elif protocol == "sftp":
         found.setdefault("timeout", CONNECT_SECONDS)
-    if place.url in _logins and protocol not in ("http", "https"):
-        user, password = _logins[place.url]
-        found |= {"username": user, "password": password}
+    login = with_login(place).login
+    if login is not None and protocol not in ("http", "https"):
+        found |= {"username": login[0], "password": login[1]}
     return found
 
 
@@ -95,12 +120,3 @@ def _timeouts() -> Any:
     import aiohttp
 
     return aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_SECONDS, sock_read=READ_SECONDS)
-
-
-def _http_client(place: Place) -> dict[str, Any]:
-    import aiohttp
-
-    found: dict[str, Any] = {"timeout": _timeouts()}
-    if place.url in _logins:
-        found["auth"] = aiohttp.BasicAuth(*_logins[place.url])
-    return found

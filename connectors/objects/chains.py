@@ -15,9 +15,6 @@ from gossip.connectors.objects.retry_deadline import RetryPolicy
 from gossip.connectors.objects.stores import Store
 from gossip.schemas.errors import PermanentError
 
-ARCHIVES = frozenset({"tar", "zip"})
-"""Archive protocols whose file systems accept an open file."""
-
 
 class ArchiveStore(Store):
     """The members of an archive that is itself an object in another store."""

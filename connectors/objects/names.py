@@ -11,16 +11,22 @@ from __future__ import annotations
 
 import os
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from urllib.parse import quote, unquote
 
 from gossip.connectors.git.remote.urls import is_remote
-from gossip.schemas.credentials import without_credentials
+from gossip.schemas.credentials import Url, is_token, public_part, split_url, without_credentials
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.queries import Query
 
 URL_CHARS_MAX = 4096
-_URL = re.compile(r"([a-z][a-z0-9+.-]*)://(?:([^/@]*)@)?(.*)", re.IGNORECASE | re.DOTALL)
+_URL = re.compile(r"([a-z][a-z0-9+.-]*)://(.*)", re.IGNORECASE | re.DOTALL)
+_LINK = re.compile(r"::(?=[a-z][a-z0-9+.-]*(?:://|::))", re.IGNORECASE)
+_FILE_NAME = re.compile(r"(?:/raw|\.(?!(?:action|as[hp]x?|cfm|cgi|do|jsp|php|pl)\Z)[a-z0-9]{1,10})\Z", re.IGNORECASE)
+"""The end of a path that names a file, and not a script that serves many."""
+ARCHIVES = frozenset({"tar", "zip"})
+"""Archive protocols whose file systems accept an open file."""
 _ALIASES = MappingProxyType(
     {"abfss": "abfs", "adl": "abfs", "az": "abfs", "gs": "gcs", "s3a": "s3", "s3n": "s3", "ssh": "sftp"}
 )
@@ -54,14 +60,38 @@ _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 class Place:
     """A parsed object URL."""
 
-    url: str
-    """The URL for fsspec: without credentials, and with the canonical protocol name."""
+    address: str
+    """The URL up to its query: without user and password, and with the canonical protocol name."""
     protocol: str
     """The protocol; in a chain the outermost one, such as `zip` in `zip://*::s3://bucket/x.zip`."""
-    shown: str
-    """The URL as findings and messages show it."""
     login: tuple[str, str] | None = field(default=None, repr=False)
     """User and password that the URL carried."""
+    query: str = field(default="", repr=False)
+    """The query and the fragment as they were given, with any signature."""
+    selecting: str = field(default="", repr=False)
+    """The part of `query` that selects the object. It stays the same when a link is signed again."""
+    shown_query: str = ""
+    """`selecting` without the values that may be secrets."""
+
+    @property
+    def url(self) -> str:
+        """The URL for fsspec. It may hold a signature, so it is never shown or stored."""
+        return self.address + self.query
+
+    @property
+    def location(self) -> str:
+        """The URL as targets have it, without any secret."""
+        return self.address + self.shown_query
+
+    @property
+    def shown(self) -> str:
+        """The URL as findings and messages show it."""
+        return _SHOWN.get(self.protocol, self.protocol) + self.location.removeprefix(self.protocol)
+
+    @property
+    def inner(self) -> str:
+        """In a chain, the URL after the first `::`; else empty."""
+        return "" if self.protocol in _LOGINS or "::" not in self.address else self.url.partition("::")[2]
 
 
 def is_objects(text: str) -> bool:
@@ -69,32 +99,64 @@ def is_objects(text: str) -> bool:
     return _URL.fullmatch(text) is not None and not os.path.lexists(text) and not is_remote(text)
 
 
-def parse_url(text: str) -> Place:
-    """Parse an object URL. Raises MisuseError, whose message holds no credentials."""
-    outer, chained, inner = text.partition("::")
-    found = _URL.fullmatch(outer)
+def parse_url(text: str, *, exact: bool = False) -> Place:
+    """Parse an object URL; see `Query` for `exact`. Raises MisuseError, whose message holds no credentials."""
+    found = _URL.fullmatch(text)
     if found is None or _CONTROL.search(text) or len(text) > URL_CHARS_MAX:
-        raise MisuseError(f"{without_credentials(text)[:200]!r}: not a URL of objects, such as s3://bucket/prefix")
+        shown = without_credentials(_CONTROL.sub("", text), message=True)[:200]
+        raise MisuseError(f"{shown!r}: not a URL of objects, such as s3://bucket/prefix")
     protocol = _ALIASES.get(found[1].lower(), found[1].lower())
-    before, rest = found[2], found[3]
-    shown = _SHOWN.get(protocol, protocol)
-    if chained:
+    if protocol not in _LOGINS and "::" in found[2]:
+        return _chain(protocol, found[2], exact=exact)
+    url = split_url(protocol, found[2])
+    if protocol in _LOGINS:
+        check_login(text)
+    user, login = _login(protocol, url)
+    names_file = _FILE_NAME.search(url.place.partition("/")[2]) is not None
+    query = Query(url.query, names_file=names_file, exact=exact)
+    return Place(f"{protocol}://{user}{url.place}", protocol, login, url.query, query.identity(), query.shown())
+
+
+def check_login(text: str) -> None:
+    """Raise MisuseError if it is not certain where the login of a URL ends, since a wrong guess would disclose it."""
+    if found := _URL.fullmatch(text):
+        url = split_url(found[1], found[2])
+        if "/" in (url.login or ""):
+            raise MisuseError(f"{found[1]}://{url.place}: in a login write / as %2F; in a path write @ as %40")
+        if url.lacks_at:
+            raise MisuseError(f"{found[1]}://...: its port is no number; if that is a password, put @ before the host")
+
+
+def _chain(protocol: str, rest: str, *, exact: bool) -> Place:
+    """Parse a chain. Its query is that of its last URL."""
+    links = _LINK.split(f"{protocol}://{rest}")
+    for found in filter(None, map(_URL.fullmatch, links)):
+        scheme, url = found[1].lower(), split_url(found[1], found[2])
         # Credentials inside a chain would have to be passed to another protocol; storage options do that.
-        if without_credentials(inner) != inner:
-            raise MisuseError(f"{without_credentials(text)}: no login fits into a chain; use --storage-option")
-        return Place(f"{protocol}://{rest}::{inner}", protocol, f"{shown}://{rest}::{inner}")
-    if before is None:
-        return Place(f"{protocol}://{rest}", protocol, f"{shown}://{rest}")
+        if scheme not in ARCHIVES and url.login is not None and public_part(scheme, url.login) != url.login:
+            raise MisuseError(f"{protocol}://{rest}: no login fits into a chain; use --storage-option")
+    last = _URL.fullmatch(links[-1])
+    if len(links) == 1 or last is None:
+        return Place("::".join(links), protocol)
+    held = parse_url(links[-1], exact=exact) if split_url(last[1], last[2]).query else Place("", "")
+    return replace(held, address="::".join(links).removesuffix(held.query), protocol=protocol)
+
+
+def _login(protocol: str, url: Url) -> tuple[str, tuple[str, str] | None]:
+    """Return what stays before the host, with its `@`, and the user and password. Raises MisuseError."""
+    if url.login is None:
+        return "", None
+    user, colon, password = url.login.partition(":")
     if protocol not in _LOGINS:
-        if protocol == "s3" or (":" in before and protocol not in ("abfs", "github")):
-            raise MisuseError(f"{shown}://{rest}: no login fits into its URL; use the environment or --storage-option")
-        return Place(f"{protocol}://{before}@{rest}", protocol, f"{shown}://{before}@{rest}")
-    user, _, password = before.partition(":")
+        unknown = protocol not in EXTRAS and not (colon or is_token(user))
+        if not unknown and public_part(protocol, url.login) != url.login:
+            where = f"{_SHOWN.get(protocol, protocol)}://{url.place}"
+            raise MisuseError(f"{where}: no login fits into its URL; use the environment or --storage-option")
+        return f"{url.login}@", None
     login = unquote(user), unquote(password)
-    if protocol == "sftp":  # the user name is not secret, and identifies whose files these are
-        name = f"{protocol}://{quote(login[0])}@{rest}"
-        return Place(name, protocol, name, login if password else None)
-    return Place(f"{protocol}://{rest}", protocol, f"{shown}://{rest}", login)
+    if protocol == "sftp" and not is_token(user):  # the user name is not secret, and identifies whose files these are
+        return f"{quote(login[0])}@", login if password else None
+    return "", login
 
 
 def check_protocol(place: Place) -> None:
@@ -102,7 +164,7 @@ def check_protocol(place: Place) -> None:
     from fsspec import get_filesystem_class
 
     names = [place.protocol]
-    names += [part.partition("://")[0].lower() for part in place.url.split("::")[1:] if "://" in part]
+    names += [part.partition("://")[0].lower() for part in place.inner.partition("?")[0].split("::") if "://" in part]
     for name in names:
         try:
             if name in _NO_STORES:

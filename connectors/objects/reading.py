@@ -41,11 +41,14 @@ BLOCKS_KEPT = 8
 class Reader:
     """Opens the objects of one store. Use it from one thread; the pool's threads send the requests."""
 
-    def __init__(self, store: Store, pool: Executor, name: Callable[[str], bytes]) -> None:
-        """`name` maps a key to the path that findings show."""
+    def __init__(
+        self, store: Store, pool: Executor, name: Callable[[str], bytes], identity: Callable[[str], bytes]
+    ) -> None:
+        """`name` maps a key to the path that findings show, and `identity` to the name in the ids of its versions."""
         self._store = store
         self._pool = pool
         self._name = name
+        self._identity = identity
 
     def documents(self, entries: Sequence[Entry]) -> Iterator[Opened]:
         """Yield a document or a loss for each object, in order. Closing the iterator cancels queued requests."""
@@ -86,7 +89,7 @@ class Reader:
         yield Document(
             name,
             content.chunks(),
-            lambda: path + b"\0" + (strong.encode("utf-8", "surrogateescape") or content.digest()),
+            lambda: self._identity(entry.key) + b"\0" + (strong.encode("utf-8", "surrogateescape") or content.digest()),
             lambda: Place(path),
             path=path,
             object_id=tag,

@@ -12,21 +12,22 @@ from zlib import crc32
 from blake3 import blake3
 
 from gossip.connectors.disk.presence import ReadHead
-from gossip.connectors.objects.access import endpoint_of
+from gossip.connectors.objects.access import endpoint_of, identity_of, with_login
 from gossip.connectors.objects.azure import AzureStore
-from gossip.connectors.objects.chains import ARCHIVES, ArchiveStore
+from gossip.connectors.objects.chains import ArchiveStore
 from gossip.connectors.objects.entries import Entry, Note
 from gossip.connectors.objects.gcs import GcsStore
 from gossip.connectors.objects.github import GithubStore
-from gossip.connectors.objects.names import Place, check_protocol, parse_url
+from gossip.connectors.objects.names import ARCHIVES, Place, check_protocol, parse_url
 from gossip.connectors.objects.reading import Reader
 from gossip.connectors.objects.retry_deadline import RetryPolicy, usual_policy
 from gossip.connectors.objects.s3 import S3Store
 from gossip.connectors.objects.sftp import SftpStore
 from gossip.connectors.objects.stores import Store
 from gossip.connectors.objects.threads import Threads
-from gossip.connectors.objects.web import WebStore
+from gossip.connectors.objects.web import WebStore, is_index
 from gossip.schemas.errors import GossipError
+from gossip.schemas.queries import Query
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -55,14 +56,19 @@ _STORES: MappingProxyType[str, type[Store]] = MappingProxyType(
 
 def open_store(place: Place, policy: RetryPolicy | None = None) -> Store:
     """Return the store for a place. It does not connect yet."""
-    _, chained, inner = place.url.partition("::")
-    if not chained:
+    inner = place.inner
+    if not inner:
         return _STORES.get(place.protocol, Store)(place, policy)
-    if place.protocol in ARCHIVES and "::" not in inner and "://" in inner:
+    if place.protocol in ARCHIVES and "://" in inner and "::" not in inner.partition("://")[0]:
         holder = parse_url(inner)
-        if holder.protocol in _STORES:
+        if holder.protocol in _STORES and not holder.inner:
             return ArchiveStore(place, policy, open_store(holder, policy))
     return Store(place, policy)
+
+
+def instance_of(place: Place, url: str) -> bytes:
+    """Return the `instance` of the source of a place that is identified by `url`."""
+    return f"{endpoint_of(place)} {url.rstrip('/')}".encode("utf-8", "surrogateescape")
 
 
 class ObjectSource:
@@ -74,7 +80,7 @@ class ObjectSource:
 
     def __init__(self, target: Target, policy: RetryPolicy | None = None) -> None:
         self._target = target
-        self._place = parse_url(target.location)
+        self._place = with_login(parse_url(target.location))
         check_protocol(self._place)
         self._policy = policy or usual_policy()
         self._store: Store | None = None
@@ -83,7 +89,7 @@ class ObjectSource:
     @property
     def instance(self) -> bytes:
         """The endpoint and URL, so that two spellings of one bucket are one target."""
-        return f"{endpoint_of(self._place)} {self._place.url.rstrip('/')}".encode("utf-8", "surrogateescape")
+        return instance_of(self._place, identity_of(self._place))
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Yield units of objects in key order. Certain keys, chosen by hash, always end a unit, so that a new object
@@ -129,7 +135,13 @@ class ObjectSource:
 
     def content_key(self, unit: ScanUnit) -> bytes:
         """Return the unit's keys, sizes and versions. An object without a version counts as changed in every run."""
-        return b"\0\0".join(map(_text, _entries(unit)))
+        key = b"\0\0".join(map(_text, _entries(unit)))
+        place = self._place
+        whole = place.address + Query(place.query, exact=True).identity()
+        if identity_of(place) in (whole, place.url):
+            return key
+        # What was taken for a token may select the file after all, so a link with another one is read again.
+        return key + blake3(whole.encode("utf-8", "surrogateescape")).digest()
 
     def head(self) -> Head:
         """Return a `Head` that checks the current objects."""
@@ -146,7 +158,9 @@ class ObjectSource:
     def _open_path(self, path: bytes) -> Iterator[Opened]:
         """Yield the objects that are at a path now, or losses for them."""
         store, name = self._opened(), path.decode("utf-8", "surrogateescape")
-        for key in store.namesakes(name) if path == self._own_name() else (name,):
+        # Earlier versions had a link's signature in the path of its file.
+        own = path == self._own_name() or (isinstance(store, WebStore) and not is_index(self._place))
+        for key in store.namesakes(name) if own else (name,):
             try:
                 entry = store.info(key)
             except GossipError as err:
@@ -155,11 +169,16 @@ class ObjectSource:
                 yield from self._reader().documents((entry,))
 
     def _own_name(self) -> bytes:
-        """The path of the object that the target itself names."""
-        return self._place.url.rstrip("/").rpartition("/")[2].encode("utf-8", "surrogateescape")
+        """The path of the object that the target itself names. It includes a query that is harmless."""
+        place = self._place
+        return _last_part(place.location if place.selecting == place.shown_query else place.address)
 
     def _path(self, key: str) -> bytes:
         return key.encode("utf-8", "surrogateescape") if key else self._own_name()
+
+    def _identity(self, key: str) -> bytes:
+        """The name of an object in the ids of its versions."""
+        return self._path(key) if key else _last_part(identity_of(self._place))
 
     def _opened(self) -> Store:
         """Return this process's store, since connections do not survive a fork."""
@@ -169,7 +188,7 @@ class ObjectSource:
         return self._store
 
     def _reader(self) -> Reader:
-        return Reader(self._opened(), Threads(READS_AT_ONCE), self._path)
+        return Reader(self._opened(), Threads(READS_AT_ONCE), self._path, self._identity)
 
 
 class _RemoteHead(ReadHead):
@@ -182,6 +201,10 @@ class _WebHead(_RemoteHead):
     """The head of a web server, whose 404 cannot be distinguished from a proxy's temporary routing failure."""
 
     unsure = True
+
+
+def _last_part(url: str) -> bytes:
+    return url.rstrip("/").rpartition("/")[2].encode("utf-8", "surrogateescape")
 
 
 def _entries(unit: ScanUnit) -> tuple[Entry, ...]:

@@ -49,9 +49,9 @@ class Store:
         self.place = place
         self._lock = threading.Lock()
         self._opened: tuple[Any, str] | None = None
-        self._alone = place.protocol not in SHARED_BY_THREADS or "::" in place.url
+        self._alone = place.protocol not in SHARED_BY_THREADS or bool(place.inner)
         self._asking = Requester(
-            f"{place.protocol}://{endpoint_of(place)}/{place.url.partition('://')[2].partition('/')[0]}",
+            f"{place.protocol}://{endpoint_of(place)}/{place.address.partition('://')[2].partition('/')[0]}",
             policy,
             one_at_a_time=self._alone,
         )

@@ -13,6 +13,7 @@ from html.parser import HTMLParser
 from typing import Any
 from urllib.parse import unquote, urljoin, urlsplit
 
+from gossip.connectors.objects.access import storage_options
 from gossip.connectors.objects.answers import Answer, AnswerStore
 from gossip.connectors.objects.entries import Entry, Listed, Note, version_of
 from gossip.connectors.objects.failures import (
@@ -24,6 +25,8 @@ from gossip.connectors.objects.failures import (
     judged,
     lowered,
 )
+from gossip.connectors.objects.names import Place
+from gossip.connectors.objects.retry_deadline import REQUESTS_AT_ONCE
 from gossip.connectors.objects.stores import FOLDERS_DEEP_MAX, WholeOnlyError
 from gossip.connectors.objects.threads import Threads
 from gossip.schemas.errors import GossipError, PermanentError
@@ -127,6 +130,11 @@ def _name(path: str) -> str:
     return unquote(path.rstrip("/").rpartition("/")[2])
 
 
+def is_index(place: Place) -> bool:
+    """Whether a URL of a web server names an index. A slash at the end of a signature does not make it one."""
+    return place.url.endswith("/") and place.query == place.shown_query
+
+
 class WebStore(AnswerStore):
     """`http://`, `https://`: a URL that ends with a slash is an index, every other one a file."""
 
@@ -134,13 +142,33 @@ class WebStore(AnswerStore):
         """Return the URL of a key. Keys are already escaped as in the index."""
         return self.place.url + key
 
+    def _connect(self) -> tuple[Any, str]:
+        """Open the file system by its protocol: fsspec would take a `::` in the URL for a chain."""
+        from fsspec import filesystem
+
+        options = storage_options(self.place, REQUESTS_AT_ONCE)
+        return filesystem(self.place.protocol, skip_instance_cache=True, **options), self.place.url
+
+    async def _authorize(self, request: Any, send: Any) -> Any:
+        """Add the login to a request for the target's own server. aiohttp would send it wherever a redirect leads."""
+        from aiohttp import encode_basic_auth
+        from yarl import URL
+
+        own, url = URL(self.place.address), request.url
+        upgraded = url.scheme == "https" and url.is_default_port() and own.is_default_port()
+        if self.place.login is not None and url.host == own.host and (upgraded or url.origin() == own.origin()):
+            user, password = self.place.login
+            encoding = "latin1" if max(f"{user}:{password}") <= "\xff" else "utf-8"
+            request.headers.setdefault("Authorization", encode_basic_auth(user, password, encoding))
+        return await send(request)
+
     def namesakes(self, name: str) -> tuple[str, ...]:
         """A URL that ends with a slash is an index, so the path is a file in it; any other URL is the file itself."""
-        return (name,) if self.place.url.endswith("/") else ("",)
+        return (name,) if is_index(self.place) else ("",)
 
     def entries(self) -> Iterator[Listed]:
         """Yield the files folder by folder; those in one folder are probed concurrently."""
-        if self.place.url.endswith("/"):
+        if is_index(self.place):
             yield from self._below("", (), Threads(PROBES_AT_ONCE))
         else:
             yield from self._file("")
@@ -190,6 +218,8 @@ class WebStore(AnswerStore):
         headers = {"Accept-Encoding": "identity"} | ({"Range": span} if span else {})
         session = await fs.set_session()
         options = {**fs.kwargs, "headers": headers, "auto_decompress": span is None}
+        if self.place.login is not None:
+            options["middlewares"] = (self._authorize,)
         answer = await session.request(method, fs.encode_url(self._full(key)), **options)
         if answer.status in (200, 203, 204, 206):
             return answer

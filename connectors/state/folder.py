@@ -25,7 +25,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.location import LAKE_FOLDER, location
+from gossip.connectors.lake.location import LAKE_FOLDER, location, refuse_login
 from gossip.connectors.locks import locked
 from gossip.engine.identity import HASH_BYTES, tenant_key_id
 from gossip.schemas.config import parsed_key
@@ -75,7 +75,7 @@ def open_state(
             _check(folder, found)
         tenant_key = _tenant_key(folder, key, found)
         place = str(found.get("lake") or "")
-        if lake is not None and _shown(lake) != place:
+        if lake is not None and _shown(lake) != without_credentials(place):
             raise MisuseError(
                 f"{folder}: its lake is {place or os.path.join(folder, LAKE_FOLDER)}, not the one that --lake names; "
                 "leave --lake out, or begin with another state folder"
@@ -133,6 +133,7 @@ def folders_of(folder: str) -> dict[str, list[str]]:
 @contextlib.contextmanager
 def held(folder: str) -> Iterator[None]:
     """Create and lock a state folder, for this process and those that it forks. Raises MisuseError if it is in use."""
+    refuse_login(folder)
     path = os.path.join(folder, _LOCK)
     with explained(folder):
         Path(folder).mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -195,4 +195,4 @@ def _shown(pairs: list[Pair]) -> str:
     from gossip.flows.process.command_line import command
 
     words = _words([(option, "..." if option in _HIDDEN else value) for option, value in pairs])
-    return command(*(word.partition("?")[0] if "://" in word else word for word in words))
+    return command(*words)

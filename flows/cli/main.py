@@ -7,10 +7,10 @@ import gc
 import os
 import signal
 import sys
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from importlib import import_module
 from types import MappingProxyType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -18,8 +18,12 @@ import gossip
 from gossip.flows.cli.habits import translated
 from gossip.flows.process.errors import resend_after_return, signal_behind
 from gossip.flows.process.stdio import hold_streams, reader_may_leave, say, silence, tell
+from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 COMMANDS = MappingProxyType(
     {
@@ -51,6 +55,16 @@ VARIABLE = "_GOSSIP_COMPLETE"
 """Click's variable that a shell sets when it requests completions."""
 
 
+@contextmanager
+def _no_login_in_usage_errors() -> Iterator[None]:
+    """Remove logins from click's errors, which repeat arguments that it did not expect."""
+    try:
+        yield
+    except click.ClickException as err:
+        err.message = without_credentials(err.message, message=True)
+        raise
+
+
 class LazyGroup(click.Group):
     """Imports a command's module only when the command is used."""
 
@@ -78,12 +92,12 @@ class LazyGroup(click.Group):
 
     def make_context(self, *args: Any, **extra: Any) -> click.Context:
         """Build the context. --help and --version are printed here, so a closed pipe is handled."""
-        with reader_may_leave():
+        with reader_may_leave(), _no_login_in_usage_errors():
             return super().make_context(*args, **extra)
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command."""
-        with reader_may_leave():
+        with reader_may_leave(), _no_login_in_usage_errors():
             return super().invoke(ctx)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -170,6 +184,6 @@ def fail(err: object, code: int, *, debug: bool = False) -> None:
     if debug:
         import traceback
 
-        say(visible(traceback.format_exc(), keep="\n"))
-    tell(f"gossip: {visible(str(err))}\n")
+        say(visible(without_credentials(traceback.format_exc(), message=True), keep="\n"))
+    tell(f"gossip: {visible(without_credentials(str(err), message=True))}\n")
     sys.exit(code)

@@ -12,7 +12,11 @@ from gossip.schemas.credentials import without_credentials
 
 def command(*words: str) -> str:
     """A shell line that runs this installation of Gossip, even if it is not on the PATH. Logins in URLs are removed."""
-    return shell_line(*_program(), *map(without_credentials, words))
+    return shell_line(*_program(), *map(_shown, words))
+
+
+def _shown(word: str) -> str:
+    return word if os.path.lexists(word) else without_credentials(word, message=True)
 
 
 def _program() -> tuple[str, ...]:

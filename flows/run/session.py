@@ -69,6 +69,14 @@ class Session:
             running=running,
             outbox=self._outbox(),
         )
+        self._keep_identities()
+
+    def _keep_identities(self) -> None:
+        """Let signed links that an earlier version has scanned keep their ids, so that their triage decisions hold."""
+        if any(target.kind == "objects" for target in self._config.targets):
+            from gossip.flows.run.signed_links import keep_identities
+
+            keep_identities(self._config.targets, self.memory)
 
     def _outbox(self) -> Callable[[int, Callable[[int, int], set[str]]], Outbox] | None:
         to, folder = self._to, self.state.folder

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal
 from gossip.connectors.report.display import json_utf8, visible
 from gossip.flows.process.errors import describe
 from gossip.flows.process.stdio import say
+from gossip.schemas.credentials import without_credentials
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,6 +33,7 @@ def log_as_json() -> None:
 
 def log(text: str, level: Level = "info", **fields: str | float) -> None:
     """Write one line with a timestamp to stderr. `fields` repeat its facts as keys of the JSON form."""
+    text = without_credentials(text, message=True)
     now = datetime.now(UTC)
     if _FORM.json:
         record = {"time": f"{now:%Y-%m-%dT%H:%M:%S}.{now.microsecond // 1000:03d}Z", "level": level, "message": text}

@@ -45,6 +45,9 @@ class SharedSession(Session):
 
         return partial(SharedOutbox, self._to, self._store, self._share)
 
+    def _keep_identities(self) -> None:
+        """Do nothing: all machines must derive a target's shard from its name alone."""
+
     def send_rest(self) -> None:
         """Do nothing: `recover` sends the unsent events of each shard when it is claimed."""
 

@@ -39,20 +39,24 @@ def distinct(paths: Iterable[str]) -> list[str]:
 def _canonical(path: str) -> str:
     """Return a key that is equal for all spellings of a target."""
     from gossip.connectors.git.remote.urls import is_remote, normal_url
-    from gossip.flows.targets.urls import is_url
+    from gossip.flows.targets.urls import is_url, without_signature
 
     if path == STDIN:
         return path
     if is_url(path):
-        return f"url {path.rstrip('/')}"
+        return f"url {without_signature(path).rstrip('/')}"
     return f"remote {normal_url(path)}" if is_remote(path) else os.path.realpath(path)
 
 
 def targets_of(paths: Iterable[str], mode: str, options: dict[str, str]) -> tuple[Target, ...]:
     """Return the distinct targets for `paths`. Outside history mode, folders of one repository are one target."""
+    from gossip.flows.targets.urls import alike
+
     found: dict[str, Target] = {}
-    for name in distinct(paths):
-        target = _target(name, len(found), mode, options)
+    names = distinct(paths)
+    exact = alike(names)
+    for name in names:
+        target = _target(name, len(found), mode, options, exact=name in exact)
         found.setdefault(name if mode == "history" else os.path.realpath(target.location), target)
     return tuple(found.values())
 
@@ -64,18 +68,35 @@ def followed_targets(paths: Iterable[str]) -> tuple[Target, ...]:
     """
     from gossip.connectors.git.remote.urls import is_remote
     from gossip.flows.targets.sources import FOLLOWED
-    from gossip.flows.targets.urls import is_url
+    from gossip.flows.targets.urls import alike, is_url
 
     options = ((FOLLOWED, "yes"), ("mode", "history"))
+    names = distinct(paths)
+    exact = alike(names)
     return tuple(
-        _target(name, index, "history", {})
-        if name == STDIN or is_remote(name) or is_url(name)
+        _target(name, index, "history", {}, exact=name in exact)
+        if name == STDIN or is_remote(name) or is_url(name) or hides_login(name)
         else Target("git", name, name, options, index)
-        for index, name in enumerate(distinct(paths))
+        for index, name in enumerate(names)
     )
 
 
-def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target:
+def hides_login(path: str) -> bool:
+    """Whether a path that does not exist is a URL with a login, which may be mistyped."""
+    return without_credentials(path, message=True) != path and not os.path.lexists(path)
+
+
+def _check_login(name: str) -> None:
+    """Raise MisuseError if a login would stay in the name of a remote, or be sent to a part of itself as a host."""
+    from gossip.connectors.git.remote.urls import parse_remote
+    from gossip.connectors.objects.names import check_login
+
+    check_login(name)
+    if hides_login(shown := parse_remote(name).name):
+        raise MisuseError(f"{shown}: Git takes a login only between https:// and the host; leave it out elsewhere")
+
+
+def _target(name: str, index: int, mode: str, options: dict[str, str], *, exact: bool) -> Target:
     from gossip.connectors.git.detect import is_repository
     from gossip.connectors.git.refs.selection import OPTION, OPTION_EXCLUDED
     from gossip.connectors.git.remote.urls import is_remote
@@ -85,14 +106,16 @@ def _target(name: str, index: int, mode: str, options: dict[str, str]) -> Target
     if name == STDIN:
         return Target("stdin", STDIN, STDIN, index=index)
     if is_remote(name):
+        if hides_login(name):
+            _check_login(name)
         target = remote_target(name, index, {**options, "mode": mode})
         if mode in ("staged", "checkout") or "no_git" in options:
             raise MisuseError(f"{target.name}: a remote repository has no checkout; scan its history")
         return target
     if is_url(name):
         if mode != "history":
-            raise MisuseError(f"{without_credentials(name)}: {_MODE_OPTIONS[mode]} is for Git repositories")
-        return url_target(name, index)
+            raise MisuseError(f"{name}: {_MODE_OPTIONS[mode]} is for Git repositories")
+        return url_target(name, index, exact=exact)
     if not os.path.lexists(name) and mode != "staged":  # the commit may delete the named file
         raise MisuseError(f"{name or repr(name)}: no such file or folder")
     if mode != "history":

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gossip.flows.targets.sources import has_connector
-from gossip.schemas.credentials import without_credentials
+from gossip.schemas.credentials import split_url, without_credentials
 from gossip.schemas.units import Target
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from gossip.schemas.config import ScanConfig
 
@@ -25,8 +26,11 @@ def is_url(text: str) -> bool:
     return is_objects(text)
 
 
-def url_target(text: str, index: int) -> Target:
-    """Return the target for a URL. Credentials are removed from it and kept in this process. Raises MisuseError."""
+def url_target(text: str, index: int, *, exact: bool = False) -> Target:
+    """Return the target for a URL. Credentials are removed from it and kept in this process. Raises MisuseError.
+
+    `exact` is for a URL that `alike` has returned.
+    """
     scheme = text.partition("://")[0].lower()
     if scheme == "kafka":
         from gossip.connectors.kafka.address import parse_address
@@ -38,10 +42,32 @@ def url_target(text: str, index: int) -> Target:
     from gossip.connectors.objects.access import remember_login
     from gossip.connectors.objects.names import check_protocol, parse_url
 
-    place = parse_url(text)
+    place = parse_url(text, exact=exact)
     check_protocol(place)
     remember_login(place)
-    return Target("objects", place.url, place.shown, index=index)
+    return Target("objects", place.location, place.shown, index=index)
+
+
+def without_signature(text: str) -> str:
+    """Return a URL without the parameters that are certain to be a login, so that it stays when signed again."""
+    from gossip.schemas.queries import Query
+
+    scheme, _, rest = text.partition("://")
+    query = split_url(scheme, rest).query
+    return text.removesuffix(query) + Query(query, exact=True).identity()
+
+
+def alike(names: Iterable[str]) -> set[str]:
+    """Return the URLs that differ from another one only in what looks like a token. It may select different files."""
+    groups: defaultdict[str, list[str]] = defaultdict(list)
+    for name in names:
+        if ("?" in name or "#" in name) and is_url(name) and not has_connector(name.partition("://")[0].lower()):
+            from gossip.connectors.objects.names import parse_url
+
+            groups[parse_url(name).location].append(name)
+        elif "://" in name:
+            groups[name].append(name)
+    return {name for group in groups.values() if len(group) > 1 for name in group}
 
 
 def is_elsewhere(target: Target) -> bool:

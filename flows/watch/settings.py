@@ -13,6 +13,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationEr
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
+from gossip.connectors.objects.access import logins_digest
 from gossip.engine.durations import seconds_of
 from gossip.engine.usertext import read_text
 from gossip.engine.yamltext import read_yaml
@@ -23,6 +24,7 @@ from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN, distinct, names_in
 from gossip.operators.rounds import INTERVAL_SECONDS, INTERVAL_SECONDS_MIN
 from gossip.schemas.config import ScanConfig
+from gossip.schemas.credentials import without_credentials
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Option, options_of
@@ -138,11 +140,13 @@ class WatchSettings:
     lake: str | None = None
     share: ShareSettings | None = None
     """`lake` and `share` cannot change while the watch runs."""
+    logins: int = field(default=0, repr=False)
+    """Changes with the logins of object URLs, which targets do not hold."""
 
     def plan(self) -> tuple[object, ...]:
         """Return a value that changes whenever the running cluster must be restarted."""
         known = None if self.known is None else self.known.baseline
-        return self.config, self.remotes, self.events, self.kafka, self.to, known
+        return self.config, self.remotes, self.events, self.kafka, self.to, known, self.logins
 
     def signature(self) -> tuple[object, ...]:
         """Return a value that changes whenever one of `files` does."""
@@ -166,7 +170,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
             if "://" in name or is_remote(name) or os.path.lexists(name):
                 options.setdefault(name, entry)
             else:
-                absent.append(name)
+                absent.append(without_credentials(name, message=True))
     names = distinct(options)
     if not names:
         raise MisuseError(
@@ -201,6 +205,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
         known,
         file.lake if file.lake is None or "://" in file.lake else os.path.join(base, os.path.expanduser(file.lake)),
         _share(path, file, targets),
+        logins_digest(target.location for target in targets),
     )
 
 

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import gzip
 import ssl
+from base64 import b64encode
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.support.certificates import make_certificates
+from tests.support.cli import gossip
 from tests.support.repos import plain_token
 from tests.support.stores.scans import Outcome, Scans
 from tests.support.stores.service import HTML, LOGIN, MAINTENANCE, Reply, Request, Stored
-from tests.support.stores.web import index
+from tests.support.stores.web import Web, index
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -180,3 +182,41 @@ def test_a_certificate_that_is_not_trusted(scans: Scans, tmp_path: Path) -> None
     url = scans.service.url("a.txt").replace("http:", "https:")
     detail = "the server's certificate is not trusted; check the address, and who signed it"
     assert scans(url) == Outcome(3, [], [("unreadable", url, detail)])
+
+
+WORD = "Xq7" + "vLm2Rt9Kd4Pz8Wn3Hs6"
+
+
+@pytest.mark.parametrize("query", ["X-Amz-Date={0}&X-Amz-Signature={1}", "expires={0}&unheard={1}"])
+def test_a_link_that_is_signed_again(scans: Scans, tmp_path: Path, query: str) -> None:
+    """The server gets each signature. The target stays the same, and neither an output nor the state holds them."""
+    scans.service.put({"a.txt": plain_token(1)})
+    links = [f"a.txt?{query.format(number, f'{WORD}{number}')}" for number in (1, 2)]
+    first, second = (gossip(*scans.line(link, scans.state)) for link in links)
+    assert [(one["target"], one["path"]) for one in first.findings] == [(scans.service.url("a.txt"), "a.txt")]
+    assert (second.code, scans.states()) == (0, ["present"])
+    assert {list(request.query.values())[1] for request in scans.service.requests} == {f"{WORD}1", f"{WORD}2"}
+    rows = [gossip("query", scans.state, f"FROM {table}").out for table in ("occurrences", "ledger", "runs")]
+    files = [path.read_bytes() for path in (tmp_path / "state").rglob("*") if path.is_file()]
+    assert WORD.encode() not in b"".join([first.out, first.err, second.out, second.err, *rows, *files])
+
+
+def test_queries_that_select_files(scans: Scans) -> None:
+    """Each is a target with a name of its own, also if it looks like a token."""
+    scans.service.put({"a.txt": plain_token(1)})
+    urls = [scans.service.url(f"a.txt?{query}") for query in ("id=1", "id=2", f"token={WORD}1", f"token={WORD}2")]
+    ran = gossip(*scans.line(urls[0], *urls[1:]))
+    assert len({one["finding_id"] for one in ran.findings}) == len({one["target"] for one in ran.findings}) == 4
+    assert WORD.encode() not in ran.out + ran.err
+
+
+def test_a_login_stays_with_its_server(scans: Scans) -> None:
+    """It may hold `@`, `?` and `#`, and a redirect to another server does not take it along."""
+    with Web() as other:
+        other.put({"a.txt": plain_token(1)})
+        scans.service.odd = lambda _request, _usual: Reply(302, {"Location": other.url("a.txt")})
+        login = f"ada@example.com:{WORD}@?#{WORD}"
+        ran = gossip(*scans.line(scans.service.url("a.txt").replace("://", f"://{login}@")))
+    assert (ran.code, ran.summary["targets"]) == (1, [scans.service.url("a.txt")])
+    sent = [{request.headers["Authorization"] for request in web.requests} for web in (scans.service, other)]
+    assert sent == [{f"Basic {b64encode(login.encode()).decode()}"}, {None}]
