@@ -19,6 +19,7 @@ from gossip.engine.detect.windows import HIT_BITS, HIT_MASK
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX, SCORED_BYTES_MAX
 from gossip.engine.native import in_c
 from gossip.engine.rules.patterns import LoosePattern, Pattern
+from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 
     from gossip.engine.decode.segment import Segment
     from gossip.engine.detect.buffer import Buffer
+    from gossip.engine.detect.gates.candidate import Candidate
+    from gossip.engine.detect.walking import Walker
     from gossip.engine.rules.compiler import Program, RulePlan
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.patterns import Found
@@ -36,6 +39,8 @@ whole block has complete lines and does not reach the end of the document, so it
 """
 
 _UNKNOWN, _NOT_QUIET = -1, -2
+_REACH = "reader-reach"
+"""The cause of dropped work if a structure goes on beyond the reach of its reader."""
 
 Windows = dict[int, list[tuple[int, int]]]
 """The windows of each rule, disjoint and ascending."""
@@ -129,6 +134,7 @@ class Confirmer:
         # The matches of an unreported rule are needed only if it is a component of another rule.
         self._unneeded = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
         self._judge = judge
+        self._walks = {i: walk for i, r in enumerate(rule_set.rules) if r.scorer and (walk := READERS[r.reader].walk)}
         self._outcomes = Outcomes(rule_set)
         self._probes = program.probes
         lined, self._reach = reach_of(program.plans)
@@ -141,12 +147,35 @@ class Confirmer:
         """Whether some rule must be run on the whole of every document."""
         return bool(self._everywhere)
 
-    def matches(self, buffer: Buffer, windows: Windows, top: Buffer) -> Iterator[Kept]:
+    def matches(self, buffer: Buffer, windows: Windows, top: Buffer, dropped: dict[str, int]) -> Iterator[Kept]:
         """Yield the matches in a whole buffer, by rule and then by position. Their spans refer to `top`."""
         for rule in self._rules_to_run(buffer, windows):
+            if rule in self._walks:
+                yield from self._walked(rule, buffer, windows[rule], top, dropped)
+                continue
             for window in windows[rule]:
                 for found in self.found(rule, buffer.data, window, len(buffer.data)):
                     yield from self._kept(rule, found, buffer, top, self._suppressed)
+
+    def _walked(
+        self, rule: int, buffer: Buffer, windows: list[tuple[int, int]], top: Buffer, dropped: dict[str, int]
+    ) -> Iterator[Kept]:
+        """Yield the matches in a whole buffer of a rule whose reader follows its structures to their ends."""
+        size = len(buffer.data)
+        matches = [found.spans[0] for window in windows for found in self.found(rule, buffer.data, window, size)]
+        if matches:
+            walk = self._walks[rule]()
+            candidates = self._judge.walked(rule, walk.through(buffer.data, matches, size), buffer)
+            yield from self._judged(candidates, top, self._suppressed)
+            if walk.lost:
+                dropped[_REACH] = dropped.get(_REACH, 0) + walk.lost
+
+    def walked_matches(self, root: Buffer, wide: Segment, walker: Walker, dropped: dict[str, int]) -> Iterator[Kept]:
+        """Yield the matches that the walks of a document can decide in the result of `Walker.widened`."""
+        for rule, walk in sorted(walker.walks.items()):
+            yield from self._judged(self._judge.walked(rule, walker.entries(rule, wide), root), root, self._suppressed)
+            if wide.last and walk.lost:
+                dropped[_REACH] = dropped.get(_REACH, 0) + walk.lost
 
     def sift(self, data: bytes, hits: array[int]) -> tuple[array[int], list[Block]]:
         """Return the hits of rules not confirmed by line, and the other rules' blocks except known quiet ones."""
@@ -158,9 +187,14 @@ class Confirmer:
         if rejected:
             self._suppressed["scorer"] += rejected
 
-    def known_matches(self, root: Buffer, windows: Windows, blocks: Iterable[Block]) -> Iterator[Kept]:
+    def known_matches(
+        self, root: Buffer, windows: Windows, blocks: Iterable[Block], dropped: dict[str, int]
+    ) -> Iterator[Kept]:
         """Like `matches` for a whole document, but reuses the outcomes of identical bytes in earlier documents."""
         for rule in self._rules_to_run(root, windows):
+            if rule in self._walks:
+                yield from self._walked(rule, root, windows[rule], root, dropped)
+                continue
             for low, high in windows[rule]:
                 yield from self._known(rule, low, high, root)
         for low, high, whole, probes in blocks:
@@ -216,10 +250,11 @@ class Confirmer:
         return outcome
 
     def decided_matches(
-        self, root: Buffer, windows: Windows, segment: Segment, decided: dict[int, int]
+        self, root: Buffer, windows: Windows, segment: Segment, decided: dict[int, int], walker: Walker
     ) -> Iterator[Kept]:
         """Yield the matches in a segment, except those that belong to a neighbouring segment. `decided` holds, for each
-        rule, the offset up to which earlier segments are final, and is advanced.
+        rule, the offset up to which earlier segments are final, and is advanced. Matches that need a walk go to
+        `walker`.
         """
         size = len(root.data)
         for rule in self._rules_to_run(root, windows):
@@ -230,7 +265,10 @@ class Confirmer:
             for low, high in windows[rule]:
                 for found in self.found(rule, root.data, (max(low, floor), high), limit):
                     floor = found.end()
-                    yield from self._kept(rule, found, root, root, self._suppressed)
+                    if rule in self._walks:
+                        walker.add(rule, self._walks[rule], (segment.base + found.spans[0][0], segment.base + floor))
+                    else:
+                        yield from self._kept(rule, found, root, root, self._suppressed)
             decided[rule] = max(decided.get(rule, 0), segment.base + floor)
         if not segment.last:
             for rule, plan in enumerate(self._plans):
@@ -261,14 +299,17 @@ class Confirmer:
                 yield found
 
     def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer, rejected: dict[str, int]) -> list[Kept]:
+        return self._judged(self._judge.candidates(rule, found, buffer), top, rejected)
+
+    def _judged(self, candidates: Iterable[Candidate], top: Buffer, rejected: dict[str, int]) -> list[Kept]:
         kept = []
-        for one in self._judge.candidates(rule, found, buffer):
+        for one in candidates:
             judged = self._judge.judge(one)
             if isinstance(judged, Gate):
                 rejected[judged.name] = rejected.get(judged.name, 0) + 1
-            elif buffer.reveals(*one.full):
+            elif (buffer := one.buffer).reveals(*one.full):
                 span, full = buffer.outer(*one.span, top), buffer.outer(*one.full, top)
-                kept.append(Kept(rule, span, full, judged, one.secret, buffer.steps, buffer.escaped))
+                kept.append(Kept(one.number, span, full, judged, one.secret, buffer.steps, buffer.escaped))
         return kept
 
 

@@ -7,7 +7,8 @@ document is read segment by segment.
 
 Segments cannot change the result. A match is taken from a segment only if its longest possible extent, and all the
 context that a gate may read, lie inside it. Otherwise it is left to the next segment, which starts early enough to hold
-it whole. Each rule's first undecided offset is carried over, as is the offset up to which hits were decoded.
+it whole. Each rule's first undecided offset is carried over, as is the offset up to which hits were decoded. Readers
+that follow a structure to its end are carried over too (see `walking`).
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from gossip.engine.detect.nested import REFUSALS, Budget
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, holds_for, more, text_key
 from gossip.engine.detect.parts import Joiner
 from gossip.engine.detect.prefilter import Prefilter
+from gossip.engine.detect.walking import Walker
 from gossip.engine.detect.windows import windows_of
 from gossip.engine.limits import (
     DECODE_DEPTH_MAX,
@@ -142,15 +144,19 @@ class Detector:
         found: list[Match] = []
         budget = Budget(self._decode_depth)
         decided: dict[int, int] = {}
-        followed = 0
+        followed, walker = 0, Walker()
         for segment in segments(chunks, self._segment_bytes, self._overlap()):
             root = Buffer(segment.data)
             budget.advance(segment.base + len(segment.data))
             windows, encoded = self._read(root.data)
             new = [
                 _placed(kept, root, segment)
-                for kept in self._confirmer.decided_matches(root, windows, segment, decided)
+                for kept in self._confirmer.decided_matches(root, windows, segment, decided, walker)
             ]
+            if wide := walker.widened(segment):
+                whole = Buffer(wide.data)
+                walked = self._confirmer.walked_matches(whole, wide, walker, budget.dropped)
+                new.extend(_placed(kept, whole, wide) for kept in walked)
             limit = len(segment.data) if segment.last else len(segment.data) - DECODE_REACH_BYTES
             if encoded:
                 followed_here = followed - segment.base
@@ -177,12 +183,14 @@ class Detector:
             return _NOTHING
         root, hits = Buffer(data), self._prefilter.read(others)
         windows = windows_of(hits.windows, self.program.probes, len(data))
-        plain = list(self._confirmer.known_matches(root, windows, blocks))
+        lost: dict[str, int] = {}
+        plain = list(self._confirmer.known_matches(root, windows, blocks, lost))
         encoded = hits.encoded
-        if not plain and not encoded:
+        if not plain and not encoded and not lost:
             return _NOTHING
         segment, budget = Segment(data, 0, 0, 0, last=True), Budget(self._decode_depth)
         budget.advance(len(data))
+        add_counts(budget.dropped, lost)
         new = [_placed(kept, root, segment) for kept in plain]
         for child in children(root, encoded, budget):
             new.extend(_placed(kept, child, segment) for kept in self._known_inside(child, budget))
@@ -225,7 +233,7 @@ class Detector:
     def _inside(self, buffer: Buffer, top: Buffer, budget: Budget) -> Iterator[Kept]:
         """Yield the matches in a decoded buffer and, recursively, in everything decoded from it."""
         windows, encoded = self._read(buffer.data)
-        yield from self._confirmer.matches(buffer, windows, top)
+        yield from self._confirmer.matches(buffer, windows, top, budget.dropped)
         for child in children(buffer, encoded, budget):
             yield from self._inside(child, top, budget)
 

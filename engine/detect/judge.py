@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.gates.candidate import Candidate, Instruments
 from gossip.engine.detect.gates.table import Gate, gates_of
-from gossip.engine.structure.readers import READERS
+from gossip.engine.structure.readers import READERS, is_value, judged_part
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.patterns import Found
+    from gossip.engine.structure.entry import Placed
     from gossip.schemas.finding import Validation
 
 
@@ -58,6 +59,15 @@ class Judge:
         read, enough = READERS[rule.reader].entries(buffer.data, full, group)
         self.full_reads += not enough
         return [Candidate(number, rule, buffer, whole, span, self.instruments, entry) for entry, whole, span in read]
+
+    def walked(self, number: int, entries: Iterable[Placed], buffer: Buffer) -> Iterator[Candidate]:
+        """Yield the candidates for the entries that the walk of rule `number` has read."""
+        rule, instruments = self._rules[number], self.instruments
+        for entry, span in entries:
+            if is_value(span):
+                yield Candidate(
+                    number, rule, buffer, span, span, instruments, judged_part(entry), unescaped=entry.value
+                )
 
     def judge(self, one: Candidate) -> Judged | Gate:
         """Return the accepted match, or the first gate that rejected the candidate."""

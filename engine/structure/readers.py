@@ -11,9 +11,8 @@ from gossip.engine.structure.assignments import AFTER_BYTES, BEFORE_BYTES, as_ma
 from gossip.engine.structure.calls import call
 from gossip.engine.structure.commands import command
 from gossip.engine.structure.entry import Entry, Placed, Span
-from gossip.engine.structure.kubernetes import secret_data
 from gossip.engine.structure.records import FIELDS_BEHIND_BYTES, declaration, record
-from gossip.engine.structure.tables import table
+from gossip.engine.structure.walks import Walk
 
 Read = Callable[[bytes, Span, Span], Iterable[Placed]]
 """Reads entries, given a text and the spans of the whole match and of its group."""
@@ -25,18 +24,23 @@ _GLANCE_BYTES, _GLANCES_MAX = 400, 8192
 class Reader(NamedTuple):
     """A function that reads entries at a match, and the extent of the text that it sees."""
 
-    read: Read
+    read: Read = as_matched
     lined: bool = False
     """Whether the reader sees only the lines of the match."""
     behind: int = READ_BEHIND_BYTES
     ahead: int = READ_AHEAD_BYTES
     glances: bool = False
     """Whether to try a glance first (a short, cached read), for readers with many matches and nearby values."""
+    walk: Callable[[], Walk] | None = None
+    """Set for a reader that follows its structure to the end. It replaces `read`, and has its own reach."""
 
     def entries(self, data: bytes, full: Span, group: Span) -> tuple[list[tuple[Entry, Span, Span]], bool]:
         """Return (entry, whole match, value span) for each entry at a match, and whether a glance was enough. Text
         beyond the reader's reach is cut off, so it cannot affect the result.
         """
+        if self.walk is not None:
+            found = list(self.walk().through(data, [full], len(data)))
+            return [(judged_part(entry), span, span) for entry, span in found if is_value(span)], False
         low, high = max(0, full[0] - self.behind), group[1] + self.ahead
         if self.lined:
             line_end = data.find(b"\n", group[1], high)
@@ -70,14 +74,32 @@ class Reader(NamedTuple):
 def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:
     if not reader.lined and b"\n" not in text:
         text = text.replace(b"\r", b"\n")  # old Macs and their spreadsheets end lines with CR
-    return [
-        (entry._replace(value=entry.value[:JUDGED_BYTES_MAX]) if len(entry.value) > JUDGED_BYTES_MAX else entry, span)
-        for entry, span in reader.read(text, full, group)
-        if span[1] - span[0] >= _VALUE_BYTES_MIN
-    ]
+    return [(judged_part(entry), span) for entry, span in reader.read(text, full, group) if is_value(span)]
+
+
+def judged_part(entry: Entry) -> Entry:
+    """Return an entry with as much of its value as the scorer sees."""
+    return entry._replace(value=entry.value[:JUDGED_BYTES_MAX]) if len(entry.value) > JUDGED_BYTES_MAX else entry
+
+
+def is_value(span: Span) -> bool:
+    """Whether a span is long enough to hold a secret."""
+    return span[1] - span[0] >= _VALUE_BYTES_MIN
 
 
 _cached_read = lru_cache(_GLANCES_MAX)(_read)
+
+
+def _tables() -> Walk:
+    from gossip.engine.structure.tables import Tables  # most scans meet no table
+
+    return Tables()
+
+
+def _secrets() -> Walk:
+    from gossip.engine.structure.kubernetes import Secrets
+
+    return Secrets()
 
 
 READERS = {
@@ -88,6 +110,6 @@ READERS = {
     "declaration": Reader(declaration, behind=FIELDS_BEHIND_BYTES, glances=True),
     "command": Reader(command),
     "call": Reader(call),
-    "table": Reader(table),
-    "kubernetes-secret": Reader(secret_data),
+    "table": Reader(walk=_tables),
+    "kubernetes-secret": Reader(walk=_secrets),
 }

@@ -1,97 +1,111 @@
-"""Cells of tables in Markdown, CSV and SQL, named by the heading of their column or by the cell before them."""
+"""Reads the tables in a text to their ends: recognises the form at each match, and takes the rows in order."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
+from gossip.engine.structure import html_tables, sql
+from gossip.engine.structure.delimited import delimited_at
+from gossip.engine.structure.drawn import drawn_at
 from gossip.engine.structure.entry import Placed, Span, placed
-from gossip.engine.structure.literals import arguments, past
-from gossip.engine.structure.names import read_name
+from gossip.engine.structure.rows import LINE, Table
+from gossip.engine.structure.walks import Walk, line_start, reach
 from gossip.schemas import lazy
 
-_VALUES = lazy.regex(rb"(?i)\)\s*values\s*\(\Z")
-_NEXT_ROW = lazy.regex(rb"\)\s*,\s*\(")
-_HEADING = lazy.regex(rb"[A-Za-z_\x80-\xff (). -]{0,40}[0-9]?")
-_PIPED = lazy.regex(rb"(?m)^\W*\|| \| ")
-"""A table row with pipes, as opposed to the alternatives of a regex."""
-_RULER = lazy.regex(rb"[-+|:= \t\r]{5,}")
-_SEPARATED = lazy.regex(rb"(?![ \t]{2}.*, )")
-"""Matches unless the line looks like the indented arguments of a call."""
-_EMPTY = lazy.regex(rb"[\s,;]*")
-_LINE, _QUOTING_LINE = lazy.regex(rb"[^\n]*"), re.compile(rb'[^"\n]*(?:(?:"[^"]*"|")[^"\n]*)*')
-_CELL = rb"""[ ]*(?:"([^"]*(?:""[^"]*)*)"|`([^`]*)`|\*\*([^*]*)\*\*|([^@\r]*))[ \r]*(?:[@]|\Z)"""
-"""The pattern of one cell, in which `@` stands for the separator."""
-_CELLS = {
-    b"|": lazy.regex(_CELL.replace(b"@", b"|")),
-    b"\t": lazy.regex(_CELL.replace(b"@", b"\t")),
-    b";": lazy.regex(_CELL.replace(b"@", b";")),
-    b",": lazy.regex(_CELL.replace(b"@", b",")),
-}
+_NAMED_CELL = lazy.regex(rb"\x1e([^\x1e\x1f]*+)\x1f\n([^\x1e]*)\n\x1e")
+_HTML_CELL_END = lazy.regex(rb"(?i)</?t[dhr]\Z")
+_OPEN_TABLES_MAX = 12
+_LINES = b"lines"
 
 
-def table(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
-    """Yield the cells below or beside the matched name."""
-    if values := _VALUES.search(text, *full):
-        yield from _inserted(text, text[text.rfind(b"(", 0, values.start()) + 1 : values.start()].split(b","), full[1])
-        return
-    first = next(_lines(text, text.rfind(b"\n", 0, full[0] + 1) + 1))
-    mark = max(_CELLS, key=lambda mark: text.count(mark, *first))
-    if not (_PIPED.search(text, *first) if mark == b"|" else _SEPARATED.match(text, *first)):
-        return
-    cells = _cells(text, first, mark)
-    names = [text[start:end] for start, end in cells]
-    columns = [number for number, name in enumerate(names) if _HEADING.fullmatch(name) and read_name(name).telling]
-    ruled = _RULER.fullmatch(text, *next(_lines(text, first[1] + 1), (0, 0)))
-    if not all(map(_HEADING.fullmatch, names)) or (mark == b"|" and not ruled):
-        yield from (placed(names[at], text, cells[at + 1]) for at in columns if at + 1 < len(cells))
-        return
-    for row in _rows(text, first[1] + 1, mark, len(cells)) if columns else ():
-        yield from (placed(names[at], text, row[at]) for at in columns)
+def named_cell(name: bytes, value: bytes) -> bytes:
+    """Return the text for a cell of a document, which this reader reads back as the same entry.
+
+    The value has a line to itself, so other rules see it as they see any cell.
+    """
+    return b"\x1e%b\x1f\n%b\n\x1e\n" % (b" ".join(name.split()), value.replace(b"\x1e", b" "))
 
 
-def _rows(text: bytes, at: int, mark: bytes, width: int) -> Iterator[list[Span]]:
-    """Yield the cells of each row from `at` on, up to the first line that is not part of this table."""
-    for line in _lines(text, at, quoting=mark != b"|"):
-        if (_RULER if mark == b"|" else _EMPTY).fullmatch(text, *line):
-            continue
-        row = _cells(text, line, mark)
-        texts = [text[start:end] for start, end in row]
-        # Another heading is read by a match of its own.
-        if len(row) != width or (all(map(_HEADING.fullmatch, texts)) and any(read_name(t).telling for t in texts)):
+class Tables(Walk):
+    """The tables of one text. Several can be open at once, because a cell may hold a table of another form."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._open: list[Table] = []
+        self._read: dict[bytes, int] = {}
+        """The offset up to which each form was read. A match before it needs no table of its own."""
+        self._statements = sql.Statements()
+
+    @property
+    def unfinished(self) -> bool:
+        """See `Walk.unfinished`."""
+        return bool(self._open)
+
+    def shift(self, dropped: int) -> None:
+        """See `Walk.shift`."""
+        self._read = {form: at - dropped for form, at in self._read.items()}
+        for table in self._open:
+            table.at -= dropped
+
+    def advance(self, data: bytes, limit: int) -> Iterator[Placed]:
+        """See `Walk.advance`."""
+        for table in self._open:
+            while table.open and table.at <= limit and table.at < len(data):
+                start, end, named = table.at, reach(data, table.at), bool(table.grid.columns)
+                found = table.row(data, end)
+                if table.at >= end and end < len(data):
+                    self.lost += named or bool(table.grid.columns) or table.form == sql.FORM
+                    table.open = False
+                    found = [one for one in found if one[1][1] < end]
+                nested = isinstance(table, html_tables.HtmlTable) and table.nested
+                self._read[table.form] = max(self._read.get(table.form, 0), start + 1 if nested else table.at)
+                yield from found
+        self._open = [table for table in self._open if table.open]
+
+    def read(self, data: bytes, match: Span) -> Iterator[Placed]:
+        """See `Walk.read`."""
+        at = match[0] + (data[match[0] : match[0] + 1] in {b"\r", b"\n"})
+        yield from self.advance(data, at)
+        if data.startswith(b"\x1e", at):
+            cell = _NAMED_CELL.match(data, at, reach(data, at))
+            if cell:
+                yield placed(cell[1], data, cell.span(2))
+            elif data.find(b"\x1e", at + 1, reach(data, at)) < 0 and data.startswith(b"\x1f\n", match[1] - 2):
+                self.lost += reach(data, at) < len(data)
             return
-        yield row
+        table = self._table_at(data, at, match[1])
+        if table is not None and len(self._open) < _OPEN_TABLES_MAX:
+            self._open.append(table)
+        else:
+            self.lost += table is not None
 
+    def _table_at(self, data: bytes, at: int, end: int) -> Table | None:
+        if sql.KEYWORD.match(data, at, end):
+            if at < self._read.get(sql.FORM, 0):
+                return None
+            forgotten = self._statements.forgotten
+            table, self._read[sql.FORM] = self._statements.table_at(data, at)
+            self.lost += self._statements.forgotten - forgotten
+            if table is not None or self._read[sql.FORM] > at:
+                return table
+        if _HTML_CELL_END.search(data, at, end):
+            floor = self._read.get(html_tables.FORM, 0)
+            start = html_tables.row_start(data, at, floor) if at >= floor else -1
+            self._read[html_tables.FORM] = max(floor, at)
+            return html_tables.HtmlTable(start) if start >= 0 else None
+        return None if at < self._read.get(_LINES, 0) else self._lines_at(data, at)
 
-def _inserted(text: bytes, names: list[bytes], at: int) -> Iterator[Placed]:
-    """Yield the secret values of an INSERT statement, whose first row continues at `at`."""
-    while True:
-        row = list(arguments(text, at))
-        for name, (span, _) in zip(names, row, strict=False):
-            if span and read_name(name).telling:
-                yield placed(name.strip(b' \t\r\n`"[]'), text, span)
-        following = _NEXT_ROW.match(text, row[-1][1])
-        if following is None:
-            return
-        at = following.end()
-
-
-def _lines(text: bytes, at: int, *, quoting: bool = False) -> Iterator[Span]:
-    """Yield the spans of the lines from `at` on. With `quoting`, line breaks inside quotes do not end a line."""
-    while at <= len(text):
-        end = past(_QUOTING_LINE if quoting else _LINE, text, at)
-        yield at, end
-        at = end + 1
-
-
-def _cells(text: bytes, line: Span, mark: bytes) -> list[Span]:
-    """Return the spans of a row's cells, without surrounding quotes and spaces."""
-    at, end = line
-    cells = []
-    while cell := _CELLS[mark].match(text, at, end):
-        group = cell.lastindex or 0
-        cells.append((cell.start(group), cell.start(group) + len(cell[group].rstrip())))
-        if not cell[0].endswith(mark):
-            break
-        at = cell.end()
-    return cells
+    def _lines_at(self, data: bytes, at: int) -> Table | None:
+        """Return the table that has the line at `at` as a row, unless that row was read already."""
+        start, end = line_start(data, at), reach(data, at)
+        rest = LINE.match(data, at, end)
+        assert rest is not None, "it matches nothing, too"
+        self._read[_LINES] = rest.end()
+        following = LINE.match(data, rest.end(), end)
+        if start < 0 or following is None:
+            return None
+        line = data[start : rest.end(1)]
+        if at < self._read.get(sql.FORM, 0):
+            return None
+        table = drawn_at(data, start, line, following[1]) or delimited_at(data, start, line)
+        return table if table is not None and at >= self._read.get(table.form, 0) else None

@@ -55,11 +55,13 @@ class Candidate:
     facts: tuple[tuple[str, str], ...] = ()
     locked: bool = False
     """Whether the secret is unusable without a separate passphrase."""
+    unescaped: bytes = field(default=b"", repr=False)
+    """The secret, if its reader removed the escapes of its format."""
 
     @property
     def secret(self) -> bytes:
         """The bytes of the secret."""
-        return self.buffer.data[self.span[0] : self.span[1]]
+        return self.unescaped or self.buffer.data[self.span[0] : self.span[1]]
 
     @property
     def match(self) -> bytes:

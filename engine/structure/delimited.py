@@ -1,0 +1,160 @@
+"""Tables with a separator between their cells: CSV (RFC 4180), TSV and their relatives."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import cache
+from typing import NamedTuple
+
+from gossip.engine.structure.entry import Placed, Span
+from gossip.engine.structure.grid import WIDE_CHARACTER, is_secret_name
+from gossip.engine.structure.rows import LINE, Table, filled, split_spans, stripped
+from gossip.engine.structure.walks import reach
+from gossip.schemas import lazy
+
+_MARKS = (b"\t", b";", b",")
+_RARE_MARKS = (b"|", b":", b"^", b"~")
+"""Separators that usually mean something else. They make a table only with a heading, and rows of the same width."""
+_MARGIN = lazy.regex(rb"(?:\xef\xbb\xbf)?([+-](?![ -])|(?:#|//|>) ?(?!define)|)")
+"""What a diff, a comment or a quotation puts before each line."""
+_CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A#define|\A'|\A/\*""")
+_REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")
+_MINIFIED = lazy.regex(rb"[)=]\{|\}\)|\);")
+_SHORT_LINE_BYTES = 400
+_INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"[,;\t]')
+_HEADING_LINES_MAX = 16
+_CLOSER = lazy.regex(rb"""[ \t]*(?:```|~~~|"{3}\W*\Z|'{3}|EOF\Z|diff --git )""")
+_STRAY_LINES_MAX, _FIRST_STRAY_LINES_MAX = 200, 2
+"""A table has ended after this many lines that are not rows. The second number applies before its first row."""
+
+
+class _Record(NamedTuple):
+    texts: list[bytes]
+    span: Callable[[int], Span]
+    end: int
+    """The start of the next record."""
+    bare: list[bytes]
+    """The cells that are not in quotes."""
+
+
+@cache
+def _cell(mark: bytes) -> re.Pattern[bytes]:
+    """Return the pattern of a cell and what ends it. A quote that is not closed at the end of a cell is ordinary."""
+    pattern = rb' *+(?:"((?:[^"]++|"")*+)(?:" *+|\Z)|([^@\r\n]*+))(@|\r*+\n|\r|\Z)'
+    return re.compile(pattern.replace(b"@", re.escape(mark)))
+
+
+def _record(data: bytes, at: int, end: int, mark: bytes) -> _Record:
+    line = LINE.match(data, at, end)
+    assert line is not None, "it matches nothing, too"
+    if b'"' not in line[1]:
+        texts = line[1].split(mark)
+        return _Record(texts, split_spans(data, at, texts), line.end(), texts)
+    texts, bare, spans, pattern = [], [], [], _cell(mark)
+    while cell := pattern.match(data, at, end):
+        quoted = cell[1] is not None
+        if quoted and cell.end(1) == len(data):  # the quote is never closed, so it is part of the cell
+            rest = LINE.match(data, at, end)
+            text = rest[1].partition(mark)[0] if rest else b""
+            texts.append(text)
+            spans.append((at, at + len(text)))
+            more = data.startswith(mark, at + len(text))
+            at = at + len(text) + 1 if more or not rest else rest.end()
+        else:
+            texts.append(cell[1].replace(b'""', b'"') if quoted else cell[2])
+            bare += () if quoted else (cell[2],)
+            spans.append(cell.span(1 if quoted else 2))
+            at, more = cell.end(), cell[3] == mark
+        if not more:
+            break
+    return _Record(texts, lambda column: stripped(data, *spans[column]), at, bare)
+
+
+def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:
+    """Return the table whose heading is the line at `start`, or None if the line does not look like a row."""
+    if len(line) > _SHORT_LINE_BYTES and _MINIFIED.search(line):
+        return None
+    start = _record_start(data, start, line)
+    margin = _MARGIN.match(data, start)
+    assert margin is not None, "it matches nothing, too"
+    for mark in (*sorted(_MARKS, key=line.count, reverse=True), *_RARE_MARKS):
+        if mark not in line:
+            continue
+        record = _record(data, margin.end(), reach(data, start), mark)
+        names = [column for column, text in enumerate(record.texts) if is_secret_name(text.strip())]
+        if not names or len(filled(record.texts)) == 1:
+            continue
+        spaced = mark + b" " in line and all(text[:1] in b" " for text in record.bare[1:])
+        values = {record.texts[column + 1] for column in names if column + 1 < len(record.texts) and not spaced}
+        if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
+            return None
+        return _Delimited(mark, margin.start(1), margin[1], len(record.texts), strict=spaced or mark in _RARE_MARKS)
+    return None
+
+
+def _is_code(text: bytes, values: set[bytes]) -> bool:
+    """Whether an unquoted cell is a piece of source code. The value beside a name may have any punctuation inside."""
+    if text in values:
+        return text.endswith((b";", b"{", b"(")) or (text.endswith(b")") and b"(" not in text)
+    return _CODE.search(_REMARK.sub(b"", WIDE_CHARACTER.sub(b"a", text)).strip()) is not None
+
+
+def _record_start(data: bytes, start: int, line: bytes) -> int:
+    """Return the start of an earlier line if this one begins inside a quoted heading with a line break."""
+    if not _INSIDE_QUOTES.match(line):
+        return start
+    earlier = start
+    for _ in range(_HEADING_LINES_MAX):
+        earlier = max(data.rfind(b"\n", max(0, earlier - 4096), max(0, earlier - 1)) + 1, 0)
+        if start - earlier > 4096:
+            break
+        quotes = data.count(b'"', earlier, start)
+        if quotes % 2 and not _INSIDE_QUOTES.match(data, earlier, start):
+            return earlier
+    return start
+
+
+class _Delimited(Table):
+    def __init__(self, mark: bytes, at: int, margin: bytes, width: int, *, strict: bool) -> None:
+        super().__init__(mark, at)
+        self._margin = margin
+        self._strict = strict
+        """Whether rows must be as wide as the heading, because prose and code have such lines too."""
+        self._widths = (width, width)
+        """The widths of the heading and of the last row. Some programs leave out the empty cells at the end."""
+        self._rows = self._strays = 0
+
+    def row(self, data: bytes, end: int) -> list[Placed]:
+        start = self.at + len(self._margin) * data.startswith(self._margin, self.at)
+        texts, span, self.at, _ = _record(data, start, end, self.form)
+        cells = filled(texts)
+        if not cells:
+            self.grid.gap()
+            return []
+        if self._rows and len(texts) not in self._widths and not self._is_ragged_row(texts):
+            self.grid.gap()
+            self._strays += 1
+            most = _STRAY_LINES_MAX if self._rows > 1 else _FIRST_STRAY_LINES_MAX
+            self.open = self._strays <= most and not _CLOSER.match(data, start, self.at)
+            return self._other_heading(texts, span)
+        found = self.entries(cells, span)
+        self._rows, self._strays, self._widths = self._rows + 1, 0, (self._widths[0], len(texts))
+        self.open = bool(self.grid.columns)
+        return [] if self._rows == 1 and self.form in _RARE_MARKS else found
+
+    def _is_ragged_row(self, texts: list[bytes]) -> bool:
+        """Whether a line of another width is a row, and not a title, a sentence or code."""
+        if self._strict or self._strays or len(texts) == 1:
+            return False
+        return not (all(text.startswith(b" ") for text in texts[1:]) or texts[-1].endswith((b");", b"{")))
+
+    def _other_heading(self, texts: list[bytes], span: Callable[[int], Span]) -> list[Placed]:
+        """Read a line that is not a row of this table, but may begin another or hold a name and its value."""
+        cells = filled(texts)
+        if len(cells) == 1 or self.form in _RARE_MARKS or not any(map(is_secret_name, cells.values())):
+            return []
+        if any(_is_code(text, {texts[-1]}) for text in texts):
+            return []
+        self._widths, self._strays, self.open = (len(texts), self._widths[0]), 0, True
+        return self.entries(cells, span)

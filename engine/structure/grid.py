@@ -1,0 +1,179 @@
+"""Decides which cells of a table are named as secrets, by the heading of their column or by the cell before them.
+
+The tables of all formats go through this class row by row, so the same cells give the same secrets in each format.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+from itertools import takewhile
+
+from gossip.engine.structure.names import read_name
+from gossip.schemas import lazy
+
+Cells = Mapping[int, bytes]
+"""The cells of a row that are not empty, by the number of their column, from left to right."""
+Named = list[tuple[int, bytes]]
+"""The column and the name of each cell of a row that may hold a secret."""
+
+_NAME_BYTES_MAX = 96
+_NAME = lazy.regex(
+    rb"""((?:[\x80-\xff][@-~]?|[^\x00-\x09\x0b\x0c\x0e-\x1f!"$%;<=>?@\[\]^{|}(),])++)"""
+    rb"""(?:\([^()]*\)|\[[^\[\]]*\])?[ *:]*"""
+)
+"""A name, which may be followed by a remark in brackets."""
+WIDE_CHARACTER = lazy.regex(rb"[\x80-\xff][@-~]?")
+"""In Shift JIS, GBK and Big5, the second byte of a character can be ASCII."""
+_ENGLISH = lazy.regex(rb"(?i)pass(?!wort)|pw|secret\b|token|key")
+_DIGITS = b"0123456789"
+_LABEL = lazy.regex(
+    rb"(?:(?:(?:[A-Z]?[a-z]++(?:[A-Z][a-z]{2,}+)*+[A-Z]*+|[A-Z]++[a-z]*+)[0-9]{0,2}|[0-9]{1,4})"
+    rb"(?![A-Za-z0-9])|[\s_./()\[\]#%:?*&+,'-])*+"
+)
+"""Words and short numbers, as in most headings."""
+_ADDRESS = lazy.regex(rb"[a-z]+://|[^\s@]+@[\w-]+\.[a-z]")
+_PIECE = lazy.regex(rb"[A-Z]?[a-z]+|[A-Z]|[0-9]+|[^\w\x80-\xff.-]")
+_RANDOM_PIECES_MIN, _PIECE_BYTES_MAX, _JUDGED_BYTES = 5, 3, 64
+_HEADING_WORD = lazy.regex(
+    rb"(?i)(?<![a-z])(?:(?:user|host|login|first|last)?name|user|login|account|e-?mail|host|server|system|service|site"
+    rb"|url|id|ip|port|title|type|notes?|comments?|description|owner|role|status|date|value)s?(?![a-z0-9])"
+)
+_HASH = lazy.regex(
+    rb"(?:0x|\\x)?(?:[0-9a-f]{32}|[0-9A-F]{32})(?:[0-9a-fA-F]{8}){0,12}(?::\S+)?\Z"
+    rb"|(?:[A-Za-z0-9+/]{27}=|[A-Za-z0-9+/]{43}=|[A-Za-z0-9+/]{86}==)\Z"
+    rb"|\{[A-Za-z][\w-]{2,16}\}(?<!\{noop\})\S{20}|\w{0,16}\$\$?[\w-]{1,16}\$[\w=,./+$-]{20,}\Z"
+    rb"|AQAAAA[EI]AA|![A-Za-z0-9]{40}\Z"
+)
+"""How applications store passwords: a bare digest, the schemes of LDAP and Spring, crypt's and Django's formats,
+ASP.NET Identity's, and Django's mark for an account without a password.
+"""
+
+
+def is_secret_name(cell: bytes) -> bool:
+    """Whether the text of a cell is the name of a secret."""
+    # Without their numbers, many cells of a column are equal.
+    return len(cell) <= _NAME_BYTES_MAX and _is_secret_name(cell.rstrip(_DIGITS))
+
+
+@lru_cache(maxsize=4096)
+def _is_secret_name(cell: bytes) -> bool:
+    found = _NAME.fullmatch(cell)
+    if found is None or b"://" in cell:
+        return False
+    name = read_name(found[1])
+    # In a table, a ticket is nearly always that of an issue tracker.
+    return name.telling and "ticket" not in name.words and not read_name(cell).against and not _is_random(found[1])
+
+
+def _is_random(cell: bytes) -> bool:
+    """Whether a cell looks generated: it has no spaces, and the kind of its characters changes often."""
+    text = cell[:_JUDGED_BYTES] if cell.isascii() else WIDE_CHARACTER.sub(b"\x80\x80", cell[:_JUDGED_BYTES])
+    pieces = len(_PIECE.findall(text))
+    return b" " not in text and pieces >= _RANDOM_PIECES_MIN and pieces * _PIECE_BYTES_MAX >= len(text)
+
+
+def _is_label(cell: bytes) -> bool:
+    return _LABEL.fullmatch(cell if cell.isascii() else WIDE_CHARACTER.sub(b"a ", cell)) is not None
+
+
+def _is_value(cell: bytes) -> bool:
+    """Whether a cell is clearly data, and not a heading."""
+    return not _is_label(cell) and (_is_random(cell) or _ADDRESS.match(cell) is not None)
+
+
+class Grid:
+    """Follows the rows of a sheet, which may hold titles, several tables, and names with values beside them."""
+
+    def __init__(self) -> None:
+        self.columns: dict[int, bytes] = {}
+        """The names of the columns that hold secrets."""
+        self._heading: frozenset[bytes] = frozenset()
+        self._sure = False
+        """False if the heading may instead be a name with its value."""
+        self._after_gap = False
+
+    def gap(self) -> None:
+        """Record an empty row or a title, after which another table may begin."""
+        self._after_gap = True
+
+    def head(self, cells: Cells) -> None:
+        """Take a row as the heading of the following rows."""
+        self.columns = {column: text for column, text in cells.items() if is_secret_name(text)}
+        self._heading, self._sure = frozenset(cells.values()), True
+
+    def named(self, cells: Cells, *, may_head: bool = True) -> Named:
+        """Return the named cells of the next row. `may_head` is False if the format says that the row is data."""
+        after_gap, self._after_gap = self._after_gap, not cells
+        below = [(column, name) for column, name in self.columns.items() if column in cells]
+        if self._sure and below and not any(_is_label(cells[column]) for column, _ in below):
+            return _without_hashes(below, cells)
+        names = [column for column, text in cells.items() if is_secret_name(text)]
+        if self._sure and below:
+            # A cell such as `GitHub token` describes its row, and `secret` may be somebody's password.
+            beside = _beside(cells, [column for column in names[:1] if column == below[0][0] == next(iter(cells))])
+        else:
+            beside = _beside(cells, names)
+        if may_head and self._is_heading(cells, names, after_gap=after_gap):
+            # Without evidence, this may be a row of the same table that happens to hold only words.
+            earlier = self.columns if self._sure and not self._familiar(cells) else {}
+            self.head(cells)
+            self.columns, self._sure = earlier | self.columns, not beside
+            return beside
+        return list((dict(beside) | dict(_without_hashes(below, cells))).items())
+
+    def _is_heading(self, cells: Cells, names: list[int], *, after_gap: bool) -> bool:
+        texts = list(cells.values())
+        if not names:
+            ends = after_gap and bool(self.columns) and len(texts) > 1
+            return ends and all(map(_is_label, texts)) and 2 * self._familiar(cells) >= len(texts)
+        if _is_other_table(cells, names) or texts[0].isdigit() or 4 * sum(map(_is_value, texts)) > len(texts):
+            return False
+        if any(_is_random(cells.get(column + 1, b"")) and not _is_label(cells[column + 1]) for column in names):
+            return False
+        if not (self._sure and self.columns):
+            return True
+        if len(texts) == 1 or not all(_is_label(cells.get(column, b"")) for column in self.columns):
+            return False
+        return after_gap or self._familiar(cells) > 0
+
+    def _familiar(self, cells: Cells) -> int:
+        """Return how many cells, besides names of secrets, are common headings or were in the last heading."""
+        others = (text for text in cells.values() if not is_secret_name(text) and _is_label(text))
+        return sum(text in self._heading or _HEADING_WORD.search(text) is not None for text in others)
+
+
+def _is_other_table(cells: Cells, names: list[int]) -> bool:
+    """Whether a row gives one name in several languages, or heads the counts of tests that pass and fail."""
+    for column in names:
+        name, following = cells[column], cells.get(column + 1, b"")
+        if name.lower() == b"pass" and any(text.lower().startswith(b"fail") for text in cells.values()):
+            return True
+        same = is_secret_name(following) and read_name(name).kind == read_name(following).kind
+        if same and name[-4:] != following[-4:] and not (_ENGLISH.search(name) and _ENGLISH.search(following)):
+            return True
+    return False
+
+
+def _beside(cells: Cells, names: list[int]) -> Named:
+    """Return the cells that follow a name in their row, unless they look like the next heading."""
+    columns = list(cells) if names else []
+    named: Named = []
+    wanted = set(names)
+    for at, column in enumerate(columns[:-1]):
+        if column not in wanted or columns[at + 1] in wanted:
+            continue
+        value = cells[columns[at + 1]]
+        if not _is_label(value):
+            named.append((columns[at + 1], cells[column]))
+        elif not _HEADING_WORD.search(value) and (len(columns) == 2 or value.count(b" ") + value.count(b"-") > 2):
+            named.append((columns[at + 1], cells[column]))  # a password that is made of words
+        if not at and _is_random(value):
+            # A table may have a row for each name and a column for each environment.
+            further = takewhile(lambda other: _is_random(cells[other]) and other not in wanted, columns[2:])
+            named += [(other, cells[column]) for other in further]
+    return named
+
+
+def _without_hashes(named: Named, cells: Cells) -> Named:
+    return [(at, name) for at, name in named if not (_HASH.match(cells[at]) and read_name(name).kind == "password")]

@@ -1,0 +1,53 @@
+"""The base of the tables in text, each of which reads one row at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import accumulate
+
+from gossip.engine.structure.entry import Entry, Placed, Span
+from gossip.engine.structure.grid import Cells, Grid
+from gossip.schemas import lazy
+
+LINE = lazy.regex(rb"([^\r\n]*+)(?:\r*+\n|\r)?")
+"""A line and its end. Python's CSV writer ends lines with CR CR LF if its file is in text mode on Windows."""
+
+
+class Table:
+    """A table that is being read."""
+
+    def __init__(self, form: bytes, at: int) -> None:
+        self.form = form
+        """The format or separator. A match inside a table belongs to it if it has the same form."""
+        self.at = at
+        """The offset of the next row."""
+        self.open = True
+        self.grid = Grid()
+
+    def row(self, data: bytes, end: int) -> list[Placed]:
+        """Read the next row from the bytes before `end`, and return its entries. Either moves `at` or closes the table.
+
+        A row that does not end before `end` moves `at` there.
+        """
+        raise NotImplementedError
+
+    def entries(self, cells: Cells, span: Callable[[int], Span], *, may_head: bool = True) -> list[Placed]:
+        """Return the entries of a row. `span` returns where the cell of a column is."""
+        return [(Entry(name, cells[at]), span(at)) for at, name in self.grid.named(cells, may_head=may_head)]
+
+
+def filled(texts: list[bytes]) -> dict[int, bytes]:
+    """Return the cells that are not empty, by column, without the spaces around them."""
+    return {column: bare for column, text in enumerate(texts) if (bare := text.strip())}
+
+
+def stripped(data: bytes, start: int, end: int) -> Span:
+    """Return a span without the spaces at its ends."""
+    text = data[start:end].rstrip()
+    return start + len(text) - len(text.lstrip()), start + len(text)
+
+
+def split_spans(data: bytes, start: int, texts: list[bytes]) -> Callable[[int], Span]:
+    """Return a function for the span of a cell, given the pieces of a line that was split at separators of one byte."""
+    sizes = [0, *accumulate(map(len, texts))]
+    return lambda column: stripped(data, start + sizes[column] + column, start + sizes[column + 1] + column)

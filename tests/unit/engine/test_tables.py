@@ -1,0 +1,226 @@
+"""Tables and Kubernetes Secrets are read to their ends, in every form and by every way of scanning."""
+
+from __future__ import annotations
+
+import base64
+import csv
+import io
+import json
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache
+from itertools import count
+
+import pytest
+
+from gossip.engine.decode.documents.parts import FullError, Output
+from gossip.engine.decode.documents.tables import Row, add_table
+from gossip.engine.detect.detector import Detector
+from gossip.engine.rules.compiler import compile_rules
+from gossip.engine.rules.examples import expand
+from gossip.engine.rules.loader import load_builtin
+from gossip.engine.structure.walks import STEP_BYTES_MAX
+
+A, B, C = (expand("<up:1><dig:1><low:1><dig:1><an:16>", seed) for seed in "abc")
+OTHER = expand("<up:1><dig:1><an:22>", "no secret")
+"""Would be reported if it were taken for a password."""
+
+
+@cache
+def detector() -> Detector:
+    """A detector of the rules whose readers walk, with small segments."""
+    builtin = load_builtin()
+    rules = replace(builtin, rules=tuple(r for r in builtin.rules if r.reader in {"table", "kubernetes-secret"}))
+    return Detector(rules, compile_rules(rules, "off"), segment_bytes=1 << 20)
+
+
+def scanned(data: bytes) -> tuple[list[str], Counter[str]]:
+    """The secrets and losses of a document, which must be the same whole, in segments and from its hits."""
+    whole = detector().scan([data])
+    assert detector().scan(data[at : at + 65_536] for at in range(0, len(data), 65_536)) == whole
+    assert detector().confirm(data, detector().search(data)) == whole
+    return [match.secret.decode() for match in whole.matches], whole.dropped
+
+
+def secrets(text: str) -> list[str]:
+    """The secrets of a text that is read without a loss."""
+    found, dropped = scanned(text.encode())
+    assert not dropped
+    return found
+
+
+FORMS = {
+    "AWS console": f"User name,Password,Console sign-in URL\r\nada,{A},https://a.example/\r\nbob,{B},{OTHER}\r\n",
+    "odd headings": f"№,Имя (полное),2FA,IPv4,[x],pwd,Q1 2024\n1,Ада,y,{OTHER},,{A},7\n2,b,n,,,{B},8",
+    "first, quoted, with a mark": f'\ufeff"Password","E-mail"\n"{A}","{OTHER}"\n"{B}",""\n',
+    "with a remark": f"Host;Password (admin);Password (hashed)\na;{A};{OTHER}\nb;{B};{OTHER}\n",
+    "heading of two lines": f'id,"Last\nlogin",Password,x\n1,{OTHER},{A},{OTHER}\n2,,{B},\n',
+    "CR": f"Accounts\ruser\tpassword\rada\t{A}\rbob\t{B}\r",
+    "CR CR LF": f"user,password\r\r\nada,{A}\r\r\nbob,{B}\r\r\n",
+    "ragged": f"name,url,password,note\na,b,{A}\nc\n\nd,e,,x\nf,g,{B},x,{OTHER}\n",
+    "wide": "".join(f"column {n}," for n in range(900)) + "API key\n" + f"{',' * 900}{A}\n{OTHER}{',' * 900}{B}\n",
+    "names in the rows": f"title,user,password\nGitHub token,{OTHER},{A}\nmail password,ada,secret\nshop,ada,{B}\n",
+    "an open quote": f'user,password\n"ada,{A}\nbob,{B}\n',
+    "a diff": f"@@ -0,0 +1,3 @@\n+password,user\n+{A},ada\n+{B},bob\n",
+    "bars": f"user|password|id\nada|{A}|{OTHER}\nbob|{B}|1\n",
+    "colons": f"user:password\nada:{A}\nbob:{B}\n",
+    "before code": f"```\nuser,password\nada,{A}\nbob,{B}\n```\nid,{OTHER}\n",
+    "Markdown": f"| User-ID | **Password** |\n|:-|-:|\n| a \\| b | `{A}` |\n| token | {B} |\n\n| x | {OTHER} |\n",
+    "Markdown without edges": f"Password | User\n--- | ---\n{A} | {OTHER}\n{B} | bob\n",
+    "Jira": f"||User||Password||\n|ada|{A}|\n|bob|{B}|\n",
+    "psql": f" id | name | password \n----+------+---\n  1 | a|b | {A}\n    | {OTHER} | {B}\n(2 rows)\n",
+    "psql, expanded": f"-[ RECORD 1 ]--\nid       | {OTHER}\npassword | {A}\napi_key  | {B}\nx        | {OTHER}\n",
+    "mysql": f"+--+--+\n| id | pwd |\n+--+--+\n| 1 | {A} |\n| 2 | {B} |\n+--+--+\n",
+    "box": f"┌──┬──┐\n│ id │ token │\n├──┼──┤\n│ {OTHER} │ {A} │\n│ 2 │ {B} │\n└──┴──┘\n",
+    "PowerShell": f"Name  Password{' ' * 13}Id\n----  --------{' ' * 13}--\nä b   {A} {OTHER}\nbob   {B} 1\n\n",
+    "HTML": (
+        f'<table><thead><tr><th colspan="2">User</th><th>\n <b>Password</b>\n</th></tr></thead>\n'
+        f"<TR><TD rowspan=2>a<TD>{OTHER}<TD><p><code>{A}</code>&nbsp;</p>"
+        f"<tr><td><table><tr><td>x<td>y<td>{OTHER}</table></td><td>{B}</td></tr></table>"
+        f"<table><tr><td>a<td>b<td>{OTHER}</table>"
+    ),
+    "HTML, nested": f"<tr><th>Token:</th><td>{A}</td><td><table><tr><td>id<td>Password<tr><td>1<td>{B}</table></tr>",
+    "INSERT": f"insert into t (id, [Password]) values\n(f(1, '),'), N'{A}'), -- it's (\n('{OTHER}', '{B}');",
+    "mysqldump": (
+        "CREATE TABLE `u` (\n `id` decimal(9,2) COMMENT 'a, b',\n `pwd` text,\n KEY `k` (`id`)\n);\n"
+        "CREATE TABLE `log` (`id` int, `x` text);\n"
+        f"INSERT INTO `log` VALUES (1,'{OTHER}');\nINSERT INTO `u` VALUES ('it\\'s,\\\\','{A}'),(2,'{B}');\n"
+    ),
+    "sqlite3": f"CREATE TABLE u(d,password);\nINSERT INTO u VALUES('C:\\','{A}');\nINSERT INTO u VALUES('''','{B}');",
+    "settings in SQL": f"INSERT INTO o (id, name, value) VALUES (1,'smtp_pass','{A}'),(2,'x','{OTHER}'),(3,'token','{B}')",
+    "COPY": f'COPY public."U" (id, api_key) FROM stdin;\n1\t{A}\n2\t\\N\n3\t{B}\n\\.\n4\t{OTHER}\n',
+    "Secret in JSON": json.dumps(
+        {
+            "stringData": {"config": '{"a": "}\\"}', "signer": A},
+            "kind": "Secret",
+            "metadata": {"ownerReferences": [{"kind": "App", "data": {"build": OTHER}}]},
+            "data": {"answer": B},
+        }
+    ),
+}
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_forms(form: str) -> None:
+    """Both secrets are found, and nothing else."""
+    assert secrets(FORMS[form]) == [A, B]
+
+
+@pytest.mark.parametrize(
+    ("text", "mark"),
+    [
+        ('user,password\nada,"§""§"\n', '"'),
+        ("| user | password |\n|--|--|\n| ada | §\\|§ |\n", "|"),
+        ("<tr><td>Password</td><td>§&amp;§</td></tr>", "&"),
+        ("INSERT INTO u (password) VALUES ('§''§');", "'"),
+        ("INSERT INTO u (password) VALUES ('§\\'§');", "'"),
+        ("COPY u (password) FROM stdin;\n§\\\\§\n", "\\"),
+    ],
+)
+def test_a_secret_is_without_the_escapes_of_its_format(text: str, mark: str) -> None:
+    """So it has the same hash as everywhere else."""
+    assert secrets(text.replace("§", A[:8], 1).replace("§", B[:8])) == [A[:8] + mark + B[:8]]
+
+
+def test_hashes_and_placeholders_are_no_passwords() -> None:
+    """A digest is still reported as a key."""
+    stored = """<hex:32> <hex:40> <hex:64> <hex:128> <hex:32>:<an:16> $2y$10$<an:53> pbkdf2_sha256$600000$<an:22>$<an:43>=
+        bcrypt_sha256$$2b$12$<an:53> sha1$<an:5>$<hex:40> {SSHA}<an:32> {bcrypt}$2a$10$<an:53> <an:43>= !<an:40>
+        AQAAAAEAACcQAAAAE<an:65>== $wp$2y$10$<an:53> $P$B<an:30> ******** NULL N/A changeme (none) [REDACTED] ${PW}"""
+    rows = "".join(f"ada,{expand(value, 'hash')}\n" for value in stored.split())
+    key = expand("<hex:32>", "key")
+    assert [secrets(f"user,password\n{rows}"), secrets(f"user,api_key\nada,{key}\n")] == [[], [key]]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        f"f(a,password,b)\ng(a,{OTHER},b)\n",
+        f"import (\n    a, token, b,\n    c, {OTHER}, d,\n)\n",
+        f"#define\tAPI_TOKEN\t{OTHER}\n",
+        f"| a | b |\n|--|--|\n| token | string |\n| {OTHER} | string |\n",
+        f"Suite,Pass,Fail\na,{OTHER},0\n",
+        f"Ticket,Token count\n{OTHER},{OTHER}\n",
+    ],
+)
+def test_what_only_looks_like_a_table_of_secrets(code: str) -> None:
+    """Source code, a table of parameters, and other meanings of the words."""
+    assert secrets(code) == []
+
+
+SHEETS = {
+    "a title above the heading": [["Passwords"], [], ["Host", "Password", "Console sign-in URL"], [OTHER, A], ["b", B]],
+    "names and values": [["Host", "db"], ["Password:", A], [OTHER, "x"], ["API key", "", B], ["Id", OTHER]],
+    "environments": [["Setting", "Test", "Live"], ["DB password", A, B], ["Build", OTHER, OTHER]],
+    "tables below each other": [
+        *(["User", "Password"], ["ada", A], [], ["User", "Id"], ["ada", OTHER], []),
+        *(["Name", "Id", "Token"], ["ci", OTHER, B]),
+    ],
+    "tables without a gap": [["User", "Password"], ["ada", A], ["Secret", "User"], [B, OTHER]],
+    "a note below a table": [["Host", "User", "Password"], ["a", "b", A], [], ["Wi-Fi password", B]],
+}
+
+
+@pytest.mark.parametrize("name", SHEETS)
+def test_a_sheet_gives_the_same_secrets_as_its_csv(name: str) -> None:
+    """Each has the label of its cell, and every other cell is in the text once."""
+    sheet, saved, out = SHEETS[name], io.StringIO(), Output(0)
+    csv.writer(saved).writerows([*row, *[""] * (3 - len(row))] for row in sheet)
+    add_table(out, ((at, dict(enumerate(row))) for at, row in enumerate(sheet) if row), lambda y, x: sheet[y][x])
+    (part,) = out.parts
+    labelled = [(match.secret.decode(), part.label_at(match.start)) for match in detector().scan([part.text]).matches]
+    assert (labelled, secrets(saved.getvalue())) == ([(A, A), (B, B)], [A, B])
+    assert part.text.count(OTHER.encode()) == sum(row.count(OTHER) for row in sheet)
+
+
+def test_an_endless_sheet_stops_at_the_cap_of_the_output() -> None:
+    """The output is marked as truncated."""
+    rows: Iterator[Row] = ((at, {0: "x" * 50_000}) for at in count())
+    out = Output(0)
+    with pytest.raises(FullError):
+        add_table(out, rows, lambda _row, _column: "")
+    assert out.truncated
+
+
+LONG = {
+    "CSV": ("note,password\n", '"§\n",¶\n', ""),
+    "Markdown": ("| note | password |\n|--|--|\n", "| § | ¶ |\n", ""),
+    "HTML": ("<table><tr><th>note</th><th>password</th></tr>", "<tr><td>§</td><td>¶</td></tr>", "</table>"),
+    "INSERT": ("INSERT INTO u (note, password) VALUES ", "('§','¶'),", "(1,NULL);"),
+    "CREATE": ("CREATE TABLE u (note text, password text);\n", "INSERT INTO u VALUES ('§','¶');\n", ""),
+    "COPY": ("COPY u (note, password) FROM stdin;\n", "§\t¶\n", "\\.\n"),
+}
+
+
+@pytest.mark.parametrize("form", LONG)
+def test_every_row_is_read_across_segments(form: str) -> None:
+    """The table is longer than all the segments that are kept."""
+    head, row, tail = LONG[form]
+    values = [A[:12] + expand("<an:8>", str(number)) for number in range(45)]
+    rows = "".join(row.replace("¶", value).replace("§", "." * 100_000) for value in values)
+    assert secrets(head + rows + tail) == values
+
+
+@pytest.mark.parametrize("form", LONG)
+def test_a_row_that_is_out_of_reach_is_a_loss(form: str) -> None:
+    """The rows before it are still reported."""
+    head, row, tail = LONG[form]
+    text = head + row.replace("¶", A) + row.replace("¶", B).replace("§", "." * STEP_BYTES_MAX) + tail
+    assert scanned(text.encode()) == ([A], Counter({"reader-reach": 1}))
+
+
+@pytest.mark.parametrize("dump", ["yaml", "json"])
+def test_a_secret_is_read_past_large_certificates(dump: str) -> None:
+    """In kubectl's order `kind` follows the data. Only a Secret larger than Kubernetes allows is a loss."""
+
+    def manifest(size: int) -> bytes:
+        data = {"signer": signer, "tls.crt": "M" * size}
+        if dump == "json":
+            return b"\n" * 900_000 + json.dumps({"data": data, "kind": "Secret"}, indent=1).encode()
+        items = "".join(f"  {key}: {value}\n" for key, value in data.items())
+        return b"\n" * 900_000 + f"---\napiVersion: v1\ndata:\n{items}kind: Secret\n".encode()
+
+    signer = base64.b64encode(A.encode()).decode()
+    assert scanned(manifest(1_400_000)) == ([signer], Counter())
+    assert scanned(manifest(STEP_BYTES_MAX)) == ([], Counter({"reader-reach": 1}))
