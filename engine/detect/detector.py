@@ -199,7 +199,7 @@ class Detector:
         return Scanned(self._joined(self._unshadowed(found)) if found else found, budget.refused)
 
     def _unshadowed(self, found: list[Match]) -> list[Match]:
-        found = without_decorated(found)
+        found = without_decorated(found, self.rule_set)
         unsure = [match for match in found if match.rule in self.joiner.unsure]
         if unsure:
             found = [match for match in found if match.rule not in self.joiner.unsure]

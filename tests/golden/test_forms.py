@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from gossip.engine.limits import READ_AHEAD_BYTES
 from gossip.engine.rules.examples import expand
 from tests.support.planted import scanned
 from tests.support.scanning import builtin_detector
@@ -84,12 +83,11 @@ def test_a_name_in_binary_data_is_no_name() -> None:
     assert reported(b"password=" + value + b"\n") == [(value, 9, 26)]
 
 
-def test_the_rows_of_a_table_are_read_as_far_as_readers_reach() -> None:
-    """Whole rows only."""
+def test_the_rows_of_a_table_are_read_to_its_end() -> None:
+    """Each with its exact place."""
     values = [expand("<an:24>", str(row)) for row in range(600)]
     data = ("user,password\n" + "".join(f"jane,{value}\n" for value in values)).encode()
-    rows = READ_AHEAD_BYTES // len(f"jane,{values[0]}\n")
-    assert reported(data) == [place for value in values[:rows] for place in wanted(data, value)]
+    assert reported(data) == [place for value in values for place in wanted(data, value)]
 
 
 def test_a_table_whose_lines_end_with_carriage_returns() -> None:
