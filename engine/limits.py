@@ -92,7 +92,9 @@ DECODE_DEPTH_MAX = 5
 """Most nested encodings that are decoded (spec: 3; Kubernetes alone takes three)."""
 
 DECODE_REACH_BYTES = 64 * 1024
-"""Bytes of an encoded span that are decoded on each side of the hit that revealed it (spec: 64 KiB a span)."""
+"""Bytes of an encoded span that are decoded on each side of the hit that revealed it (spec: 64 KiB a span).
+Encoded text and packed files are decoded to their end.
+"""
 
 DECODED_BYTES_MAX = 16 * 1024 * 1024
 """Decoded output of one document, all encodings together. The spec's 512 KiB are for a call that scans 256 KiB."""
@@ -104,7 +106,13 @@ BYTES_PER_DECODED_ITEM = 1024
 """A document's decoding budget grows by one buffer for each KiB of its size, and by one byte for each byte."""
 
 INFLATED_BYTES_MAX = 4 * 1024 * 1024
-"""Output of one compressed span."""
+"""Output of one compressed span, whatever its size."""
+
+INFLATED_RATIO_MAX, INFLATED_LARGE_BYTES_MAX = 32, 64 * 1024 * 1024
+"""A large compressed span may give this many times its size, up to this many bytes."""
+
+PACKED_SPAN_BYTES_MAX = 16 * 1024 * 1024
+"""A segment grows by at most this much so that it does not end inside an encoded compressed file."""
 
 ENCODED_MIN_CHARS = 12
 """A shorter encoded span holds no secret."""

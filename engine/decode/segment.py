@@ -5,6 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.engine.decode.transforms.compressed import ends_in_packed
+from gossip.engine.limits import PACKED_SPAN_BYTES_MAX
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
@@ -46,7 +49,7 @@ class Segment:
     def spot(self, start: int, end: int) -> Spot:
         """Return the lines and columns of a half-open span of the segment."""
         line, column, character = self._place(start)
-        text = self.data[start:end]
+        text = self.data[start : min(end, start + _STEP)]
         if text.isascii() and b"\n" not in text and start + len(text) == end:
             return Spot(line, column, line, column + len(text), (character, character + len(text)))
         end_line, end_column, end_character = self._place(end)
@@ -99,17 +102,21 @@ def _upto(offset: int, known: list[int], count: Callable[[int, int], int]) -> in
 def segments(chunks: Iterable[bytes], size: int, overlap: int) -> Iterator[Segment]:
     """Yield segments that overlap by `overlap` bytes. All but the last have `size` bytes plus less than one chunk.
 
-    A document that arrives as one chunk becomes one segment, whatever its size: it is in memory already.
+    A document that arrives as one chunk becomes one segment, whatever its size: it is in memory already. A segment
+    that would end inside an encoded compressed file is extended, because the rest could not be unpacked by itself.
     """
     base = lines = line_start = continuing = 0
     parts: list[bytes] = []
-    held = 0
+    held, wanted = 0, size
     for chunk in chunks:
-        if held >= size:
+        if held >= wanted and held < size + PACKED_SPAN_BYTES_MAX:
+            parts = [b"".join(parts)]
+            wanted = held + held // 4 if ends_in_packed(parts[0]) else wanted
+        if held >= wanted:
             segment = Segment(b"".join(parts), base, lines, line_start, last=False, continuing_before=continuing)
             yield segment
             base, lines, line_start, continuing = segment.beyond(overlap)
-            parts, held = [segment.data[-overlap:]], overlap
+            parts, held, wanted = [segment.data[-overlap:]], overlap, size
         parts.append(chunk)
         held += len(chunk)
     if parts:

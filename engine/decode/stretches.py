@@ -18,7 +18,7 @@ PIECE_BYTES = 2048
 """Most bytes of wide text that are converted at once."""
 _LINE_BYTES = 2048
 """How far the start or the end of a line is looked for."""
-AHEAD_BYTES = PIECE_BYTES + 2 * _LINE_BYTES
+AHEAD_BYTES = PIECE_BYTES + 3 * _LINE_BYTES
 """No decision depends on bytes that lie further ahead, so the result does not depend on the sizes of chunks."""
 BEHIND_BYTES = 2
 """Nor on bytes that lie further back."""
@@ -37,7 +37,12 @@ _SPACING = dict.fromkeys(b"\a\b\t\n\v\f\r\x1a\x1b\xa0\xad") | dict.fromkeys(
     (*range(0x2000, 0x2030), 0x3000, 0xFEFF), None
 )
 """Characters that occur in text although Python does not call them printable."""
+_PRINTABLE = bytes(ord("p") if byte == 9 or 32 <= byte < 127 else 0 for byte in range(256))
+_RUN_BYTES = 20
+"""So many printable bytes in a row end wide text."""
 _PROBE_BYTES = 64
+_ODDITIES_MAX = 3
+"""More control characters than this around a NUL make it part of binary data."""
 _LINE_FEED = ord("\n")
 
 
@@ -55,6 +60,8 @@ class _Patterns:
     def __init__(self) -> None:
         char = rb"[\t\n\r\x1b -~]"
         self.nuls = re.compile(rb"\0+")
+        self.pair = re.compile(rb"\0(?:\0\0)?%s\0" % char)
+        self.string = re.compile(rb"\0(?:%s\0){7}" % char)
         self.ascii = {
             "utf-32le": re.compile(rb"(?:%s\0\0\0){3}" % char),
             "utf-32be": re.compile(rb"(?:\0\0\0%s){3}" % char),
@@ -65,7 +72,7 @@ class _Patterns:
         # second byte of kana is the digit 0.
         utf8 = rb"(?:[\t -~]|[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2,3})"
         line = rb"(?:[^\0-\x08\n-\x1f]{0,1024}+\r\n|(?!.{0,8}0.0.0)%s{6,512}+(?:\n(?!\0)|(?<=[^\0]{16})\n|\Z))" % utf8
-        run = rb"(?=[\t -~]{20})(?!.{0,15}0.0.0)|(?=[\t -~]{256})(?!.{0,200}(?:0.){8})"
+        run = rb"(?=[\t -~]{%d})(?!.{0,15}0.0.0)|(?=[\t -~]{256})(?!.{0,200}(?:0.){8})" % _RUN_BYTES
         ends = rb"(?s)\0\0|\xff\xfe|\xfe\xff|(?:%s){4}|(?<=%s)%s|%s"
         self.ends = {
             "utf-16le": re.compile(ends % (rb"\0" + char, rb"\n\0", line, run)),
@@ -113,8 +120,7 @@ class Splitter:
             return Stretch(at, (len(data) if nul < 0 else nul) - _LINE_BYTES, NARROW)
         wide = self._wide_start(data, at, nul)
         if wide is None:
-            nuls = _patterns().nuls.match(data, at, at + PIECE_BYTES)
-            return Stretch(at, nul, NARROW) if nuls is None else Stretch(at, nuls.end(), NULS)
+            return _without_wide(data, at, nul)
         if wide.start > at:
             return Stretch(at, wide.start, NARROW)
         self._encoding = wide.encoding
@@ -123,6 +129,9 @@ class Splitter:
 
     def _wide_start(self, data: bytes, at: int, nul: int) -> Stretch | None:
         """Return the span of the mark, possibly empty, that begins the wide text to which the NUL belongs."""
+        plain = 0 not in data[max(at, nul - 8) : nul].translate(_PRINTABLE)
+        if not _patterns().pair.search(data, nul, nul + (8 if plain and nul - at > 3 else _LINE_BYTES)):
+            return None
         for mark, encoding in MARKS.items():
             start = data.find(mark, at, nul + 4)
             if 0 <= start <= nul and _is_wide(data, start + len(mark), encoding):
@@ -157,11 +166,24 @@ class Splitter:
         return Stretch(start, stop, encoding)
 
 
+def _without_wide(data: bytes, at: int, nul: int) -> Stretch:
+    """Return the stretch at `at`, given that the next NUL is not part of wide text."""
+    if oddities(data[max(at, nul - _PROBE_BYTES) : nul + _PROBE_BYTES], NARROW) > _ODDITIES_MAX:
+        # Binary data, such as the payload of an installer script, has too many NULs to look at each.
+        end = min(len(data), nul + PIECE_BYTES)
+        string = _patterns().string.search(data, nul, end + _PROBE_BYTES)
+        return Stretch(at, end if string is None else max(nul + 1, string.start() - 1), NARROW)
+    nuls = _patterns().nuls.match(data, at, at + PIECE_BYTES)
+    return Stretch(at, nul, NARROW) if nuls is None else Stretch(at, nuls.end(), NULS)
+
+
 def _utf16_end(data: bytes, start: int, end: int, encoding: str) -> int:
     """Return the offset of the first character in [start, end) that is not UTF-16 of this byte order, or `end`."""
     big = encoding.endswith("be")
     low, high = data[start + big : end : 2], data[start + 1 - big : end : 2]
     if high.count(0) == len(low) and 0 not in low:
+        return end
+    if not _may_end(data[start : end + _LINE_BYTES], low, encoding) and end + _LINE_BYTES < len(data):
         return end
     at = start
     while (found := _patterns().ends[encoding].search(data, at, end + _LINE_BYTES)) and found.start() < end:
@@ -169,6 +191,17 @@ def _utf16_end(data: bytes, start: int, end: int, encoding: str) -> int:
             return found.start()
         at = found.start() + 1
     return end
+
+
+def _may_end(ahead: bytes, low: bytes, encoding: str) -> bool:
+    """A quick test that most UTF-16 fails. `low` holds the low bytes of the characters to be tested."""
+    text = ahead[: 2 * len(low)].decode(encoding, "replace")
+    return (
+        any(char in text for char in "\0\ufeff\ufffe")
+        or b"\0\0" in low
+        or ahead.count(b"\n") != ahead.count("\n".encode(encoding))
+        or b"p" * _RUN_BYTES in ahead.translate(_PRINTABLE)
+    )
 
 
 def _line_start(data: bytes, floor: int, at: int) -> int:

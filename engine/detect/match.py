@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -40,15 +42,24 @@ class Match(NamedTuple):
     """The matches of the rule's components."""
     characters: tuple[int, int] = (1, 1)
     """`column` and `end_column`, counted in characters."""
+    inner: tuple[tuple[int, int], ...] = ()
+    """The spans of the secret in the unpacked texts around it, outermost first. All secrets in a compressed text have
+    the same `start` and `end`, and only these spans tell them apart.
+    """
 
     def overlaps(self, other: Match) -> bool:
         """Whether the two secrets share a byte of the document."""
         return self.start < other.end and other.start < self.end
 
+    def unpacked(self) -> Match:
+        """Return this match with its offsets in the outermost unpacked text around it."""
+        (start, end), *deeper = self.inner
+        return self._replace(start=start, end=end, inner=tuple(deeper))
+
 
 def by_place(match: Match) -> tuple[object, ...]:
     """Return the sort key for the matches of one document."""
-    return match.start, match.end, match.rule, len(match.decode_path), match.decode_path, match.secret
+    return match.start, match.end, match.rule, len(match.decode_path), match.decode_path, match.secret, match.inner
 
 
 def without_shadowed(matches: Iterable[Match], generic: frozenset[int]) -> tuple[list[Match], int]:
@@ -62,13 +73,60 @@ def without_shadowed(matches: Iterable[Match], generic: frozenset[int]) -> tuple
     - both are generic, it covers encoded text, and the other was decoded from that text;
     - both have the same rule, and either the same secret (a reader can reach one value from two matches) or texts
       that differ only by escapes.
+
+    Matches in compressed text are compared by their places in the unpacked text. A secret that occurs there several
+    times is reported once, because all occurrences have the same place in the document.
     """
     ordered = sorted(matches, key=by_place)
     if len(ordered) < 2:
         return ordered, 0
-    widest = max(m.end - m.start for m in ordered)
-    kept = [m for at, m in enumerate(ordered) if not _is_shadowed(m, at, ordered, widest, generic)]
+    kept = [ordered[at] for at in _unshadowed(ordered, generic)]
     return kept, len(ordered) - len(kept)
+
+
+def _unshadowed(ordered: Sequence[Match], generic: frozenset[int]) -> list[int]:
+    """Return the ascending indexes of the matches that are kept."""
+    places = [at for at, match in enumerate(ordered) if not match.inner]
+    plain = [ordered[at] for at in places]
+    widest = max((match.end - match.start for match in plain), default=0)
+    kept = [places[at] for at, match in enumerate(plain) if not _is_shadowed(match, at, plain, widest, generic)]
+    if len(plain) == len(ordered):
+        return kept
+    starts, ends, groups = _packed_spans(ordered)
+    # The members of an uncompressed archive are found twice: in its bytes, and unpacked.
+    visible: defaultdict[int, set[tuple[int, bytes]]] = defaultdict(set)
+    result = []
+    for at in kept:
+        match = ordered[at]
+        touched = range(bisect_right(ends, match.start), bisect_left(starts, match.end))
+        if not (touched and match.rule in generic):
+            result.append(at)
+            for number in touched:
+                visible[number].add((match.rule, match.secret))
+    for number, group in enumerate(groups):
+        inside = sorted(((ordered[at].unpacked(), at) for at in group), key=lambda pair: by_place(pair[0]))
+        for index in _unshadowed([match for match, _ in inside], generic):
+            match, at = inside[index]
+            if (match.rule, match.secret) not in visible[number]:
+                visible[number].add((match.rule, match.secret))
+                result.append(at)
+    return sorted(result)
+
+
+def _packed_spans(ordered: Sequence[Match]) -> tuple[list[int], list[int], list[list[int]]]:
+    """Return the starts and the ends of the disjoint compressed spans, and the indexes of the matches in each."""
+    starts: list[int] = []
+    ends: list[int] = []
+    groups: list[list[int]] = []
+    for at, match in enumerate(ordered):
+        if match.inner:
+            if not ends or match.start >= ends[-1]:
+                starts.append(match.start)
+                ends.append(match.end)
+                groups.append([])
+            ends[-1] = max(ends[-1], match.end)
+            groups[-1].append(at)
+    return starts, ends, groups
 
 
 def _is_shadowed(one: Match, at: int, ordered: Sequence[Match], widest: int, generic: frozenset[int]) -> bool:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.engine.decode.transforms import TRANSFORMS, Decoded, WideText, inflate, utf_encoding
-from gossip.engine.decode.transforms.base import whole
-from gossip.engine.limits import BYTES_PER_DECODED_ITEM, DECODED_BYTES_MAX, DECODED_ITEMS_MAX, INFLATED_BYTES_MAX
+from gossip.engine.decode.encodings import text_reader
+from gossip.engine.decode.offsets import NARROW
+from gossip.engine.decode.transforms import TRANSFORMS, Decoded
+from gossip.engine.decode.transforms.compressed import packed_kind
+from gossip.engine.decode.unpacking import unpack
+from gossip.engine.limits import BYTES_PER_DECODED_ITEM, DECODED_BYTES_MAX, DECODED_ITEMS_MAX, INFLATED_BYTES_MAX, INFLATED_LARGE_BYTES_MAX, INFLATED_RATIO_MAX
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,8 +40,12 @@ class Budget:
         """
         gained = max(0, position - self._read)
         self._read += gained
-        self._bytes += gained
-        self._items += gained // BYTES_PER_DECODED_ITEM
+        self.earn(gained)
+
+    def earn(self, size: int) -> None:
+        """Add the allowance for `size` more bytes of text."""
+        self._bytes += size
+        self._items += size // BYTES_PER_DECODED_ITEM
 
     @property
     def refused(self) -> Counter[str]:
@@ -73,30 +80,55 @@ class Budget:
 
 def children(buffer: Buffer, encoded: dict[int, list[Hit]], budget: Budget) -> Iterator[Buffer]:
     """Yield the buffers decoded from `buffer`, one level deep, as far as the budget allows."""
-    wrapped = list(_unwrapped(buffer, budget)) if buffer.steps else []
-    if not wrapped and not encoded:
-        return
+    wrapped = _unwrapped(buffer, budget) if buffer.steps else iter(())
     if buffer.depth >= budget.depth:
-        budget.dropped["decode-depth"] += 1
+        if encoded or next(wrapped, None) is not None:
+            budget.dropped["decode-depth"] += 1
         return
-    for child in wrapped:
-        if budget.allows(len(child.data)):
-            yield child
+    for decoded in wrapped:
+        if not budget.allows(len(decoded.data)):
+            break
+        yield buffer.child(decoded)
     for transform in sorted(encoded):
         for decoded in TRANSFORMS[transform].decode(buffer.data, encoded[transform]):
             if budget.allows(len(decoded.data)):
                 yield buffer.child(decoded)
 
 
-def _unwrapped(buffer: Buffer, budget: Budget) -> Iterator[Buffer]:
-    """Yield the content of a decoded buffer that is wholly compressed, UTF-16 or UTF-32, and so hides all literals."""
-    size = len(buffer.data)
-    inflated = inflate(buffer.data, INFLATED_BYTES_MAX)
-    if inflated is not None:
-        name, data, cut = inflated
-        budget.dropped["inflated-bytes"] += cut
-        yield buffer.child(Decoded(name, data, whole(0, size), 0, size))
-    encoding = utf_encoding(buffer.data)
-    if encoding is not None:
-        text = WideText(encoding)
-        yield buffer.child(Decoded(encoding, b"".join(text.chunks((buffer.data,))), text.origin, 0, size))
+def inner_spans(buffer: Buffer, span: tuple[int, int]) -> tuple[tuple[int, int], ...]:
+    """Return `Match.inner` for a span of a buffer."""
+    spans: tuple[tuple[int, int], ...] = ()
+    while buffer.parent is not None and buffer.origin is not None:
+        if isinstance(buffer.origin, _Packed):
+            spans = ((buffer.origin.base + span[0], buffer.origin.base + span[1]), *spans)
+        span, buffer = buffer.origin(*span), buffer.parent
+    return spans
+
+
+class _Packed(NamedTuple):
+    """The origin of unpacked text. Its bytes cannot be told apart in the packed data, so each span maps to all of it."""
+
+    size: int
+    base: int = 0
+    """The total length of the texts that were unpacked from the same data before this one."""
+
+    def __call__(self, _start: int, _end: int) -> tuple[int, int]:
+        return 0, self.size
+
+
+def _unwrapped(buffer: Buffer, budget: Budget) -> Iterator[Decoded]:
+    """Yield the texts in a decoded buffer that hides all literals: a compressed file, a document, or wide text."""
+    data, size = buffer.data, len(buffer.data)
+    kind = packed_kind(data)
+    if kind is None:
+        converter = text_reader(data)
+        if converter is not None and converter.name != NARROW:
+            yield Decoded(converter.name, b"".join(converter.chunks((data,))), converter.origin, 0, size)
+        return
+    # Unpacked text earns an allowance as stored text does. Only the outermost does, so that the total stays linear.
+    credit = 0 if inner_spans(buffer, (0, size)) else min(INFLATED_RATIO_MAX * size, INFLATED_LARGE_BYTES_MAX)
+    base = 0
+    for text in unpack(kind, data, max(INFLATED_BYTES_MAX, credit), budget.dropped):
+        budget.earn(2 * min(len(text), max(0, credit - base)))
+        yield Decoded(kind, text, _Packed(size, base), 0, size)
+        base += len(text)

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate
 
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin, run_start
+from gossip.engine.decode.transforms.compressed import BASE64_FORMS, is_read_whole, packed_kind
 from gossip.engine.limits import DECODE_REACH_BYTES, ENCODED_MIN_CHARS
 
 _ALPHABET = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_"
@@ -23,6 +24,9 @@ _BREAK_ENDS = b"\n \t\"'n"
 _BREAK_BYTES_MAX = 64
 _DASHES = b"--"
 """The start of a line that ends a block (a MIME boundary, a PEM footer). Dashes are also URL-safe base64."""
+_STARTS = (b"H4sIA", b"H4sIC", b"SDRzSU")
+"""A line that begins with gzip data begins a block, as in a list with one compressed record on each line."""
+_ENDS = (_DASHES, *_STARTS)
 
 
 class Base64:
@@ -36,6 +40,7 @@ class Base64:
         Form(rb"ewog[A-Za-z0-9+/_-]{12}", 16),
         Form(rb"H4sI[A-Za-z0-9+/_-]{16}", 20),
         Form(rb"e(?:J[w-z]|A[EFG]|N[op])[A-Za-z0-9+/_-]{29}", 32),
+        *(Form(start + rb"[A-Za-z0-9+/_-]{%d}" % (32 - size), 32) for start, size in BASE64_FORMS),
     )
     thorough: tuple[Form, ...] = (
         Form(rb"[^A-Za-z0-9+/_-][A-Za-z0-9+/_-]{20}", 20, breaks=1),
@@ -48,30 +53,40 @@ class Base64:
         """Yield one result for each run and phase that was hit."""
         seen: set[tuple[int, int]] = set()
         run: _Run | None = None
+        whole: _Run | None = None
+        whole_skip, packed = 0, False
         for hit in sorted(hits):
             start = hit.end - hit.width
+            if whole and whole.holds(start) and (packed or (whole.index(start) - hit.phase) % 4 == whole_skip):
+                continue
             if run is None or not run.holds(start):
-                run = _Run(data, start)
+                run = _Run(data, start, start + DECODE_REACH_BYTES)
             skip = (run.index(start) - hit.phase) % 4
             if (run.start, skip) not in seen:
                 seen.add((run.start, skip))
                 decoded = run.decode(skip)
+                if decoded is not None and run.cut and not (whole and whole.holds(start)) and is_read_whole(decoded.data):
+                    whole, whole_skip = _Run(data, run.at, len(data)), skip
+                    packed = packed_kind(decoded.data) is not None
+                    decoded = whole.decode(skip)
                 if decoded is not None:
                     yield decoded
 
 
 class _Run:
-    """The run of base64 characters around an offset, across line breaks, at most DECODE_REACH_BYTES to each side."""
+    """The run of base64 characters around an offset, across line breaks, from DECODE_REACH_BYTES before it."""
 
-    def __init__(self, data: bytes, at: int) -> None:
-        self._data = data
+    def __init__(self, data: bytes, at: int, ceiling: int) -> None:
+        self._data, self.at = data, at
         pieces = _before(data, at)
-        pieces[-1] = (pieces[-1][0], _RUN.match(data, pieces[-1][1], at + DECODE_REACH_BYTES).end())  # type: ignore[union-attr]
-        _extend(data, pieces, at + DECODE_REACH_BYTES)
+        pieces[-1] = (pieces[-1][0], _RUN.match(data, pieces[-1][1], ceiling).end())  # type: ignore[union-attr]
+        _extend(data, pieces, ceiling)
         self._pieces = pieces
         self._starts = [start for start, _ in pieces]
         self._sizes = [0, *accumulate(end - start for start, end in pieces)]
         self.start, self.end = pieces[0][0], pieces[-1][1]
+        self.cut = ceiling - _BREAK_BYTES_MAX <= self.end and ceiling < len(data)
+        """Whether the run may continue beyond the ceiling."""
 
     def holds(self, offset: int) -> bool:
         """Whether a piece of the run holds this byte."""
@@ -127,7 +142,7 @@ def _before(data: bytes, at: int) -> list[tuple[int, int]]:
         if data[start - 1] not in _BREAK_ENDS:
             break
         gap = _BREAK_BEFORE.search(data, max(floor, start - _BREAK_BYTES_MAX), start)
-        if gap is None or not _RUN.match(data, start):
+        if gap is None or data.startswith(_STARTS, start):
             break
         line = run_start(data, gap.start(), _ALPHABET, gap.start() - floor)
         if gap.start() - line < _LINE_MIN or data.startswith(_DASHES, line):
@@ -147,6 +162,6 @@ def _extend(data: bytes, pieces: list[tuple[int, int]], ceiling: int) -> None:
         if gap is None:
             return
         following = _RUN.match(data, gap.end(), ceiling)
-        if following is None or following.end() == following.start() or data.startswith(_DASHES, following.start()):
+        if following is None or following.end() == following.start() or data.startswith(_ENDS, following.start()):
             return
         pieces.append(following.span())

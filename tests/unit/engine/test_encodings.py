@@ -23,11 +23,13 @@ LINES = (
 
 
 def converted(converter: Converter | None, data: bytes, size: int = 1 << 30) -> bytes:
+    """Convert `data` in chunks of `size` bytes."""
     assert converter is not None
     return b"".join(converter.chunks(data[at : at + size] for at in range(0, len(data), size)))
 
 
 def read(data: bytes, size: int = 1 << 30) -> bytes:
+    """Convert `data` with the converter that is chosen for it."""
     return converted(text_reader(data), data, size)
 
 
@@ -35,6 +37,7 @@ def read(data: bytes, size: int = 1 << 30) -> bytes:
 @pytest.mark.parametrize("mark", ["", "\ufeff"])
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 def test_wide_text_is_converted_and_mapped_back(encoding: str, mark: str, newline: str) -> None:
+    """The span of a value in the text leads to its stored bytes."""
     text = newline.join(LINES * 40)
     data = (mark + text).encode(encoding)
     converter = text_reader(data)
@@ -47,8 +50,9 @@ def test_wide_text_is_converted_and_mapped_back(encoding: str, mark: str, newlin
 
 @pytest.mark.parametrize("encoding", WIDE[:2])
 @pytest.mark.parametrize("mark", ["", "\ufeff"])
-@pytest.mark.parametrize("start", ["数据库配置说明" * 80, "настройки" * 60, "Мой сервер и его имя "])
+@pytest.mark.parametrize("start", ["数据库配置说明" * 80, "настройки" * 60, "Мой сервер для имени "])
 def test_wide_text_may_begin_without_ascii(encoding: str, mark: str, start: str) -> None:
+    """Such text has no NUL in its first KiB."""
     text = f"{start}\r\nTOKEN={VALUE}\r\n"
     assert read((mark + text).encode(encoding)) == text.encode()
 
@@ -56,6 +60,7 @@ def test_wide_text_may_begin_without_ascii(encoding: str, mark: str, start: str)
 @pytest.mark.parametrize("wide", WIDE[:2])
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 def test_encodings_may_alternate(wide: str, newline: str) -> None:
+    """PowerShell's `>>` and `Add-Content` append to one file in different encodings."""
     for seed in range(60):
         rng = random.Random(seed)
         text, data = "", b""
@@ -71,6 +76,7 @@ def test_encodings_may_alternate(wide: str, newline: str) -> None:
 
 
 def test_only_wide_stretches_have_a_decode_path() -> None:
+    """UTF-16 that follows more than 8 KiB of 8-bit text is converted too."""
     narrow = b"started\n" * 2000 + b"x"
     data = narrow + b"\n" + "TOKEN=1\r\n".encode("utf-16le")
     converter = Converter()
@@ -92,10 +98,12 @@ def test_only_wide_stretches_have_a_decode_path() -> None:
     ids=["short hole", "long hole", "hole inside", "stray", "records", "Latin-1"],
 )
 def test_nuls_in_text_are_separators(data: bytes, text: bytes) -> None:
+    """Line numbers are kept, unless NULs end the records."""
     assert read(data, 3000) == text
 
 
 def test_binary_content_is_not_text() -> None:
+    """After a long start of NULs, that is only known while reading."""
     noise = random.Random(1).randbytes(9000)
     for data in (noise, b"\xff\xfe" + noise, b"\x7fELF\2\1\1" + bytes(9), b"\0", bytes(100), b"name\0\0\0\0" * 20):
         assert text_reader(data) is None
@@ -107,6 +115,7 @@ def test_binary_content_is_not_text() -> None:
 
 
 def test_any_bytes_convert_the_same_in_any_chunks() -> None:
+    """Offsets stay in order and inside the content."""
     rng = random.Random(2)
     parts = [b"\0", b"\0\0\0", b"\xff\xfe", b"\xfe\xff", b"\r\n", b"a\0b\0c\0", b"\0\xd8", b"x" * 30, b"\x04", b"\n\0"]
     for _ in range(20):
@@ -131,6 +140,7 @@ def test_any_bytes_convert_the_same_in_any_chunks() -> None:
     ids=["odd offset", "even offset", "letter after", "length before", "big endian"],
 )
 def test_strings_of_a_binary_file(before: bytes, encoding: str, after: bytes) -> None:
+    """The bytes beside a string do not become part of it."""
     string = VALUE * 3
     data = bytes(70_000) + before + string.encode(encoding) + after
     converter = wide_strings()
