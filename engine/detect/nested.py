@@ -10,7 +10,14 @@ from gossip.engine.decode.offsets import NARROW
 from gossip.engine.decode.transforms import TRANSFORMS, Decoded
 from gossip.engine.decode.transforms.compressed import packed_kind
 from gossip.engine.decode.unpacking import unpack
-from gossip.engine.limits import BYTES_PER_DECODED_ITEM, DECODED_BYTES_MAX, DECODED_ITEMS_MAX, INFLATED_BYTES_MAX, INFLATED_LARGE_BYTES_MAX, INFLATED_RATIO_MAX
+from gossip.engine.limits import (
+    BYTES_PER_DECODED_ITEM,
+    DECODED_BYTES_MAX,
+    DECODED_ITEMS_MAX,
+    INFLATED_BYTES_MAX,
+    INFLATED_LARGE_BYTES_MAX,
+    INFLATED_RATIO_MAX,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -80,7 +87,7 @@ class Budget:
 
 def children(buffer: Buffer, encoded: dict[int, list[Hit]], budget: Budget) -> Iterator[Buffer]:
     """Yield the buffers decoded from `buffer`, one level deep, as far as the budget allows."""
-    wrapped = _unwrapped(buffer, budget) if buffer.steps else iter(())
+    wrapped = _unwrapped(buffer, budget) if buffer.depth and not buffer.undecorated else iter(())
     if buffer.depth >= budget.depth:
         if encoded or next(wrapped, None) is not None:
             budget.dropped["decode-depth"] += 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import defaultdict
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -13,6 +14,10 @@ if TYPE_CHECKING:
 
     from gossip.engine.detect.match import Match
     from gossip.engine.rules.model import Component, RuleSet
+
+
+_Text = tuple[tuple[int, int], ...]
+"""Identifies an unpacked text by the spans of the compressed data around it. Empty for the document itself."""
 
 
 class Lone(NamedTuple):
@@ -79,13 +84,15 @@ class Joiner:
         if not self.unsure:
             return joined
         specific = [match for match in joined if match.rule not in self._generic]
-        spans = sorted((one.start, one.end) for match in specific for one in (match, *match.parts))
-        starts = [start for start, _ in spans]
-        reach = list(accumulate((end for _, end in spans), max))
+        spans: defaultdict[_Text, list[tuple[int, int]]] = defaultdict(list)
+        for one in (one for match in specific for one in (match, *match.parts)):
+            for text, span in _places(one):
+                spans[text].append(span)
+        covers = {text: _Cover(found) for text, found in spans.items()}
 
         def covered(match: Match) -> bool:
-            before = bisect_left(starts, match.end)
-            return match.rule in self._generic and before > 0 and reach[before - 1] > match.start
+            text, span = _places(match)[-1]
+            return match.rule in self._generic and text in covers and covers[text].overlaps(*span)
 
         return [match for match in joined if not covered(match)]
 
@@ -102,6 +109,26 @@ class Joiner:
         return match._replace(parts=there) if there else match
 
 
+def _places(match: Match) -> list[tuple[_Text, tuple[int, int]]]:
+    """Return the span of a match in the document, and in each unpacked text around it."""
+    spans = ((match.start, match.end), *match.inner)
+    return [(spans[:level], span) for level, span in enumerate(spans)]
+
+
+class _Cover:
+    """A set of spans."""
+
+    def __init__(self, spans: list[tuple[int, int]]) -> None:
+        spans.sort()
+        self._starts = [start for start, _ in spans]
+        self._reach = list(accumulate((end for _, end in spans), max))
+
+    def overlaps(self, start: int, end: int) -> bool:
+        """Whether one of the spans shares a byte with [start, end)."""
+        before = bisect_left(self._starts, end)
+        return before > 0 and self._reach[before - 1] > start
+
+
 class _Candidates:
     """The matches of one component rule, by start."""
 
@@ -110,9 +137,19 @@ class _Candidates:
         # The largest extents of any candidate, which tell when the search to the left can stop.
         self._widest = max(one.end - one.start for one in matches)
         self._tallest = max(one.end_line - one.line for one in matches)
+        self._unpacked: defaultdict[_Text, list[Match]] = defaultdict(list)
+        for one in sorted((one for one in matches if one.inner), key=lambda one: one.inner):
+            self._unpacked[_places(one)[-1][0]].append(one)
 
     def nearest(self, match: Match, component: Component) -> Match | None:
         """Return the candidate in range with the smallest gap to `match` (the earlier one on a tie), or None."""
+        text, (start, end) = _places(match)[-1]
+        if beside := self._unpacked.get(text):
+            # The lines of unpacked text are not known, so every candidate in the same text is in range.
+            at = bisect_left(beside, match.inner, key=lambda candidate: candidate.inner)
+            return min(
+                beside[max(0, at - 1) : at + 1], key=lambda one: max(one.inner[-1][0] - end, start - one.inner[-1][1])
+            )
         best: tuple[int, int] | None = None
         # From the match outwards, the gap to the right only grows.
         at = bisect_left(self._matches, match.start, key=lambda candidate: candidate.start)

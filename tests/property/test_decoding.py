@@ -12,9 +12,10 @@ import hyperscan
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from gossip.engine.decode.transforms import TRANSFORMS, Hit, inflate, utf_encoding
+from gossip.engine.decode.encodings import Converter
+from gossip.engine.decode.transforms import TRANSFORMS, Hit
+from gossip.engine.decode.transforms.compressed import inflate
 from gossip.engine.decode.transforms.escapes import QuotedPrintable
-from gossip.engine.decode.transforms.utf import WideText
 from gossip.engine.detect.detector import Detector
 from gossip.engine.limits import DECODE_REACH_BYTES, MATCH_BYTES_MAX, overlap_bytes
 from gossip.engine.rules.compiler import compile_rules
@@ -178,18 +179,13 @@ def test_transforms_answer_for_any_bytes(number: int, data: bytes, near: list[Hi
 def test_wrappers_answer_for_any_bytes(data: bytes, head: bytes) -> None:
     """Compression and wide text: cut, damaged, or neither."""
     data = head + data
-    inflated = inflate(data, 1000)
-    assert inflated is None or len(inflated[1]) <= 1000
-    encoding = utf_encoding(data)
-    for name in {encoding, "utf-16le", "utf-16be", "utf-32le", "utf-32be"} - {None}:
-        codec = name.replace("le", "-le").replace("be", "-be")
-        text = data.decode(codec, "replace").removeprefix("\ufeff").encode("utf-8", "replace")
-        for chunks in ([data], [data[:3], data[3:50], data[50:]]):
-            wide = WideText(name)
-            assert b"".join(wide.chunks(chunks)) == text
-            spans = [wide.origin(at, at + 1) for at in range(len(text))]
-            assert all(0 <= start <= end <= len(data) for start, end in spans)
-            assert all(a[0] <= b[0] and a[1] <= b[1] for a, b in itertools.pairwise(spans))
+    assert len(inflate(data, 1000).data) <= 1000
+    converter = Converter()
+    text = b"".join(converter.chunks([data]))
+    assert b"".join(Converter().chunks([data[:3], data[3:50], data[50:]])) == text
+    spans = [converter.origin(at, at + 1) for at in range(len(text))]
+    assert all(0 <= start <= end <= len(data) for start, end in spans)
+    assert all(a[0] <= b[0] and a[1] <= b[1] for a, b in itertools.pairwise(spans))
 
 
 def _matches(expressions: list[bytes], text: bytes) -> tuple[bool, bool]:

@@ -8,12 +8,10 @@ from __future__ import annotations
 
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Transform
 from gossip.engine.decode.transforms.base64_ import Base64
-from gossip.engine.decode.transforms.compressed import inflate
 from gossip.engine.decode.transforms.escapes import BackslashEscape, HtmlEntity, Percent, QuotedPrintable
 from gossip.engine.decode.transforms.hex_ import Hex
-from gossip.engine.decode.transforms.utf import WideText, utf_encoding
 
-__all__ = ["TRANSFORMS", "Decoded", "Form", "Hit", "Transform", "WideText", "inflate", "utf_encoding"]
+__all__ = ["TRANSFORMS", "Decoded", "Form", "Hit", "Transform"]
 
 TRANSFORMS: tuple[Transform, ...] = (
     Base64(),

@@ -65,7 +65,7 @@ class Base64:
             if (run.start, skip) not in seen:
                 seen.add((run.start, skip))
                 decoded = run.decode(skip)
-                if decoded is not None and run.cut and not (whole and whole.holds(start)) and is_read_whole(decoded.data):
+                if decoded and run.cut and (whole is None or start >= whole.end) and is_read_whole(decoded.data):
                     whole, whole_skip = _Run(data, run.at, len(data)), skip
                     packed = packed_kind(decoded.data) is not None
                     decoded = whole.decode(skip)
