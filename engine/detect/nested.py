@@ -113,7 +113,7 @@ def inner_spans(buffer: Buffer, span: tuple[int, int]) -> tuple[tuple[int, int],
 
 
 class _Packed(NamedTuple):
-    """The origin of unpacked text. Its bytes cannot be told apart in the packed data, so each span maps to all of it."""
+    """The origin of unpacked text. Each span maps to all of the packed data, where bytes cannot be told apart."""
 
     size: int
     base: int = 0

@@ -40,8 +40,11 @@ BASE64_FORMS = (
 """Expressions for the beginnings of these files in base64, with their lengths. Those of gzip and zlib are Base64's."""
 
 _ENCODED_START = lazy.regex(
-    b"|".join((rb"H4sI|SDRzS|eJ[w-z]|eN[op]|1[fF]8[bB]08|504[bB]0304", *(start for start, _ in BASE64_FORMS)))
+    b"|".join(
+        (rb"H4sI|SDRzS|g0c0|INHNJ|eJ[w-z]|eN[op]|1[fF]8[bB]08|504[bB]0304", *(start for start, _ in BASE64_FORMS))
+    )
 )
+"""The start of a packed file in base64 or hex. That of gzip is also known in all alignments of a second base64."""
 _ENCODED = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_ \t\r\n\\"
 """The bytes of base64 and hex, and of the line breaks in them."""
 _NOT_TEXT = bytes({*range(32)} - {*b"\t\n\r\x1b"})
