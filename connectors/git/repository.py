@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from gossip.connectors.git.checkout.index import File
     from gossip.connectors.git.checkout.libgit2 import LibGit2
     from gossip.connectors.git.checkout.unassisted import Unassisted
+    from gossip.schemas.summary import Loss
     from gossip.schemas.units import Target
 
 
@@ -59,6 +60,8 @@ class Checkout(NamedTuple):
     """Files to read from disk, in path order."""
     replaced: list[File]
     """Files of the index that are neither HEAD's nor on disk: staged, then changed or deleted."""
+    losses: tuple[Loss, ...] = ()
+    """The folders that cannot be read."""
 
 
 class Repository:
@@ -177,7 +180,8 @@ class Repository:
         # A filtered file differs on disk from the blob that Git stores, so the blob is scanned instead.
         apart = {each.path for each in changed}.union(path for path, _ in staged if self._worktree.filtered(path))
         paths = {each.path for each in changed if not each.gone}.union(path for path, _ in staged if path not in apart)
-        return Checkout(sorted(paths), [file for file in staged if file[0] in apart])
+        losses = tuple(self._worktree.unreadable(ignored=ignored))
+        return Checkout(sorted(paths), [file for file in staged if file[0] in apart], losses)
 
 
 def _opened(location: str, name: str, root: str) -> Plain | LibGit2 | Unassisted:

@@ -23,6 +23,8 @@ _HEADER, _TIMES = struct.Struct(">4s2L"), struct.Struct(">4L")
 _EXTENDED, _TRUSTED, _STAGE, _NAME = 0x4000, 0x8000, 0x3000, 0x0FFF
 _SKIPPED, _INTENDED = 0x4000 << 16, 0x2000 << 16
 """Flags of an entry; the last two are in a second word."""
+HIDDEN = _TRUSTED | _SKIPPED
+"""The flags that keep Git from looking at a file on disk."""
 _FOLDER, _LINK = 0o040000, 0o160000
 _LINKED, _SPARSE = b"link", b"sdir"
 """Names of extensions that change what the entries mean."""

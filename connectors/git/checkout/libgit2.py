@@ -115,6 +115,13 @@ class LibGit2:
             self._git.set_odb(pygit2.Odb())
         return bytes.fromhex(str(commit.id))
 
+    def ignores(self, folder: bytes) -> bool:
+        """Whether Git ignores a folder of the checkout. False if that cannot be told."""
+        try:
+            return self._git.path_is_ignored(os.fsdecode(folder + b"/"))
+        except (pygit2.GitError, OSError, ValueError):
+            return False
+
     def changed(self, *, ignored: bool) -> list[Changed]:
         """Files that differ from the index, with untracked and optionally ignored ones. Raises PermanentError."""
         if self._elsewhere:

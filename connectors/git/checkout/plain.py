@@ -65,6 +65,10 @@ class Plain:
         """The commit that a revision names, None if it names none. Raises PermanentError."""
         return self._git.commit_id(revision, store)
 
+    def ignores(self, folder: bytes) -> bool:
+        """Whether Git ignores a folder of the checkout."""
+        return self._git.ignores(folder)
+
     def changed(self, *, ignored: bool) -> list[Changed]:
         """Files on disk that differ from the index. Raises PermanentError."""
         return self._git.changed(ignored=ignored)

@@ -14,10 +14,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.checkout.cleaning import Attributes, Cleaning
-from gossip.connectors.git.checkout.index import Changed, Index, read_index, times_of
+from gossip.connectors.git.checkout.index import HIDDEN, Changed, Index, read_index, times_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.objects.loose import MissingObjectError
+from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -47,6 +49,8 @@ class Worktree:
         self._folder = Path(git.path)
         self._index_file = Path(index_file) if index_file else self._folder / "index"
         self._other_index = bool(index_file)
+        self._ignores_folder: Callable[[bytes], bool] = lambda folder: self._ignored(folder + b"/")
+        """Replaced by libgit2's test once libgit2 has compared the checkout, which spares loading Dulwich."""
 
     @cached_property
     def _store(self) -> ObjectStore:
@@ -76,8 +80,56 @@ class Worktree:
         """The changed files according to libgit2, or None if it fails or would miss files."""
         if hasattr(self._git, "changed") and self.index.plain and not (self._other_index or self._sparse):
             with suppress(PermanentError):
-                return self._git.changed(ignored=ignored)
+                found = self._git.changed(ignored=ignored)
+                self._ignores_folder = self._git.ignores
+                return [*found, *self._hidden_edits()]
         return None
+
+    def _hidden_edits(self) -> Iterator[Changed]:
+        """Files marked assume-unchanged or skip-worktree that may have changed. Git and libgit2 never look at them."""
+        for entry in self.index.entries:
+            if entry.flags & HIDDEN and not entry.is_link:
+                try:
+                    status = os.lstat(os.path.join(self._root, entry.path))
+                except OSError:
+                    continue  # it is absent, or `unreadable` reports its folder
+                if not stat.S_ISDIR(status.st_mode) and not self._untouched(entry, status):
+                    yield Changed(entry.path, gone=False)
+
+    def unreadable(self, *, ignored: bool) -> Iterator[Loss]:
+        """A loss for each folder that `changed` should have looked into, and that cannot be listed or entered."""
+        stack = [b""]
+        while stack:
+            folder = stack.pop()
+            try:
+                names = _folders_in(os.path.join(self._root, folder))
+            except (FileNotFoundError, NotADirectoryError):
+                continue
+            except OSError as err:
+                yield Loss("unreadable", display_path(folder or b"."), err.strerror or str(err))
+                continue
+            paths = (os.path.join(folder, name) for name in names if name.lower() != b".git")
+            stack += [path for path in paths if path in self._folders or self._is_entered(path, ignored=ignored)]
+
+    @cached_property
+    def _folders(self) -> set[bytes]:
+        """The folders that hold files of the index, at any depth."""
+        folders = set[bytes]()
+        for folder in {entry.path.rpartition(b"/")[0] for entry in self.index.entries}:
+            while folder and folder not in folders:
+                folders.add(folder)
+                folder = os.path.dirname(folder)  # noqa: PLW2901
+        return folders
+
+    @cached_property
+    def _links(self) -> set[bytes]:
+        return {entry.path for entry in self.index.entries if entry.is_link}
+
+    def _is_entered(self, folder: bytes, *, ignored: bool) -> bool:
+        """Whether a folder belongs to the checkout: it is no other repository, and is not left out as ignored."""
+        if folder in self._links or os.path.lexists(os.path.join(self._root, folder, b".git")):
+            return False
+        return folder in self._folders or ignored or not self._ignores_folder(folder)
 
     def filtered(self, path: bytes) -> bool:
         """Whether a clean filter applies to a file."""
@@ -133,15 +185,13 @@ class Worktree:
         for path, status in self._files(known, ignored=ignored):
             entry = known.get(path)
             left.discard(path)
-            if entry is None or not (entry.trusted or self._untouched(entry, status)):
+            if entry is None or not self._untouched(entry, status):
                 yield Changed(path, gone=False)
         for path in left:
             yield Changed(path, gone=True)
 
     def _untouched(self, entry: Entry, status: os.stat_result) -> bool:
         """Whether size and times match the entry. A file as new as the index may have changed unnoticed."""
-        if entry.skipped and not self._sparse:
-            return True  # the user marked this file skip-worktree
         seen = entry.times == times_of(status) and entry.size == status.st_size & 0xFFFF_FFFF
         return seen and status.st_mtime_ns < self._indexed_at and not entry.intended
 
@@ -151,23 +201,16 @@ class Worktree:
 
     def _files(self, known: Collection[bytes], *, ignored: bool) -> Iterator[tuple[bytes, os.stat_result]]:
         """Files and links of the checkout that the index has, or that are not ignored."""
-        folders = set[bytes]()
-        for folder in map(os.path.dirname, known):
-            while folder and folder not in folders:
-                folders.add(folder)
-                folder = os.path.dirname(folder)  # noqa: PLW2901
-        links = {entry.path for entry in self.index.entries if entry.is_link}
         stack = [b""]
         while stack:
             folder = stack.pop()
             for path, status in _listed(self._root, folder):
                 if os.path.basename(path).lower() == b".git":
                     continue  # in a linked worktree it is a file
-                if stat.S_ISDIR(status.st_mode) and path != folder:
-                    nested = path in links or os.path.lexists(os.path.join(self._root, path, b".git"))
-                    if not nested and (path in folders or ignored or not self._ignored(path + b"/")):
+                if stat.S_ISDIR(status.st_mode):
+                    if self._is_entered(path, ignored=ignored):
                         stack.append(path)
-                elif path in known or path == folder or ignored or not self._ignored(path):
+                elif path in known or ignored or not self._ignored(path):
                     yield path, status
 
     def _ignored(self, path: bytes) -> bool:
@@ -195,17 +238,23 @@ class Worktree:
         return IgnoreFilterManager(os.fsdecode(self._root), filters, ignore_case)
 
 
+def _folders_in(folder: bytes) -> list[bytes]:
+    """The names of the folders in a folder. Raises OSError, also if its entries can be listed but not opened."""
+    with os.scandir(folder) as listing:
+        entries = list(listing)
+    if entries:
+        os.stat(os.path.join(folder, b"."))  # needs the right to enter the folder
+    return [entry.name for entry in entries if entry.is_dir(follow_symlinks=False)]
+
+
 def _listed(root: bytes, folder: bytes) -> Iterator[tuple[bytes, os.stat_result]]:
-    """The folders, files and links in a folder. An unreadable folder yields itself, so that opening it is a loss."""
+    """The folders, files and links in a folder. `Worktree.unreadable` reports a folder that cannot be read."""
     try:
         entries = list(os.scandir(os.path.join(root, folder)))
-    except FileNotFoundError:
-        return
     except OSError:
-        yield folder, os.lstat(os.path.join(root, folder))
         return
     for entry in entries:
-        with suppress(FileNotFoundError):
+        with suppress(FileNotFoundError, PermissionError):
             status = entry.stat(follow_symlinks=False)
             if stat.S_IFMT(status.st_mode) in _KEPT:
                 yield os.path.join(folder, entry.name), status

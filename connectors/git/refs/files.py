@@ -70,6 +70,17 @@ class Refs:
         own = worktree + target
         return own if own in self.ids or own in self.symbolic or own in self.broken else target
 
+    def lose_circles(self) -> None:
+        """Record the symbolic refs that lead only to further symbolic refs. The commits that they had are unknown."""
+        for start in sorted(self.symbolic):
+            name = start
+            for _ in range(SYMBOLIC_DEPTH_MAX):
+                name = self.symbolic.get(name, name)
+            # A HEAD that names such a branch adds nothing to the loss of the branch.
+            follows = os.path.basename(start) == _HEAD and self.symbolic[start] != start
+            if name in self.symbolic and start not in self.broken and not follows:
+                self.lose(start, "a symbolic ref that leads in a circle, or through too many others")
+
     def lose(self, name: bytes, why: str) -> None:
         """Record a ref that cannot be read."""
         self.broken.add(name)
@@ -85,12 +96,14 @@ def read_refs(common: bytes, *, tables: bool = False) -> Refs:
     if tables:
         for prefix in (b"", *_worktrees(common)):
             _read_tables(refs, common, prefix)
+        refs.lose_circles()
         return refs
     for prefix in (b"", *_worktrees(common)):
         _read_ref(refs, common, prefix + _HEAD)
         for name in _files(refs, common, prefix + b"refs"):
             _read_ref(refs, common, name)
     _read_packed(refs, common)
+    refs.lose_circles()
     return refs
 
 
