@@ -10,13 +10,14 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from gossip.engine.findings import display_path
 from gossip.engine.incremental.records import missing_in, placed_record
 from gossip.operators.worker import Tools, Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.observer import ATTRIBUTE
-from gossip.schemas.results import Mark, Result, UnitResult, ending
+from gossip.schemas.results import Mark, Result, UnitResult, blob_in, ending
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, RedactedMatch, WalkBatch, WalkResult, WalkUnit
 
@@ -30,10 +31,11 @@ Incoming = HistoryUnit | PlanReport | UnitResult
 
 
 class UnitMatches(NamedTuple):
-    """The matches of one unit and its ledger record, while they wait for attribution."""
+    """The matches of one unit, its ledger record and its losses in blobs, while they wait for attribution."""
 
     matches: list[RedactedMatch]
     record: UnitRecord | None
+    losses: tuple[Loss, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,8 +76,9 @@ class Collector:
             self.units += item.totals.units
             failed = item.record is None or item.record.outcome == "failed_retryable"
             self._lost = self._lost or (bool(item.losses) and failed)
-            if item.redacted_matches:
-                self._matches.append(UnitMatches(item.redacted_matches, item.record))
+            losses = tuple(filter(item.waits, item.losses))
+            if item.redacted_matches or losses:
+                self._matches.append(UnitMatches(item.redacted_matches, item.record, losses))
 
     @property
     def empty(self) -> bool:
@@ -90,7 +93,9 @@ class Collector:
     def gathered(self, workers: int = 1) -> tuple[Gathered, list[WalkBatch]]:
         """The matches of a full collector, and the walks that find their commits."""
         assert self.plan is not None, "every plan ends with a report"
-        wanted = frozenset(bytes.fromhex(match.object_id) for unit in self._matches for match in unit.matches)
+        matched = {match.object_id for unit in self._matches for match in unit.matches}
+        lost = {blob_in(loss.where) for unit in self._matches for loss in unit.losses}
+        wanted = frozenset(map(bytes.fromhex, matched | lost))
         walks = [replace(walk, round=self.plan.round) for walk in batches(self._histories, wanted, workers)]
         return Gathered(self.plan, tuple(self._matches), not self._lost, len(walks)), walks
 
@@ -129,18 +134,42 @@ def walk_batch(tools: Tools, batch: WalkBatch) -> WalkResult:
 def _walked(tools: Tools, unit: WalkUnit, path_wanted: Callable[[bytes], bool] | None) -> WalkResult:
     target = unit.history.target
     try:
-        return tools.history(target).walk(unit, path_wanted)
+        walk = tools.history(target).walk(unit, path_wanted)
     except (GossipError, OSError) as err:
-        return WalkResult(target, (), (Loss("unreadable", f"{tools.name(target)}: history", str(err)),))
+        return _lost_walk(tools, target, err)
+    # Places travel to another process, which a secret in an author's name must not.
+    return replace(walk, places=_safe(tools, walk.places), path_only=_safe(tools, walk.path_only))
+
+
+def _lost_walk(tools: Tools, target: int, err: Exception) -> WalkResult:
+    return WalkResult(target, (), (Loss("unreadable", f"{tools.name(target)}: history", str(err)),))
+
+
+def _safe(tools: Tools, places: tuple[BlobPlace, ...]) -> tuple[BlobPlace, ...]:
+    return tuple(BlobPlace(blob, order, tools.maker.safe(place)) for blob, order, place in places)
 
 
 def resolved(worker: Worker, gathered: Gathered, walks: list[WalkResult]) -> Iterator[Result | Mark]:
     """The findings of a history. An incremental scan also gets the ledger's records and marks."""
-    worker.tools.follow(gathered.target, gathered.plan.round)
+    worker.tools.follow(gathered.target, gathered.plan.round, gathered.plan.item)
+    with worker.observer.phase(ATTRIBUTE):
+        walks = [*walks, _walked_beyond(worker.tools, gathered, walks)]
     if not worker.incremental:
         return worker.observer.iterated(ATTRIBUTE, resolve)(worker.tools, gathered, walks)
     with worker.observer.phase(ATTRIBUTE):
         return iter(resolve_units(worker.tools, gathered, walks))
+
+
+def _walked_beyond(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> WalkResult:
+    """The unreachable places of the blobs that have a match and that the walks did not find."""
+    matched = {match.object_id for unit in gathered.units for match in unit.matches}
+    rest = frozenset(map(bytes.fromhex, matched)).difference(place.blob for walk in walks for place in walk.places)
+    if not rest or tools.config.reachable_only:
+        return WalkResult(gathered.target, ())
+    try:
+        return WalkResult(gathered.target, tuple(tools.history(gathered.target).places_beyond(rest)))
+    except (GossipError, OSError) as err:
+        return _lost_walk(tools, gathered.target, err)
 
 
 def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterator[UnitResult]:
@@ -153,6 +182,7 @@ def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterat
         found = [_placed(tools, gathered.target, match, places) for match in matches[at : at + MATCHES_PER_RESULT]]
         yield UnitResult(gathered.target, [finding for finding in found if finding is not None])
     result = _of_walks(tools, gathered.target, walks)
+    result.losses += (_named(loss, places) for unit in gathered.units for loss in unit.losses)
     result.totals.suppressed = tools.detector.suppressed - before
     yield result
 
@@ -165,10 +195,13 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
     for unit in gathered.units:
         found = [_placed(tools, gathered.target, match, places) for match in unit.matches]
         result = UnitResult(gathered.target, [finding for finding in found if finding is not None])
+        result.losses = [_named(loss, places) for loss in unit.losses]
         if unit.record is not None:
+            named = dict(zip(unit.losses, result.losses, strict=True))
             result.findings = unit.record.findings + result.findings
             all_placed = all(finding is not None and not finding.unreachable for finding in found)
             result.record = placed_record(unit.record, result, gathered.plan.reach, all_placed=all_placed)
+            result.record.losses = [named.get(loss, loss) for loss in unit.record.losses]
         results.append(result)
     plan = gathered.plan
     history = _of_walks(tools, gathered.target, walks)
@@ -183,7 +216,7 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
 
 
 def _places(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> dict[str, list[BlobPlace]]:
-    """The places of each blob with a match, earliest first. A blob that no ref leads to gets its unreachable places."""
+    """The places of each wanted blob, earliest first."""
     places: dict[str, list[BlobPlace]] = {}
     for walk in walks:
         for place in walk.places:
@@ -191,12 +224,19 @@ def _places(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> dict[s
     for found in places.values():
         found.sort(key=lambda place: place.order)
     objects = [match.object_id for unit in gathered.units for match in unit.matches]
-    rest = frozenset(bytes.fromhex(name) for name in objects if name not in places)
-    if rest and not tools.config.reachable_only:
-        for place in tools.history(gathered.target).places_beyond(rest):
-            places.setdefault(place.blob.hex(), []).append(place)
     tools.detector.suppressed["unreachable"] += sum(name not in places for name in objects)
     return places
+
+
+def _named(loss: Loss, places: dict[str, list[BlobPlace]]) -> Loss:
+    return replace(loss, where=_with_path(loss.where, places))
+
+
+def _with_path(where: str, places: dict[str, list[BlobPlace]]) -> str:
+    """A location such as `ID!member` as `path!member (ID)`, with the blob's first path; unchanged if it has none."""
+    blob = blob_in(where)
+    path = places[blob][0].place.path if blob in places else b""
+    return f"{display_path(path)}{where[len(blob) :]} ({blob})" if path else where
 
 
 def _placed(tools: Tools, target: int, match: RedactedMatch, places: dict[str, list[BlobPlace]]) -> Finding | None:

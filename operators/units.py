@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from gossip.operators.content import scan_unit
+from gossip.operators.git_messages import scan_messages
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
+from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
 from gossip.schemas.observer import CONTENT
 from gossip.schemas.protocols import IncrementalSource
 from gossip.schemas.results import UnitResult
@@ -20,6 +23,7 @@ if TYPE_CHECKING:
     LedgerAnswer = LedgerState | GossipError | OSError
 
 Planned = ScanUnit | HistoryUnit | PlanReport
+_MESSAGE_KINDS = (MESSAGES, UNREACHABLE_MESSAGES)
 
 
 class Once:
@@ -48,7 +52,7 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
     """The units of a target, then its PlanReport. If the source or the ledger fails, the report holds a loss."""
     units = histories = size = 0
     try:
-        for item in _plan(worker, target, answer):
+        for item in _prepared(worker, target, _plan(worker, target, answer)):
             if isinstance(item, ScanUnit):
                 units, size = units + 1, size + item.bytes
             elif isinstance(item, HistoryUnit):
@@ -56,6 +60,21 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
             yield item
     except (GossipError, OSError) as err:
         yield PlanReport(target, units, histories, size, (unreadable(worker.tools.name(target), err),))
+
+
+def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[Planned]:
+    """A plan without the messages that the settings leave out, and with the item id where later steps need it."""
+    config = worker.config
+    unwanted = _MESSAGE_KINDS if not config.messages else (UNREACHABLE_MESSAGES,) if config.reachable_only else ()
+    item = worker.tools.item(target) if worker.incremental or has_history(config.targets[target]) else b""
+    units = size = 0
+    for one in plan:
+        if isinstance(one, PlanReport):
+            yield replace(one, units=one.units - units, bytes=one.bytes - size, item=item)
+        elif isinstance(one, ScanUnit) and one.kind in unwanted:
+            units, size = units + 1, size + one.bytes
+        else:
+            yield replace(one, item=item) if worker.incremental and isinstance(one, ScanUnit) else one
 
 
 def _plan(worker: Worker, target: int, answer: LedgerAnswer | None) -> Iterator[Planned]:
@@ -90,9 +109,11 @@ def unreadable(name: str, err: Exception) -> Loss:
 def scanned(worker: Worker, unit: ScanUnit, known: UnitResult | None = None) -> UnitResult:
     """The result of a unit, with a ledger record in an incremental scan. A `known` result spares the scan."""
     started = worker.clock()
-    worker.tools.follow(unit.target, unit.round)
+    worker.tools.follow(unit.target, unit.round, unit.item)
     with worker.observer.phase(CONTENT):
-        result = known or scan_unit(worker.tools, unit)
+        scan = scan_messages if unit.kind in _MESSAGE_KINDS else scan_unit
+        result = known or scan(worker.tools, unit)
+        result.pathless = unit.kind in ("pack", "objects") and has_history(worker.config.targets[unit.target])
         if worker.incremental:
             result.record = worker.tools.records(unit.target).unit(unit, result, started)
         return result

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, cast
 from gossip.engine.decode.content import Policy
 from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Detector
-from gossip.engine.findings import FindingMaker, item_of
+from gossip.engine.findings import item_of
+from gossip.operators.authors import AuthorRedactingMaker, RedactedHead
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
@@ -78,7 +79,8 @@ class Worker:
     def head(self, target: int) -> Head | None:
         """The current content of a target, or None if its source cannot tell."""
         try:
-            return cast("IncrementalSource", self.tools.source(target)).head()
+            head = cast("IncrementalSource", self.tools.source(target)).head()
+            return RedactedHead(head, self.tools.maker) if head.author or head.email else head
         except (GossipError, OSError):
             return None
 
@@ -102,6 +104,7 @@ class Tools:
         self._sources: dict[int, tuple[int, Source]] = {}
         """By target: the round that the source was opened for, and the source."""
         self._items: dict[int, bytes] = {}
+        self._planned_items: dict[int, bytes] = {}
         self._deltas: dict[frozenset[int], DeltaDetector] = {}
 
     @cached_property
@@ -115,18 +118,22 @@ class Tools:
         return Policy(archives=self.config.archives, binary=self.config.scan_binary)
 
     @cached_property
-    def maker(self) -> FindingMaker:
+    def maker(self) -> AuthorRedactingMaker:
         """The maker of findings for the run's tenant."""
-        config = self.config
-        return FindingMaker(self.detector, config.tenant, config.tenant_key, show_secrets=config.show_secrets)
+        return AuthorRedactingMaker(self.detector, self.config)
 
     @cached_property
     def path_wanted(self) -> Callable[[bytes], bool]:
         """A test of whether a rule without a regex matches a path. It is cached, because a history repeats paths."""
         return lru_cache(_PATHS_KNOWN_MAX)(lambda path: bool(self.detector.path_findings(path)))
 
-    def follow(self, target: int, number: int) -> None:
-        """Note the round that an item of a target belongs to, so that `source` is not that of an earlier round."""
+    def follow(self, target: int, number: int, item: bytes = b"") -> None:
+        """Note the round that an item of a target belongs to, so that `source` is not that of an earlier round.
+
+        `item` is the item id that the planner saw, which serves if the source cannot be opened any more.
+        """
+        if item:
+            self._planned_items[target] = item
         if number and self._rounds is not None:
             self._rounds.follow(target, number)
 
@@ -162,9 +169,14 @@ class Tools:
         return cast("HistorySource", self.source(target))
 
     def item(self, target: int) -> bytes:
-        """The item id of a target."""
+        """The item id of a target. Raises the errors of opening its source, unless a planner has given the id."""
         if target not in self._items:
-            source = self.source(target)
+            try:
+                source = self.source(target)
+            except (GossipError, OSError):
+                if target not in self._planned_items:
+                    raise
+                return self._planned_items[target]
             self._items[target] = item_of(source.connector, source.instance)
         return self._items[target]
 

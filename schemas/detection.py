@@ -71,6 +71,12 @@ class Detection:
     scan_binary: bool = option(
         False, "--scan-binary", "Scan binary content of no known format too.", also="library watch"
     )
+    messages: bool = option(
+        True,
+        "--messages/--no-messages",
+        "Git: scan the messages and authors of commits and tags.",
+        also="baseline hook library watch",
+    )
     reachable_only: bool = option(
         False, "--reachable-only", "Git: leave out findings in objects that no ref leads to.", also=""
     )

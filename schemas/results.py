@@ -6,12 +6,21 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.schemas import lazy
 from gossip.schemas.finding import Finding
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import PlanReport, RedactedMatch
 
 if TYPE_CHECKING:
     from gossip.schemas.ledger import UnitRecord
+
+_BLOB = lazy.regex(r"(?:[0-9a-f]{64}|[0-9a-f]{40})(?=!|\Z)")
+
+
+def blob_in(where: str) -> str:
+    """The id in the location of a blob without a path, or of a member of one; empty for any other location."""
+    found = _BLOB.match(where)
+    return found[0] if found else ""
 
 
 @dataclass
@@ -47,19 +56,26 @@ class UnitResult(Result):
     """Matches that still have to be located in a history."""
     record: UnitRecord | None = None
     """The record that an incremental scan commits for the unit. It has the same findings as this result."""
+    pathless: bool = False
+    """Whether the unit's documents are blobs of a history, which are known by their ids until the walk."""
+
+    def waits(self, loss: Loss) -> bool:
+        """Whether a loss is reported after the walk, with the path of its blob. The walk names missing blobs itself."""
+        return self.pathless and loss.kind not in ("missing-object", "vanished") and bool(blob_in(loss.where))
 
     def for_writer(self) -> Result:
         """Return the part that can be reported now. The step that locates matches keeps this result and its record."""
-        if not self.redacted_matches:
+        losses = [loss for loss in self.losses if not self.waits(loss)]
+        if not self.redacted_matches and len(losses) == len(self.losses):
             return self
         secrets = frozenset(redacted.secret_hash.hex() for redacted in self.redacted_matches)
         findings = [] if self.record else self.findings
-        return UnplacedResult(self.target, findings, self.losses, self.totals, secrets=secrets)
+        return UnplacedResult(self.target, findings, losses, self.totals, secrets=secrets)
 
 
 @dataclass(kw_only=True)
 class UnplacedResult(Result):
-    """Result of a scanned unit whose findings follow after the history walk."""
+    """Result of a scanned unit whose findings, and losses in blobs, follow after the history walk."""
 
     secrets: frozenset[str]
     """Hashes of the secrets that are not located yet."""

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 if TYPE_CHECKING:
+    import builtins
+
     from gossip.schemas.finding import Part, Validation
     from gossip.schemas.ledger import UnitRecord
     from gossip.schemas.summary import Loss
@@ -52,6 +54,8 @@ class ScanUnit:
     """For content that was scanned before, the indexes of the rules that must scan it again. None means all rules."""
     round: int = field(default=0, compare=False)
     """The number of the target's round, for workers that share no memory with its planner; else 0."""
+    item: builtins.bytes = field(default=b"", compare=False)
+    """The target's item id, for a worker that cannot open the source any more. Empty if no step will need it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +112,8 @@ class PlanReport:
     """See `Summary.notes`."""
     round: int = field(default=0, compare=False)
     """See `ScanUnit.round`."""
+    item: builtins.bytes = field(default=b"", compare=False)
+    """See `ScanUnit.item`."""
 
 
 class Place(NamedTuple):

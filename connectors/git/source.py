@@ -4,6 +4,8 @@ history   every blob reachable from the refs once, and the files of the checkout
 since     the blobs of commits that HEAD, or chosen refs, lead to, and a revision does not
 staged    what the index adds to HEAD
 checkout  the tracked files as they are on disk
+
+The first two also cover the messages of their commits and tags.
 """
 
 from __future__ import annotations
@@ -21,15 +23,19 @@ from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.disk.units import read_ahead
 from gossip.connectors.git.history.graph import read_graph
 from gossip.connectors.git.history.walk import History, Introduced, Walker, introduce, walk_commits
+from gossip.connectors.git.logins import files_with_logins
 from gossip.connectors.git.modes.changes import INDEX, CommittedChange, StagedChange
 from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
 from gossip.connectors.git.modes.head import RepositoryHead
 from gossip.connectors.git.modes.history import Plan, WholeHistory
+from gossip.connectors.git.modes.messages import read_messages, reopen_message, tags_of
 from gossip.connectors.git.modes.unreachable import places_beyond
 from gossip.connectors.git.packs.plan import PackUnit
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.repository import Repository, Surroundings
+from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
+from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES, MessageBatch, is_message
 from gossip.schemas.observer import UNOBSERVED, Observer
 from gossip.schemas.protocols import BEFORE, Before, Opened
 from gossip.schemas.summary import Loss
@@ -89,11 +95,26 @@ class GitSource:
         elif self._change is not None:
             yield from plan.blobs(self._change.blobs())
             plan.losses += self._change.losses
-            shallow = isinstance(self._change, CommittedChange) and self._change.cut_off
+            if isinstance(self._change, CommittedChange):
+                yield from plan.messages(self._with_messages(self._change))
+                shallow = self._change.cut_off
         else:
             paths, plan.losses = self._tracked()
             yield from plan.files(paths)
-        yield plan.report(shallow=shallow)
+        yield plan.report(shallow=shallow, logins=() if self._mode == "staged" else self._logins())
+
+    def _logins(self) -> Iterator[str]:
+        """The config files that hold a login. Those inside the target are named as seen from the working folder."""
+        root = os.path.join(os.path.realpath(self._target.location), "")
+        name = self._target.name if os.path.realpath(self._target.name) == os.path.dirname(root) else root
+        for path in files_with_logins(os.path.realpath(self._repository.common)):
+            yield display_path(os.fsencode(os.path.normpath(os.path.join(name, path.removeprefix(root)))))
+
+    def _with_messages(self, change: CommittedChange) -> list[bytes]:
+        """The commits of a range, and the annotated tags that lead to them."""
+        commits = change._graph.commits  # noqa: SLF001
+        tips = (name for name, ref in self._repository.tips() if commits and ref.startswith("refs/tags/"))
+        return [*commits, *dict.fromkeys(tags_of(self._store(), tips, commits))]
 
     def before(self) -> Before:
         """The state before the change that this source scans."""
@@ -151,7 +172,7 @@ class GitSource:
         return RepositoryHead(self._repository, self._store())
 
     def content_key(self, unit: ScanUnit) -> bytes:
-        """The ids of the unit's blobs, or the names, sizes and times of its checkout files."""
+        """The ids of the unit's objects, or the names, sizes and times of its checkout files."""
         if unit.kind == "pack":
             assert isinstance(unit.payload, PackUnit)
             file = self._store().packs.at(Path(unit.payload.pack))
@@ -159,7 +180,7 @@ class GitSource:
             names = file.index
             wanted = zip(unit.payload.entries, unit.payload.wanted, strict=True)
             return b"".join(sorted(names.name(entry) for entry, yes in wanted if yes))
-        if unit.kind == "objects":
+        if unit.kind in ("objects", MESSAGES, UNREACHABLE_MESSAGES):
             assert isinstance(unit.payload, bytes)
             return unit.payload
         assert isinstance(unit.payload, tuple)
@@ -176,7 +197,7 @@ class GitSource:
             return [], [Loss("unreadable", INDEX, str(err))]
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
-        """The documents of a unit."""
+        """The documents of a unit. A unit of messages has none; see `messages`."""
         if unit.kind == "pack":
             assert isinstance(unit.payload, PackUnit)
             yield from open_pack(self._store(), unit.payload, self._observer)
@@ -189,13 +210,19 @@ class GitSource:
             assert isinstance(unit.payload, tuple)
             for blob, path, commit in unit.payload:
                 yield from open_object(self._store(), blob, path, commit)
-        else:
+        elif unit.kind == "files":
             assert isinstance(unit.payload, tuple)
             for full, path in read_ahead(self._repository.workdir or b"", unit.payload):
                 yield from open_file(full, path)
 
+    def messages(self, unit: ScanUnit) -> Iterator[MessageBatch | Loss]:
+        """The texts of a unit of commits and tags."""
+        return read_messages(self._store(), unit)
+
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
-        """A blob, or without an id the file of the checkout."""
+        """A blob or a text of a commit or tag; without an id, the file of the checkout."""
+        if object_id and is_message(os.fsdecode(path)):
+            yield from reopen_message(self._store(), bytes.fromhex(object_id), path)
         if object_id:
             yield from open_object(self._store(), bytes.fromhex(object_id), None, b"")
         elif self._repository.workdir is not None:

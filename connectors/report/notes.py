@@ -61,6 +61,8 @@ _SENTENCES: Final = MappingProxyType(
     }
 )
 """Singular and plural sentence for each kind of note. Those for `Summary.notes` fit one terminal line."""
+_LOGIN: Final = "login:"
+"""The start of the note for a Git config file with a login. The file's path follows."""
 
 
 def sentences(notes: Mapping[str, int], left_out: int = 0) -> Iterator[tuple[str, str]]:
@@ -75,6 +77,8 @@ def sentences(notes: Mapping[str, int], left_out: int = 0) -> Iterator[tuple[str
         if kind in _SENTENCES:
             one, more = _SENTENCES[kind]
             yield kind, one if count == 1 else more.format(count)
+        elif kind.startswith(_LOGIN):
+            yield "login", f"{visible(kind.removeprefix(_LOGIN))} holds a login; remove it before you share the folder"
         else:
             yield kind, f"{visible(kind)} {count:,}"
 

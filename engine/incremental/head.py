@@ -9,6 +9,7 @@ from dataclasses import replace
 from blake3 import blake3
 
 from gossip.schemas.errors import GossipError
+from gossip.schemas.git_messages import is_message
 from gossip.schemas.ledger import Event
 from gossip.schemas.protocols import Head, IncrementalSource, Seen
 from gossip.schemas.summary import Loss
@@ -57,9 +58,12 @@ def presence(head: Head, seen: Iterable[Seen]) -> tuple[list[Event], bool]:
 
     An unreadable occurrence keeps its state, or counts as present if it has none yet. An absence that an `unsure` head
     reports is checked again by the next scan, because the listing would not show that the object has come back.
+    The message of a commit or tag is never among the files of a head, so it neither appears nor leaves.
     """
     events, whole = [], True
     for one in seen:
+        if one.object_id and is_message(one.path):
+            continue
         now = head.holds(one)
         if now is None:
             now, whole = one.present is not False, False

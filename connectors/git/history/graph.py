@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 _COMMITTER = re.compile(rb"^committer .*? (-?\d{1,18})(?: [+-]\d{4})?$", re.MULTILINE)
 """Some tools wrote a time without a zone, which is read as UTC."""
-_AUTHOR = re.compile(rb"^author (.*?) ?<([^>\n]*)>(.*)$", re.MULTILINE)
+_AUTHOR = re.compile(rb"^(?:author|tagger) (.*?) ?<([^>\n]*)>(.*)$", re.MULTILINE)
 _ENCODING = re.compile(rb"^encoding (\S{1,40})$", re.MULTILINE)
 _NO_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "undefined", "unicode-escape", "utf-7"}
 """Python codecs that are not character sets. Some are extremely slow, and some produce invalid text."""
@@ -56,12 +56,18 @@ class Graph:
     trees: list[bytes] = field(default_factory=list)
     """Trees that a tag or ref names directly. `blobs` is the same for blobs."""
     blobs: list[bytes] = field(default_factory=list)
+    tags: list[bytes] = field(default_factory=list)
+    """The annotated tags that the tips name or lead through, possibly with duplicates."""
     losses: list[Loss] = field(default_factory=list)
 
     @property
     def empty(self) -> bool:
         """Whether the graph has no commits, trees or blobs."""
         return not (self.commits or self.trees or self.blobs)
+
+    def with_messages(self) -> list[bytes]:
+        """The ids of the commits and the annotated tags, each once."""
+        return [*self.commits, *dict.fromkeys(self.tags)]
 
     def outside(self) -> set[bytes]:
         """Parents of commits of the graph that are not in it."""
@@ -117,7 +123,7 @@ def reading(
     cached = _GraphFiles(store)
     stack: list[tuple[bytes, str]] = []
     for name, where in tips:
-        stack.extend([(name, where)] if cached.get(name) else _peeled(store, name, where, graph))
+        stack.extend([(name, where)] if cached.get(name) else peeled(store, name, where, graph))
     excluded = _ancestors(store, hidden, shallow, cached)
     while stack:
         name, where = stack.pop()
@@ -169,11 +175,11 @@ def _ancestors(store: ObjectStore, tips: Iterable[bytes], shallow: frozenset[byt
 def commits_at(store: ObjectStore, tips: Iterable[bytes]) -> tuple[bytes, ...]:
     """The commits that `tips` name, following tags. Those that no longer exist are left out."""
     scratch = Graph()
-    return tuple(commit for tip in tips for commit, _ in _peeled(store, tip, "", scratch))
+    return tuple(commit for tip in tips for commit, _ in peeled(store, tip, "", scratch))
 
 
-def _peeled(store: ObjectStore, name: bytes, where: str, graph: Graph) -> list[tuple[bytes, str]]:
-    """Follow tags of tags; commits are returned, trees and blobs noted in the graph."""
+def peeled(store: ObjectStore, name: bytes, where: str, graph: Graph) -> list[tuple[bytes, str]]:
+    """Follow tags of tags; commits are returned, and tags, trees and blobs noted in the graph."""
     for _ in range(_TAG_DEPTH_MAX):
         try:
             kind, data = store.read(name)
@@ -196,6 +202,7 @@ def _peeled(store: ObjectStore, name: bytes, where: str, graph: Graph) -> list[t
         if kind != TAG or named is None:
             graph.losses.append(Loss("damaged-object", name.hex(), f"{where}: a tag that names nothing"))
             return []
+        graph.tags.append(name)
         name = named
     graph.losses.append(Loss("damaged-object", name.hex(), f"{where}: tags of tags, over {_TAG_DEPTH_MAX} levels"))
     return []
@@ -302,7 +309,7 @@ def read_frontier(
     for commit in commits_at(store, hidden):
         walk.add(commit, "", hidden=True)
     for name, where in tips:
-        for commit, what in _peeled(store, name, where, graph):
+        for commit, what in peeled(store, name, where, graph):
             walk.add(commit, what, hidden=False)
     walk.run()
     return graph
@@ -336,7 +343,7 @@ def commit_fields(data: bytes) -> tuple[bytes, tuple[bytes, ...], int] | None:
 
 
 def author_of(data: bytes) -> tuple[str, str, str]:
-    """(name, email, ISO 8601 date) of a commit's author; empty strings for what is not there."""
+    """(name, email, ISO 8601 date) of a commit's author or a tag's tagger; empty strings for what is not there."""
     head = data.partition(b"\n\n")[0]
     found = _AUTHOR.search(head)
     if not found:
@@ -348,13 +355,16 @@ def author_of(data: bytes) -> tuple[str, str, str]:
         with contextlib.suppress(ValueError, OverflowError, OSError):  # outside years 1 to 9999, or a zone over a day
             zone = timezone(-offset if when[2] == b"-" else offset)
             date = datetime.fromtimestamp(int(when[1]), UTC).astimezone(zone).isoformat()
-    named = _ENCODING.search(head)
-    encoding = _charset(named[1].decode("latin-1")) if named else "utf-8"
+    encoding = encoding_of(head)
     return _text(found[1], encoding), _text(found[2], encoding), date
 
 
-def _charset(name: str) -> str:
-    """The codec for a commit's `encoding` header; UTF-8 if it is unknown or cannot encode headers."""
+def encoding_of(head: bytes) -> str:
+    """The codec for the `encoding` field of a header; UTF-8 if that is absent, unknown or cannot encode headers."""
+    named = _ENCODING.search(head)
+    if named is None:
+        return "utf-8"
+    name = named[1].decode("latin-1")
     with contextlib.suppress(LookupError, ValueError):
         if codecs.lookup(name).name not in _NO_CHARSETS and b"<>".decode(name) == "<>":
             return name

@@ -1,4 +1,4 @@
-"""Planning a scan of a whole history: every blob once, and the files of the checkout that no commit holds.
+"""Planning a scan of a whole history: every blob and message once, and the files of the checkout that no commit holds.
 
 Packs are read one delta family at a time, and blobs are scanned before their paths are known. Only blobs with findings
 are placed, by walking the commits. Findings in a blob that no ref leads to are marked unreachable.
@@ -18,12 +18,15 @@ from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, r
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import histories, planned_commits
 from gossip.connectors.git.modes.changes import INDEX, BlobAt
+from gossip.connectors.git.modes.messages import payloads
+from gossip.connectors.git.modes.unreachable import messages_beyond
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.plan import PackPlan, plan_pack
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.repository import Checkout, Repository
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -76,6 +79,11 @@ class Plan:
         while batch := tuple(islice(blobs, OBJECTS_PER_UNIT)):
             yield self._unit("blobs", batch, OBJECT_BYTES_GUESS * len(batch))
 
+    def messages(self, names: Iterable[bytes], kind: str = MESSAGES) -> Iterator[ScanUnit]:
+        """Units for the messages of commits and tags."""
+        for payload, size in payloads(names):
+            yield self._unit(kind, payload, size)
+
     def files(self, paths: Iterable[bytes]) -> Iterator[ScanUnit]:
         """Units of files of the checkout."""
         for payload, size in batched(self._sized(paths), incremental=self._incremental):
@@ -87,9 +95,10 @@ class Plan:
             self._histories += 1
             yield HistoryUnit(self._target, history)
 
-    def report(self, *, shallow: bool) -> PlanReport:
-        """The totals of all units that were made."""
-        losses, notes = (*self._store.losses, *self.losses), (("shallow", 1),) if shallow else ()
+    def report(self, *, shallow: bool, logins: Iterable[str] = ()) -> PlanReport:
+        """The totals of all units that were made. `logins` names the config files that hold a login."""
+        losses = (*self._store.losses, *self.losses)
+        notes = (*([("shallow", 1)] if shallow else []), *((f"login:{path}", 1) for path in logins))
         return PlanReport(self._target, self._units, self._histories, self._bytes, losses, notes=notes)
 
     def _sized(self, paths: Iterable[bytes]) -> Iterator[tuple[bytes, int]]:
@@ -143,7 +152,7 @@ class WholeHistory:
     def units(self, plan: Plan, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit]:
         """Yield the content units and history units, except for what is reachable from the `covered` tips."""
         yield from self._beyond(plan, frozenset(map(bytes.fromhex, covered))) if covered else self._all(plan)
-        plan.losses += self._index_losses
+        plan.losses += [*self._index_losses, *self.checkout.losses]
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
         """Whether a `missing` object exists now, or a covered tip is no longer reachable.
@@ -160,7 +169,8 @@ class WholeHistory:
         return len(commits) < len(gone) or not read_graph(store, tips, shallow).commits.keys() >= set(commits)
 
     def _all(self, plan: Plan) -> Iterator[ScanUnit | HistoryUnit]:
-        content, graph = self._content(plan), Graph()
+        loose: list[bytes] = []
+        content, graph = self._content(plan, loose), Graph()
         # Reading the commit graph is slow, so it is interleaved with content units that keep the workers busy.
         yield from islice(content, UNITS_BEFORE_HISTORY)
         for _ in reading(self._store(), self._repository.tips(), self._repository.shallow(), (), graph):
@@ -168,12 +178,17 @@ class WholeHistory:
         plan.losses += [*self._repository.refs.losses, *graph.losses]
         yield from self._commits(plan, graph)
         yield from content
+        yield from plan.messages(graph.with_messages())
+        if RefSelection.of(self._target).everything:
+            yield from plan.messages(messages_beyond(self._store(), graph, loose), UNREACHABLE_MESSAGES)
 
-    def _content(self, plan: Plan) -> Iterator[ScanUnit]:
+    def _content(self, plan: Plan, loose: list[bytes]) -> Iterator[ScanUnit]:
+        """Units for all blobs and for the checkout. The ids of objects that no pack has are added to `loose`."""
         store = self._store()
         planned = len(store.packs.files)
         yield from chain.from_iterable(map(plan.pack, range(planned)))
-        yield from plan.objects(name for name in store.loose() if store.packs.find(name) is None)
+        loose.extend(name for name in store.loose() if store.packs.find(name) is None)
+        yield from plan.objects(iter(loose))
         # Loose objects may have been packed since the packs were listed.
         while store.packs.refresh():
             first, planned = planned, len(store.packs.files)
@@ -196,6 +211,7 @@ class WholeHistory:
             # Missing blobs are dropped here; the walk counts them as losses.
             yield from plan.objects(filter(store.has, dict.fromkeys(wanted)))
             yield from self._commits(plan, graph)
+        yield from plan.messages(graph.with_messages())
         yield from plan.files(self.checkout.paths)
 
     def _commits(self, plan: Plan, graph: Graph) -> Iterator[HistoryUnit]:

@@ -1,4 +1,4 @@
-"""Scans of a push: the blobs of commits that no ref leads to yet, read from Git's quarantine folder.
+"""Scans of a push: the blobs and messages of commits that no ref leads to yet, read from Git's quarantine folder.
 
 Unlike `--since`, the cost depends only on what is new. Commits are walked from both ends, and the base trees are read
 only if the push contains a blob that the repository already has.
@@ -14,9 +14,11 @@ from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import planned_commits, tree_of
 from gossip.connectors.git.modes.changes import BlobAt, change_of_trees, trees_of
 from gossip.connectors.git.modes.documents import open_object
+from gossip.connectors.git.modes.messages import payloads, read_messages
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.repository import Repository, Surroundings
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.git_messages import MESSAGES, MessageBatch
 from gossip.schemas.protocols import BEFORE, Document
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
@@ -76,7 +78,7 @@ class PushedSource:
         return known or bytes.fromhex(text), ref
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        """Units of new blobs, first commits first; past the limit of objects, a loss."""
+        """Units of new blobs, first commits first, then of messages. Blobs past the limit of objects are a loss."""
         batch: list[BlobAt] = []
         units = count = left_out = 0
         for blob in self._blobs():
@@ -92,6 +94,10 @@ class PushedSource:
         if batch:
             units += 1
             yield self._unit(batch)
+        known = set(self._hidden()) if self._graph.tags else set()
+        for payload, size in payloads(name for name in self._graph.with_messages() if name not in known):
+            units += 1
+            yield ScanUnit(self._target.index, MESSAGES, payload, size)
         if left_out:
             why = f"{left_out:,} of {count + left_out:,} new files: over the limit of {self._objects_left:,}"
             self._losses.append(Loss(OVER_LIMIT, "the push", why))
@@ -164,8 +170,20 @@ class PushedSource:
                 found.update(blob for _, blob in introduced(trees, tree, (), opened))
         return found
 
+    def messages(self, unit: ScanUnit) -> Iterator[MessageBatch | Loss]:
+        """The texts of a unit of commits and tags, up to the byte limit. The rest of the unit becomes one loss."""
+        for batch in read_messages(self._store, unit):
+            if self._bytes_left <= 0:
+                yield Loss(OVER_LIMIT, "the push", "commit messages: over the limit of bytes")
+                return
+            if isinstance(batch, MessageBatch):
+                self._bytes_left -= sum(map(len, batch.texts))
+            yield batch
+
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """The documents of a unit, up to the byte limit. The rest of the unit becomes one loss."""
+        if unit.kind == MESSAGES:
+            return
         assert isinstance(unit.payload, tuple)
         if unit.kind == BEFORE:  # earlier versions do not count towards the limit
             for blob, path, commit in unit.payload:

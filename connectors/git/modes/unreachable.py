@@ -1,23 +1,30 @@
-"""Placing blobs in unreachable commits (deleted, amended or dropped), for matches that have no other place."""
+"""Unreachable commits (deleted, amended or dropped): listing them, and placing blobs that have no other place."""
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.history.graph import Graph, parse_commit
 from gossip.connectors.git.history.walk import History, planned_commits, walk_commits
 from gossip.connectors.git.modes.documents import place_of
-from gossip.connectors.git.packs.pack import COMMIT, OFS_DELTA, REF_DELTA
+from gossip.connectors.git.objects.loose import loose_kind
+from gossip.connectors.git.packs.layout import UNKNOWN
+from gossip.connectors.git.packs.pack import COMMIT, TAG
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.units import BlobPlace, Place
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
+    from collections.abc import Container, Iterable, Iterator
 
     from gossip.connectors.git.history.walk import Walker
     from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.packs.file import PackFile
+
+_UNREADABLE = 0xFF
 
 
 def places_beyond(walker: Walker, store: ObjectStore, reachable: Graph, wanted: frozenset[bytes]) -> list[BlobPlace]:
@@ -45,32 +52,52 @@ def commits_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
 def all_commits(store: ObjectStore) -> Iterator[bytes]:
     """The ids of all packed and loose commits, possibly with duplicates."""
     for file in store.packs.files:
-        yield from _packed(store, file)
+        yield from _packed(store, file, (COMMIT,))
     for name in store.loose():
-        if _kind(store, name) == COMMIT:
+        if any(loose_kind(folder, name) == COMMIT for folder in store.folders):
             yield name
 
 
-def _packed(store: ObjectStore, file: PackFile) -> Iterator[bytes]:
-    """The commit ids of a pack. Headers suffice if a delta's bases precede it, as they nearly always do."""
-    offsets = file.index.offsets()
-    kinds: dict[int, int] = {}
-    for entry in sorted(range(len(offsets)), key=offsets.__getitem__):
-        offset = offsets[entry]
-        try:
-            header = file.pack.entry(offset)
-        except PermanentError:
-            continue
-        kind = kinds.get(header.base, REF_DELTA) if header.kind == OFS_DELTA else header.kind
-        if kind == REF_DELTA:
-            kind = _kind(store, file.index.name(entry))
-        kinds[offset] = kind
-        if kind == COMMIT:
-            yield file.index.name(entry)
+def messages_beyond(store: ObjectStore, reachable: Graph, loose: Iterable[bytes]) -> Iterator[bytes]:
+    """The ids of the commits and tags that no ref leads to. `loose` lists the loose objects.
+
+    Objects of alternates are left out, because they belong to other repositories.
+    """
+    own, kinds, commits = store.folders[0], (COMMIT, TAG), reachable.commits
+    # The walk has reported the commits and tags that it could not read.
+    seen = {*reachable.tags, *(bytes.fromhex(loss.where) for loss in reachable.losses)}
+    packed = (_packed(store, file, kinds) for file in tuple(store.packs.files) if file.path.parent.parent == own)
+    for name in chain(*packed, (name for name in loose if name not in commits and loose_kind(own, name) in kinds)):
+        if name not in commits and name not in seen:
+            seen.add(name)
+            yield name
 
 
-def _kind(store: ObjectStore, name: bytes) -> int:
+def _packed(store: ObjectStore, file: PackFile, wanted: tuple[int, ...]) -> Iterator[bytes]:
+    """The ids of a pack's objects of some kinds. Headers suffice unless a delta's base is in another pack."""
     try:
-        return store.read(name)[0]
+        headers = file.headers
     except PermanentError:
-        return 0
+        return  # the plan of the pack reports this
+    order, name_of = headers.layout.order, file.index.name
+    kinds = headers.kinds if headers.sound else _resolved_kinds(store, file)
+    for run in re.finditer(b"[%s]+" % bytes(wanted), kinds):
+        yield from map(name_of, order[run.start() : run.end()])
+
+
+def _resolved_kinds(store: ObjectStore, file: PackFile) -> bytearray:
+    """The kinds of a pack's entries, including deltas whose base comes later or lies elsewhere."""
+    kinds, bases = file.headers.kinds[:], file.headers.bases
+    for first in range(len(kinds)):
+        place, deltas = first, []
+        while kinds[place] == UNKNOWN:
+            deltas.append(place)
+            kinds[place] = _UNREADABLE  # ends the loop if deltas form a circle
+            if bases[place] >= 0:
+                place = bases[place]
+            else:
+                with suppress(PermanentError):
+                    kinds[place] = store.read(file.index.name(file.headers.layout.order[place]))[0]
+        for delta in deltas:
+            kinds[delta] = kinds[place]
+    return kinds

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _KINDS = {b"commit": COMMIT, b"tree": TREE, b"blob": BLOB, b"tag": TAG}
+_HEAD_BYTES = 1024
+"""Compressed bytes that hold the first word of an object, after the largest tables that deflate can have."""
 
 
 class MissingObjectError(PermanentError):
@@ -39,6 +41,20 @@ def loose_path(folders: Sequence[Path], name: bytes) -> Path | None:
     """The file of a loose object in the first of these object folders that has one."""
     text = name.hex()
     return next(filter(os.path.isfile, (folder / text[:2] / text[2:] for folder in folders)), None)
+
+
+def loose_kind(folder: Path, name: bytes) -> int | None:
+    """The kind of a loose object in one object folder, from its first bytes; None if it is absent or unreadable."""
+    text = name.hex()
+    try:
+        handle = os.open(f"{folder}/{text[:2]}/{text[2:]}", os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+        try:
+            head = zlib.decompressobj().decompress(os.read(handle, _HEAD_BYTES), len(b"commit "))
+        finally:
+            os.close(handle)
+    except (OSError, zlib.error):
+        return None
+    return _KINDS.get(head.partition(b" ")[0])
 
 
 def read_loose(path: Path) -> tuple[int, bytes]:
