@@ -18,7 +18,7 @@ from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.observer import ATTRIBUTE
 from gossip.schemas.results import Mark, Result, UnitResult, blob_in, ending
-from gossip.schemas.summary import Loss
+from gossip.schemas.summary import Loss, Skipped, Totals
 from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, RedactedMatch, WalkBatch, WalkResult, WalkUnit
 
 MATCHES_PER_RESULT = 256
@@ -48,6 +48,8 @@ class Gathered:
     """Whether all of the target's content was scanned."""
     batches: int
     """The number of walk results that will follow."""
+    skipped: tuple[tuple[str, Skipped], ...] = ()
+    """The left-out blobs that the summary names, each with its reason."""
 
     @property
     def target(self) -> int:
@@ -63,6 +65,7 @@ class Collector:
         self.units = 0
         self._histories: list[HistoryUnit] = []
         self._matches: list[UnitMatches] = []
+        self._skipped = Totals()
         self._lost = False
 
     def add(self, item: Incoming) -> None:
@@ -76,6 +79,8 @@ class Collector:
             self.units += item.totals.units
             failed = item.record is None or item.record.outcome == "failed_retryable"
             self._lost = self._lost or (bool(item.losses) and failed)
+            if item.pathless and item.totals.skipped_named:
+                self._skipped.add(item.totals)
             losses = tuple(filter(item.waits, item.losses))
             if item.redacted_matches or losses:
                 self._matches.append(UnitMatches(item.redacted_matches, item.record, losses))
@@ -95,9 +100,10 @@ class Collector:
         assert self.plan is not None, "every plan ends with a report"
         matched = {match.object_id for unit in self._matches for match in unit.matches}
         lost = {blob_in(loss.where) for unit in self._matches for loss in unit.losses}
-        wanted = frozenset(map(bytes.fromhex, matched | lost))
+        skipped = tuple((reason, one) for reason in self._skipped.skipped_named for one in self._skipped.named(reason))
+        wanted = frozenset(map(bytes.fromhex, matched.union(lost, (blob_in(one.where) for _, one in skipped))))
         walks = [replace(walk, round=self.plan.round) for walk in batches(self._histories, wanted, workers)]
-        return Gathered(self.plan, tuple(self._matches), not self._lost, len(walks)), walks
+        return Gathered(self.plan, tuple(self._matches), not self._lost, len(walks), skipped), walks
 
 
 def batches(histories: list[HistoryUnit], wanted: frozenset[bytes], workers: int) -> list[WalkBatch]:
@@ -181,7 +187,7 @@ def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterat
     for at in range(0, len(matches), MATCHES_PER_RESULT):
         found = [_placed(tools, gathered.target, match, places) for match in matches[at : at + MATCHES_PER_RESULT]]
         yield UnitResult(gathered.target, [finding for finding in found if finding is not None])
-    result = _of_walks(tools, gathered.target, walks)
+    result = _of_walks(tools, gathered, walks, places)
     result.losses += (_named(loss, places) for unit in gathered.units for loss in unit.losses)
     result.totals.suppressed = tools.detector.suppressed - before
     yield result
@@ -204,7 +210,7 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
             result.record.losses = [named.get(loss, loss) for loss in unit.record.losses]
         results.append(result)
     plan = gathered.plan
-    history = _of_walks(tools, gathered.target, walks)
+    history = _of_walks(tools, gathered, walks, places)
     history.totals.suppressed = tools.detector.suppressed - before
     results.append(history)
     missing = missing_in([*plan.losses, *history.losses])
@@ -248,14 +254,19 @@ def _placed(tools: Tools, target: int, match: RedactedMatch, places: dict[str, l
     return None
 
 
-def _of_walks(tools: Tools, target: int, walks: list[WalkResult]) -> UnitResult:
-    """The findings of rules that match paths alone, and the losses of the walks."""
+def _of_walks(
+    tools: Tools, gathered: Gathered, walks: list[WalkResult], places: dict[str, list[BlobPlace]]
+) -> UnitResult:
+    """The findings of rules that match paths alone, the losses of the walks, and the names of left-out blobs."""
+    target = gathered.target
     first: dict[tuple[bytes, bytes], BlobPlace] = {}
     for place in sorted((p for walk in walks for p in walk.path_only), key=lambda place: place.order):
         first.setdefault((place.blob, place.place.path), place)
     result = UnitResult(target)
     for place in first.values():
         result.findings += tools.path_findings(target, place.place.path, place.blob.hex(), place.place)
+    for reason, one in gathered.skipped:
+        result.totals.name_skipped(reason, _with_path(one.where, places), one.detail)
     # Every walk whose commits touch a missing object reports it.
     result.losses = sorted({(x.kind, x.where): x for w in walks for x in w.losses}.values(), key=lambda x: x.where)
     return result

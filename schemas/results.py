@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.schemas import lazy
@@ -66,11 +66,13 @@ class UnitResult(Result):
     def for_writer(self) -> Result:
         """Return the part that can be reported now. The step that locates matches keeps this result and its record."""
         losses = [loss for loss in self.losses if not self.waits(loss)]
+        unnamed = self.pathless and self.totals.skipped_named  # the walk adds the paths of left-out blobs too
+        totals = replace(self.totals, skipped_named={}) if unnamed else self.totals
         if not self.redacted_matches and len(losses) == len(self.losses):
-            return self
+            return replace(self, totals=totals) if unnamed else self
         secrets = frozenset(redacted.secret_hash.hex() for redacted in self.redacted_matches)
         findings = [] if self.record else self.findings
-        return UnplacedResult(self.target, findings, losses, self.totals, secrets=secrets)
+        return UnplacedResult(self.target, findings, losses, totals, secrets=secrets)
 
 
 @dataclass(kw_only=True)

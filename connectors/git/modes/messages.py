@@ -35,8 +35,8 @@ _NAME_BYTES_MAX = 200
 """The part of a tag's name that is shown in a path."""
 
 _USUAL = lazy.regex(
-    rb"tree .*+\n(?:parent .*+\n)*+author ([^>\n]*+>)[ 0-9+-]*+\ncommitter ([^>\n]*+>)[ 0-9+-]*+\n"
-    rb"(?:gpgsig .*+\n(?: .*+\n)*+)?\n"
+    rb"tree .*+\n(?:parent .*+\n)*author ([^>\n]*+>)[ 0-9+-]*+\ncommitter ([^>\n]*+>)[ 0-9+-]*+\n"
+    rb"(?:gpgsig .*+\n(?: .*+\n)*)?\n"
 )
 """The header of nearly all commits. Any other header is parsed field by field."""
 _FIELD = lazy.regex(rb"(?m)^(author|committer|tagger|mergetag|tag) (.*(?:\n .*)*)")

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from contextlib import suppress
 from functools import partial
-from itertools import chain
+from itertools import chain, compress
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.history.graph import Graph, parse_commit
@@ -81,8 +80,7 @@ def _packed(store: ObjectStore, file: PackFile, wanted: tuple[int, ...]) -> Iter
         return  # the plan of the pack reports this
     order, name_of = headers.layout.order, file.index.name
     kinds = headers.kinds if headers.sound else _resolved_kinds(store, file)
-    for run in re.finditer(b"[%s]+" % bytes(wanted), kinds):
-        yield from map(name_of, order[run.start() : run.end()])
+    yield from map(name_of, compress(order, kinds.translate(bytes(kind in wanted for kind in range(256)))))
 
 
 def _resolved_kinds(store: ObjectStore, file: PackFile) -> bytearray:

@@ -182,3 +182,14 @@ def test_a_loss_in_a_history_names_its_path(tmp_path: Path) -> None:
     assert result.record is not None
     assert result.record.losses == result.losses
     assert sorted(loss.where for loss in result.losses) == sorted((named, loose))
+
+
+def test_a_left_out_blob_is_named_by_its_path(tmp_path: Path) -> None:
+    """It is counted and named once."""
+    repo = started(tmp_path)
+    (repo / "program").write_bytes(b"\x7fELF\2\1\1" + bytes(range(256)))
+    git(repo, "add", ".")
+    commit(repo, "Add")
+    named = f"program ({git(repo, 'rev-parse', 'HEAD:program').decode().strip()})"
+    summary = run(config_for(repo))[1]
+    assert (summary.skipped, [one.where for one in summary.named("binary")]) == ({"binary": 1}, [named])
