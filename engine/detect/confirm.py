@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.detect.gates.table import Gate
 from gossip.engine.detect.judge import Judge
+from gossip.engine.detect.nested import inner_spans
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts
 from gossip.engine.detect.windows import HIT_BITS, HIT_MASK
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX, SCORED_BYTES_MAX
@@ -309,7 +310,8 @@ class Confirmer:
                 rejected[judged.name] = rejected.get(judged.name, 0) + 1
             elif (buffer := one.buffer).reveals(*one.full):
                 span, full = buffer.outer(*one.span, top), buffer.outer(*one.full, top)
-                kept.append(Kept(one.number, span, full, judged, one.secret, buffer.steps, buffer.escaped))
+                inner = inner_spans(buffer, one.span)
+                kept.append(Kept(one.number, span, full, judged, one.secret, buffer.steps, buffer.escaped, inner))
         return kept
 
 

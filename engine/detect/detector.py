@@ -314,6 +314,7 @@ def _placed(kept: Kept, top: Buffer, segment: Segment) -> Match:
         facts=judged.facts,
         decode_path=kept.steps,
         escaped=kept.escaped,
+        inner=kept.inner,
         characters=spot.characters,
     )
 

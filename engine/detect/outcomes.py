@@ -41,6 +41,8 @@ class Kept(NamedTuple):
     secret: bytes
     steps: tuple[str, ...] = ()
     escaped: bool = False
+    inner: tuple[tuple[int, int], ...] = ()
+    """See `Match.inner`."""
 
     def moved(self, by: int) -> Kept:
         """Return this match with its spans shifted."""
@@ -48,7 +50,7 @@ class Kept(NamedTuple):
             return self
         (start, end), (first, last) = self.span, self.full
         span, full = (start + by, end + by), (first + by, last + by)
-        return Kept(self.rule, span, full, self.judged, self.secret, self.steps, self.escaped)
+        return Kept(self.rule, span, full, self.judged, self.secret, self.steps, self.escaped, self.inner)
 
 
 @dataclass(slots=True)
