@@ -37,7 +37,7 @@ def read_ar(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble
                 size -= length
             elif label.startswith(b"/") and label[1:].isdigit():
                 start = int(label[1:])
-                label = names[start:].split(b"\n", 1)[0] or label
+                label = names[start : start + 2 * layer.limits.name_bytes_max].partition(b"\n")[0] or label
             label = label.removesuffix(b"/")
             yield Entry(display(label, layer.limits.name_bytes_max), source.take(size, "a member"))
         source.skip(end - source.position)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from gossip.engine.decode.archives.githeader import is_loose_object
 from gossip.engine.decode.archives.tarheader import parse
 from gossip.schemas import lazy
 
@@ -22,6 +23,10 @@ _MAGICS: tuple[tuple[bytes, str], ...] = (
     (b"7z\xbc\xaf\x27\x1c", "7z"),
     (b"!<arch>\n", "ar"),
     (b"\xed\xab\xee\xdb", "rpm"),
+    (b"# v2 git bundle\n", "git-bundle"),
+    (b"# v3 git bundle\n", "git-bundle"),
+    (b"PACK\0\0\0\2", "git-pack"),
+    (b"PACK\0\0\0\3", "git-pack"),
     # Recognised but not read, so that their content can be reported as lost.
     (b"Rar!\x1a\x07", "rar"),
     (b"MSCF\x00\x00\x00\x00", "cab"),
@@ -64,6 +69,8 @@ def archive_kind(name: str, head: bytes) -> str | None:
         return "tar"
     if (first == 0x5D or name.endswith(".lzma")) and _LZMA.match(head):
         return "lzma"
+    if first == 0x78 and is_loose_object(head):
+        return "git-object"
     if (pattern := _PATTERNS.get(first)) is not None:
         return pattern[1] if pattern[0].match(head) else None
     return None

@@ -107,6 +107,9 @@ def _entries(window: Window, layer: Layer, streams: Streams, files: list[SevenFi
         chosen = [file for _, file in zip(range(folder.members), with_content, strict=False)]
         yield from _members(window, layer, streams, first, folder, chosen)
         first += folder.packed_streams
+    for file in with_content:
+        layer.entry()
+        yield Trouble(display(file.name, layer.limits.name_bytes_max), "damaged", "no block holds its content")
 
 
 def _members(

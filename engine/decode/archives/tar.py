@@ -142,7 +142,9 @@ def _member(source: Source, layer: Layer, header: Header, coming: _Next) -> Iter
             layer.budget.tick()
             sparse = None
         if sparse is None:
-            chunks = source.take(size, "a member")
+            # An unusable map was read in part. The blocks of a GNU map do not count towards the member's size.
+            extra = source.position - start if header.type == b"S" else 0
+            chunks = source.take(size + extra - (source.position - start), "a member")
         else:
             extra, stored, total, spans = sparse
             chunks = _sparse_content(source, spans, total, stored or size - (source.position - start))

@@ -143,7 +143,8 @@ def _by_directory(window: Window, layer: Layer, directory: _Directory | None) ->
         return
     else:
         first_member, overlap = _survey(window, layer, directory)
-        if 0 < first_member <= directory.start and window.read_at(0, 4) != LOCAL:
+        if 0 < first_member <= directory.start:
+            # If archives were concatenated, the directory lists only the last one. The first is then a nested archive.
             layer.entry()
             yield Entry("<prepended>", window.chunks(0, first_member))
         if overlap:

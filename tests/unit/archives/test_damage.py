@@ -190,3 +190,8 @@ def test_unread_members() -> None:
             if isinstance(item, Member)
         ]
         assert paths == [path for path, _ in WHOLE]
+
+
+def test_concatenated_zips_are_both_read():
+    """The directory at the end lists only the members of the second."""
+    assert expanded(zipped([("first", b"1")]) + zipped(FILES)) == ([(("<prepended>", "first"), b"1"), *WHOLE], [])
