@@ -14,6 +14,7 @@ import py7zr
 import zstandard
 
 from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, archive_kind, expand
+from gossip.engine.decode.archives.kinds import may_precede_zip
 
 Files = list[tuple[str, bytes]]
 Leaves = list[tuple[tuple[str, ...], bytes]]
@@ -130,7 +131,7 @@ def expanded(
     piece: int = 70_000,
 ) -> tuple[Leaves, Problems]:
     """All members and problems of an archive, read whole; without `keep`, content is only passed over."""
-    kind = archive_kind(name, data[:1024])
+    kind = archive_kind(name, data[:1024]) or ("zip-behind" if may_precede_zip(data) else None)
     assert kind is not None
     stream = ChunkStream(data[at : at + piece] for at in range(0, len(data), piece)) if forward else io.BytesIO(data)
     leaves: Leaves = []

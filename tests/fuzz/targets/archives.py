@@ -8,6 +8,7 @@ import io
 import lzma
 import tarfile
 import zipfile
+import zlib
 from collections.abc import Callable, Iterator
 from functools import partial
 
@@ -89,6 +90,13 @@ def check(kind: str, data: bytes) -> None:
         assert not missing or problems, f"{len(missing)} of {len(wanted)} members are missing without a word"
 
 
+def _pack() -> bytes:
+    """A pack with a blob, and a delta that copies it and adds a byte. Its checksum is wrong, which no reader minds."""
+    blob = b"\x39" + zlib.compress(b"one line\n")
+    delta = bytes((0x66, len(blob))) + zlib.compress(b"\x09\x0a\x90\x09\x01x")
+    return b"PACK\0\0\0\2\0\0\0\2" + blob + delta + bytes(20)
+
+
 def seeds(kind: str) -> Iterator[tuple[str, bytes]]:
     """Small archives of one format."""
     packed = {"gzip": archives.gz, "bzip2": bz2.compress, "xz": lzma.compress, "zstd": archives.zst}
@@ -109,11 +117,16 @@ def seeds(kind: str) -> Iterator[tuple[str, bytes]]:
         yield "lzma2", archives.seven(FILES)
         yield "copy", archives.seven(FILES, [{"id": py7zr.FILTER_COPY}])
         yield "delta", archives.seven(FILES, [{"id": py7zr.FILTER_DELTA}, {"id": py7zr.FILTER_LZMA2, "preset": 1}])
+    elif kind == "git-object":
+        yield "blob", zlib.compress(b"blob 9\0one line\n")
+    elif kind in ("git-bundle", "git-pack"):
+        yield "delta", (b"# v2 git bundle\n\n" if kind == "git-bundle" else b"") + _pack()
     elif kind == "rpm":
         yield "cpio", archives.rpm(archives.gz(archives.cpio(FILES)))
     else:
         yield "files", {"ar": archives.ar, "cpio": archives.cpio}[kind](FILES)
 
 
-for _kind in ("7z", "ar", "bzip2", "cpio", "gzip", "lzma", "rpm", "tar", "xz", "zip", "zstd"):
+_GIT = ("git-bundle", "git-object", "git-pack")
+for _kind in ("7z", "ar", "bzip2", "cpio", *_GIT, "gzip", "lzma", "rpm", "tar", "xz", "zip", "zstd"):
     target(f"archive-{_kind}", lambda kind=_kind: seeds(kind), 5120)(lambda data, kind=_kind: check(kind, data))
