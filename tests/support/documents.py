@@ -10,6 +10,8 @@ import sqlite3
 import struct
 import zlib
 
+from tests.support import office
+
 TOKEN = "gh" + "p_" + "Zq9" * 12
 """Looks like a token to a test, in two pieces to a scan of this tree."""
 
@@ -239,11 +241,13 @@ def samples() -> list[tuple[str, str, bytes]]:
         ("mbox", "mbox", b"From a Mon\n" + eml() + b"\nFrom b Tue\n\nsecond\n"),
         ("netrc", ".netrc", f"machine h.example\n  login bob\n  password {TOKEN}\n".encode()),
         ("npmrc", ".npmrc", f"//r.example/:_authToken={TOKEN}\n_auth = {auth}\n".encode()),
+        ("ole", "a.doc", office.doc([TOKEN])),
         ("pdf", "a.pdf", pdf()),
         ("plist", "a.plist", plist()),
         ("plist", "b.plist", plist(binary=True)),
         ("pyc", "a.pyc", pyc()),
         ("pypirc", ".pypirc", f"[pypi]\nusername = __token__\npassword: {TOKEN}\n".encode()),
+        ("rtf", "a.rtf", office.rtf([TOKEN])),
         ("sqlite", "a.db", users()),
         ("tfplan", "tfplan", tfplan()),
         ("tfstate", "a.tfstate", tfstate()),

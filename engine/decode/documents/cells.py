@@ -9,10 +9,7 @@ from contextlib import contextmanager
 from gossip.engine.decode.documents.limits import OUTPUT_BYTES_MAX
 from gossip.engine.decode.documents.parts import Output
 from gossip.engine.decode.documents.tables import add_table
-from gossip.engine.structure.names import read_name
-
-_NAME_CHARS_MAX = 80
-"""The longest text of a cell that is taken for a name."""
+from gossip.engine.structure.grid import is_secret_name
 
 _REPEATS_CHARS_MAX = 1 << 20
 """After this much text, a cell that repeats another one is skipped, unless the name of a secret refers to it."""
@@ -37,11 +34,8 @@ def sheet_cell(sheet: str) -> Callable[[int, int], str]:
 
 
 def is_name(text: str) -> bool:
-    """Whether the text of a cell may be the name of a secret."""
-    if len(text) > _NAME_CHARS_MAX:
-        return False
-    name = read_name(text.encode("utf-8", "replace"))
-    return bool(name.kind) and not name.against
+    """Whether the text of a cell is the name of a secret."""
+    return is_secret_name(text.encode("utf-8", "replace"))
 
 
 class Budget:

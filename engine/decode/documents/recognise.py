@@ -25,6 +25,7 @@ _BY_MAGIC: dict[bytes, tuple[bytes, str]] = {
         (b"bplist0", "plist"),
         (b"dex\n0", "dex"),
         (b"\xce\xce\xce\xce", "keystore"),
+        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "ole"),
         (b"\xfe\xed\xfe\xed", "keystore"),
     )
 }
@@ -203,7 +204,7 @@ _BY_OPENING: dict[str, Callable[[str, bytes], str | None]] = {
     "json": _json,
     "mbox": _mailbox,
     "netrc": lambda _name, head: "netrc" if _NETRC.search(head) else None,
-    "rtf": lambda _name, _head: None,
+    "rtf": lambda _name, _head: "rtf",
     "section": _section,
     "setting": _setting,
     "xml": _xml,

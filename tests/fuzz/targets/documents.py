@@ -13,7 +13,7 @@ from gossip.engine.decode.documents.jsontext import leaves
 from gossip.engine.decode.documents.parts import Output
 from tests.fuzz.harness import target
 from tests.property.test_documents import check as contract
-from tests.support import documents
+from tests.support import documents, office
 
 WORD = "value-of-one"
 LOGIN = base64.b64encode(f"bob:{WORD}".encode()).decode()
@@ -92,6 +92,9 @@ def seeds(kind: str) -> Iterator[tuple[str, bytes]]:
         yield "login", LOGINS[kind].encode()
     elif kind in made:
         yield "one", made[kind](WORD)
+    elif kind == "ole":
+        for build in (office.doc, office.msg, office.ppt, office.xls):
+            yield build.__name__, build([WORD], [["Host", "Password"], ["db", WORD]])
     elif kind == "plist":
         yield "xml", documents.plist(WORD)
         yield "binary", documents.plist(WORD, binary=True)
