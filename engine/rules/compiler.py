@@ -37,6 +37,7 @@ from gossip.engine.rules.syntax.forms import (
     within,
 )
 from gossip.engine.rules.syntax.nodes import Atom, Concat, Node
+from gossip.engine.rules.syntax.words import SECRET_NAME, needs_secret_name, secret_name_literals
 from gossip.engine.structure.readers import READERS
 from gossip.schemas.errors import MisuseError
 
@@ -121,18 +122,24 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
         node, plan = _plan(rule, rule_set.source)
         nodes.append(node)
         plans.append(plan)
-    anchors = [None if node is None else derive(node, least=ANCHOR_BYTES_MIN) for node in nodes]
+    by_names = [SECRET_NAME in (rule.regex or "") for rule in rule_set.rules]
+    anchors = [
+        None if node is None or named else derive(node, least=ANCHOR_BYTES_MIN)
+        for node, named in zip(nodes, by_names, strict=True)
+    ]
     found = [
         expression
         for index, node in enumerate(nodes)
         if node is not None
         for expression in (
-            [_expression(index, node, plans[index].width, scored=rule_set.rules[index].scorer)]
+            _by_secret_names(index, plans[index].width)
+            if by_names[index]
+            else [_expression(index, node, plans[index].width, scored=rule_set.rules[index].scorer)]
             if anchors[index] or not _keywords_suffice(rule_set.rules[index])
             else _by_keywords(index, rule_set.rules[index], plans[index].width)
         )
     ]
-    others = [] if beside is None else [_plan(rule, beside.source)[0] for rule in beside.rules]
+    others = [] if beside is None else [None if rule.scorer else _plan(rule, beside.source)[0] for rule in beside.rules]
     more = [None if node is None else derive(node, least=ANCHOR_BYTES_MIN) for node in others]
     # Names such as `key` are too short to say that encoded text is worth decoding.
     named = rule_set.rules + (() if beside is None else beside.rules)
@@ -199,10 +206,13 @@ def _plan(rule: Rule, source: str) -> tuple[Node | None, RulePlan]:
     width = limit if most is None else min(most, limit)
     if rule.reader != "match" and not rule.scorer:
         raise MisuseError(f"{where}: key reader: what it reads is for the scorer; add scorer = true")
+    named = SECRET_NAME in rule.regex
+    if named and not (rule.scorer and needs_secret_name(parsed.node)):
+        raise MisuseError(f"{where}: key regex: {SECRET_NAME} needs scorer = true, and must be part of every match")
     reader = READERS[rule.reader]
-    around = breaks_around(parsed.node) if rule.scorer and reader.lined else None
+    around = breaks_around(parsed.node) if rule.scorer and reader.lined and not named else None
     plan = RulePlan(pattern.decode("ascii"), width, everywhere=False, breaks=around, ahead=reader.ahead * rule.scorer)
-    loose, groups_most = unbounded(parsed.node)
+    loose, groups_most = (parsed.node, ()) if named else unbounded(parsed.node)
     return parsed.node, replace(plan, loose=render(loose, "re2"), most=groups_most) if any(groups_most) else plan
 
 
@@ -281,6 +291,15 @@ def _by_keywords(number: int, rule: Rule, width: int) -> list[Expression]:
         probe = Probe(number, reach + len(raw), reach)
         literals.append(Expression(render(node, "vectorscan").encode("ascii"), probe, len(raw), 0, raw.count(b"\n")))
     return literals
+
+
+def _by_secret_names(number: int, width: int) -> list[Expression]:
+    """Return expressions that find a rule by the words of `(?&secret-name)`, which are too many for one expression."""
+    probe = Probe(number, width, width)
+    return [
+        Expression("".join(f"\\x{byte:02x}" for byte in word).encode(), probe, len(word))
+        for word in secret_name_literals()
+    ]
 
 
 def _keywords_suffice(rule: Rule) -> bool:

@@ -8,6 +8,7 @@ import re2
 
 from gossip.engine.rules.syntax.forms import render
 from gossip.engine.rules.syntax.parser import Parsed, UnsupportedSyntaxError, parse
+from gossip.engine.rules.syntax.words import SECRET_NAME
 from gossip.schemas import lazy
 
 if TYPE_CHECKING:
@@ -43,7 +44,7 @@ def compile_bytes(pattern: bytes) -> Any:
 
 def read_pattern(pattern: str) -> Parsed:
     """The tree of a pattern, after RE2 has accepted it as text. Raises PatternError."""
-    _compiled(pattern, re2.Options.Encoding.UTF8)
+    _compiled(pattern.replace(SECRET_NAME, "(?:name)"), re2.Options.Encoding.UTF8)
     try:
         return parse(pattern)
     except (UnsupportedSyntaxError, ValueError, IndexError) as err:
@@ -60,7 +61,7 @@ def byte_form(pattern: str, parsed: Parsed | None = None) -> bytes:
 
 def checked_pattern(pattern: str) -> Pattern:
     """Compile a pattern that is known to be valid. Plain ones are not parsed: that takes longer than a scan."""
-    plain = pattern.isascii() and not _MAYBE_WIDE.search(pattern)
+    plain = pattern.isascii() and not _MAYBE_WIDE.search(pattern) and SECRET_NAME not in pattern
     return Pattern(pattern.encode() if plain else byte_form(pattern))
 
 

@@ -16,6 +16,7 @@ from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
 
 WEIGHTS_FILE = Path(__file__).parent / "weights.json"
+_VOCABULARY_FILE = Path(__file__).parent.parent / "structure" / "vocabulary.py"
 _DIGEST_BYTES = 16
 _MEMO_MAX = 4096
 """The size of each cache of values, names and whole entries, all of which repeat often."""
@@ -91,5 +92,5 @@ def load_scorer() -> Scorer:
 
 @cache
 def scorer_version() -> str:
-    """Return a hash of the weights. It is part of the identity of every scored rule."""
-    return blake2b(_shipped(), digest_size=_DIGEST_BYTES).hexdigest()
+    """Return a hash of the weights and the vocabulary of names. It is part of the identity of every scored rule."""
+    return blake2b(_shipped() + _VOCABULARY_FILE.read_bytes(), digest_size=_DIGEST_BYTES).hexdigest()

@@ -52,8 +52,11 @@ def login(text: bytes, full: Span, value: Span) -> list[Placed]:
 
 def assignment(text: bytes, full: Span, value: Span) -> list[Placed]:
     """Return the value that begins at the regex's group, extended to its real end."""
-    start = value[0]
-    name, glue, before = _named(text, full[0], start)
+    return assigned(text, value[0], *_named(text, full[0], value[0]))
+
+
+def assigned(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -> list[Placed]:
+    """Return the value of `name` that begins at `start`. The other arguments are those of `Entry`."""
     meaning = read_name(name)
     if not meaning.kind or before.endswith((b'href="', b'href="#')) or text.startswith(b"::", start - 1):
         return []

@@ -13,7 +13,7 @@ Kind = Literal["password", "secret", "token", "key", "any token", "any key", "au
 
 WORD = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 NAME_BYTES = bytes(c for c in range(256) if c > 127 or re.match(r"[\w.$/-]", chr(c)))
-_SYNONYM = lazy.regex("securestring|contrase[ñn\ufffd]a|пароль|密码", re.IGNORECASE)
+_SYNONYM = lazy.regex("securestring", re.IGNORECASE)
 _KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
     (
         "password",
@@ -47,6 +47,10 @@ _ABOUT = frozenset(
     uid uri url user username uuid version""".split()
 )
 """The last words of names whose values only describe a secret, as in `secretName`."""
+_OWNERS = frozenset({"host", "user"})
+"""Words that say whose secret it is if they follow it in another language, as in `mot de passe user`."""
+_DESCRIBING = frozenset({"hash", "name", "path"})
+"""The meanings in the vocabulary that make a name describe a secret, wherever they stand."""
 _FILE = lazy.regex(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
 _NO_SECRET = lazy.regex(
     r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
@@ -89,13 +93,39 @@ def read_name(name: bytes) -> Name:
     """Analyse a name in any style: `DB_PASSWORD`, `dbPassword`, `db password`, `PGPASSWORD`."""
     text = _SYNONYM.sub(" password ", name.decode("utf-8", "replace"))
     words = tuple(word.lower() for word in WORD.findall(text) if not word.isdigit())
-    spelled = " ".join(words)
     kind, at = _kind(words)
+    plain = name.isascii() and b"\\u" not in name
+    if not (plain and kind and b" " not in name) and (english := _in_english(name, words if plain else None)):
+        words = english
+        kind, at = _kind(words)
+    spelled = " ".join(words)
     if _MISNAMED.search(text):
         return Name(words, kind, last=True, against="")
     about = words and (words[-1] in _ABOUT or _NO_SECRET.search(spelled) or _FILE.search(text))
     against: Literal["public", "about", ""] = "public" if _PUBLIC.search(spelled) else "about" if about else ""
     return Name(words, kind, _SAME.issuperset(words[at + 1 :]), against)
+
+
+def _in_english(name: bytes, ascii_words: tuple[str, ...] | None) -> tuple[str, ...]:
+    """Return the words of a name in another language as English would order them, or none for any other name."""
+    from gossip.engine.structure import languages  # most names in source code are told without it
+
+    if ascii_words is not None and not languages.may_be_translated(ascii_words):
+        return ()
+    found = languages.translate(languages.decode(name, languages.encoding_of(name)))
+    if found is None:
+        return ()
+    before, noun, after = found
+    others = [word for word in (*before, *after) if word.isascii()]
+    # Many languages put after the noun what English puts before it. Those of East Asia never do.
+    if after and after[-1] in _ABOUT - _OWNERS:
+        last = [others.pop()]
+    elif described := _DESCRIBING.intersection(others):
+        last = sorted(described)
+    else:
+        last = ["other"] if after and languages.is_unspaced(after[0]) else []
+    others.sort(key=lambda word: (word == "public", bool(_OPENING.search(word))))
+    return tuple(" ".join((*others, noun.replace("password code", "password other"), *last)).split())
 
 
 def _kind(words: tuple[str, ...]) -> tuple[Kind, int]:

@@ -12,6 +12,7 @@ from gossip.engine.structure.calls import call
 from gossip.engine.structure.commands import command
 from gossip.engine.structure.entry import Entry, Placed, Span
 from gossip.engine.structure.records import FIELDS_BEHIND_BYTES, declaration, record
+from gossip.engine.structure.translated import translated
 from gossip.engine.structure.walks import Walk
 
 Read = Callable[[bytes, Span, Span], Iterable[Placed]]
@@ -108,6 +109,7 @@ READERS = {
     "assignment": Reader(assignment, lined=True, behind=BEFORE_BYTES, glances=True),
     "record": Reader(record, behind=FIELDS_BEHIND_BYTES, glances=True),
     "declaration": Reader(declaration, behind=FIELDS_BEHIND_BYTES, glances=True),
+    "translated": Reader(translated, behind=FIELDS_BEHIND_BYTES),
     "command": Reader(command),
     "call": Reader(call),
     "table": Reader(walk=_tables),

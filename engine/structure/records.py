@@ -35,11 +35,10 @@ _VALUE_WORD = lazy.regex(rb"(?i)value")
 _PART = lazy.regex(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
 """The value and the next boundary after the name of a multipart form field (RFC 7578)."""
 _NAME_KEY = lazy.regex(rb"(?i)name\Z|key\Z")
-_DECLARED = lazy.regex(
-    rb"""(?i)(?:pass|pw|secret|token|key)[\w.-]{0,24}(?=(\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]"""
-    rb"""|(?:: ?[\w\[\] |]{1,24})? ?= ?[\w.]+\()))"""
-)
-"""The end of a name, and what opens its declaration."""
+_OPENER = rb"""\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]|(?:: ?[\w\[\] |]{1,24})? ?= ?[\w.]+\()"""
+"""What opens the declaration of the name before it."""
+_OPENS = lazy.regex(_OPENER)
+_DECLARED = lazy.regex(rb"(?i)(?:pass|pw|secret|token|key)[\w.-]{0,24}(?=" + _OPENER + rb")")
 
 
 class _Field(NamedTuple):
@@ -75,16 +74,20 @@ def record(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
 def declaration(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
     """Yield the defaults of the names declared in the match, as in `variable "db_password" { default = "..." }`."""
     for found in _DECLARED.finditer(text, *full):
-        start = _key_start(text, found.start())
-        name = text[start : found.end()].lstrip(b"<\\\"'")
-        if not read_name(name).telling:
-            continue
-        below = _indent(text, start) + 1 if found[1].rstrip().endswith(b":") else -1
-        for field in _fields(text, found.end(1), below):
-            if _VALUE_KEY.fullmatch(field.key):
-                yield placed(name, text, unwrapped(text, field.value))
-            if _NAME_KEY.search(field.key):
-                break
+        name = text[_key_start(text, found.start()) : found.end()].lstrip(b"<\\\"'")
+        yield from declared(text, name, *found.span())
+
+
+def declared(text: bytes, name: bytes, at: int, end: int) -> Iterator[Placed]:
+    """Yield the default in the declaration of a name that contains `at` and ends at `end`."""
+    if not read_name(name).telling or not (opener := _OPENS.match(text, end)):
+        return
+    below = _indent(text, _key_start(text, at)) + 1 if opener[0].rstrip().endswith(b":") else -1
+    for field in _fields(text, opener.end(), below):
+        if _VALUE_KEY.fullmatch(field.key):
+            yield placed(name, text, unwrapped(text, field.value))
+        if _NAME_KEY.search(field.key):
+            break
 
 
 def _fields(text: bytes, at: int, indent: int) -> Iterator[_Field]:

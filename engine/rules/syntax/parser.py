@@ -23,6 +23,7 @@ from gossip.engine.rules.syntax.nodes import (
     concat,
     mask_of,
 )
+from gossip.engine.rules.syntax.words import SECRET_NAME, secret_name
 
 _COUNT = re.compile("0|[1-9][0-9]*")
 _NEWLINE = mask_of(b"\n")
@@ -161,6 +162,10 @@ class _Parser:
         return int(least), (int(most) if most else None) if comma else int(least)
 
     def atom(self, flags: _Flags) -> Node:
+        if self.peek(SECRET_NAME):
+            self.pos += len(SECRET_NAME)
+            self.exact = False
+            return secret_name()
         char = self.take()
         if char == "(":
             return self.group(flags)
