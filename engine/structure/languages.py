@@ -40,9 +40,8 @@ def _script(char: str) -> int:
     return (1 + (char >= _UNSPACED)) * (unicodedata.category(char)[0] in "LM")
 
 
-def _spaced(text: str) -> str:
-    """Return the words of a text in lower case and without accents, with a space on both sides of each."""
-    plain = _unaccented(text)
+def _spaced(plain: str) -> str:
+    """Return the words of a text in lower case, with a space on both sides of each."""
     parted = "".join(
         f"{a} " if a.islower() and b.isupper() else a for a, b in zip(plain, f"{plain[1:]} ", strict=False)
     )
@@ -64,14 +63,15 @@ def _dictionary() -> dict[str, str]:
 
 
 @cache
-def _ascii_endings() -> tuple[str, ...]:
-    nouns = (word for word, meaning in _dictionary().items() if meaning in NOUNS and word.isascii())
-    return tuple({word.split()[-1] for word in nouns})
+def _endings(*, only_ascii: bool) -> tuple[str, ...]:
+    """Return the last word of each noun."""
+    nouns = (word for word, meaning in _dictionary().items() if meaning in NOUNS)
+    return tuple({word.split()[-1] for word in nouns if word.isascii() or not only_ascii})
 
 
 def may_be_translated(words: tuple[str, ...]) -> bool:
     """Whether a name of these ASCII words may have a translation. This is much faster than `translate`."""
-    endings = _ascii_endings()
+    endings = _endings(only_ascii=True)
     return any(word.endswith(endings) for word in words)
 
 
@@ -80,7 +80,10 @@ def translate(text: str) -> tuple[list[str], str, list[str]] | None:
 
     Words of the vocabulary are replaced by their meanings. Other words stay, in lower case and without accents.
     """
-    spaced = _spaced(text)
+    plain = _unaccented(text)
+    if not any(map(plain.casefold().__contains__, _endings(only_ascii=False))):
+        return None
+    spaced = _spaced(plain)
     for word, meaning in _dictionary().items():
         if word in spaced:
             # Upper case keeps a meaning from being translated again.
