@@ -39,7 +39,6 @@ TIERS = {
     "unit/deploy/test_deploy.py::test_files_of_others_are_as_their_schemas_say": SLOW,
     "unit/deploy/test_deploy.py::test_the_steps_of_the_image_install_a_gossip_that_works": SLOW,
     "unit/documents/test_extract.py::test_class_of_a_real_compiler": SLOW,
-    "unit/documents/test_pdf_work.py": SLOW,
     "unit/engine/test_allowlists.py::test_every_combination_of_checks": SLOW,
     "unit/engine/test_anchors.py::test_how_many_built_in_rules_have_anchors": SLOW,
     "unit/engine/test_cache.py::test_two_writers_and_a_reader": SLOW,

@@ -1,50 +1,45 @@
-"""Measures what reading PDFs within a budget costs, beside pypdf alone: CPU seconds, in turns, the best of some runs.
+"""Measures the CPU time of reading PDFs, the child process included, and compares it with pypdf's.
 
-Run as `python -m tests.bench.pdf [-n RUNS] FILE...`.
+Run as `python -m tests.bench.pdf FILE...`.
 """
 
 from __future__ import annotations
 
 import argparse
 import io
-import time
-from collections.abc import Callable
+import logging
+import os
+from contextlib import suppress
 from pathlib import Path
 
 from pypdf import PdfReader
+from pypdf.errors import PyPdfError
 
-from gossip.engine.decode.documents import extract
-
-
-def _ours(data: bytes) -> list[bytes]:
-    return [part.text for part in extract("pdf", "", data).parts if part.label != "properties"]
+from gossip.engine.decode.documents import extract, pdf
 
 
-def _plain(data: bytes) -> list[bytes]:
-    return [text.encode() for page in PdfReader(io.BytesIO(data)).pages if (text := page.extract_text())]
-
-
-def _seconds(read: Callable[[bytes], object], data: bytes) -> float:
-    began = time.process_time()
-    read(data)
-    return time.process_time() - began
+def _seconds() -> float:
+    return sum(os.times()[:4])
 
 
 def main() -> None:
-    """A line for each file, and one for all."""
+    """Print the files that were not read completely, and the time of both readers."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("files", nargs="+", type=Path)
-    parser.add_argument("-n", type=int, default=3, help="runs")
-    args = parser.parse_args()
-    all_ours = all_plain = 0.0
-    for file in args.files:
-        data = file.read_bytes()
-        same = "the same text" if _ours(data) == _plain(data) else "ANOTHER TEXT"
-        runs = [(_seconds(_ours, data), _seconds(_plain, data)) for _ in range(args.n)]
-        ours, plain = map(min, zip(*runs, strict=True))
-        all_ours, all_plain = all_ours + ours, all_plain + plain
-        print(f"{ours:6.2f} s, pypdf {plain:6.2f} s, {ours / plain:4.2f} times, {same}: {file.name}", flush=True)
-    print(f"{all_ours:6.2f} s, pypdf {all_plain:6.2f} s, {all_ours / all_plain:4.2f} times")
+    files = parser.parse_args().files
+    logging.disable()
+    began = _seconds()
+    for file in files:
+        found = extract("pdf", "", file.read_bytes())
+        if found.problem or found.truncated:
+            print(f"{file.name}: {found.problem or 'truncated'}")
+    pdf.end_idle()
+    ours = _seconds() - began
+    pages = 0
+    for file in files:
+        with suppress(PyPdfError):
+            pages += len([page.extract_text() for page in PdfReader(io.BytesIO(file.read_bytes())).pages])
+    print(f"{len(files)} files, {pages} pages: {ours:.2f} s, pypdf's text alone {_seconds() - began - ours:.2f} s")
 
 
 if __name__ == "__main__":

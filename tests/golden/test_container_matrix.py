@@ -123,7 +123,6 @@ def document_files() -> list[Held]:
     source = notebook.index(b'"token'), notebook.index(b"]}]")
     database = documents.sqlite([("CREATE TABLE t (a TEXT)", ()), ("INSERT INTO t VALUES (?)", (WORD,))])
     mail = _mail()
-    attached = mail.index(b"AGJpbi")
     word, strings = "word/document.xml", "xl/sharedStrings.xml"
     return [
         Held("a.docx", _office(word, docx), (coded(word, start=0, end=len(docx), path=("xml-text",)),)),
@@ -132,8 +131,7 @@ def document_files() -> list[Held]:
         # In the bytes it looks like a password with quotes and a comma: that is the same leak.
         Held("a.ipynb", notebook, (coded(start=source[0], end=source[1], path=("ipynb",)),)),
         Held("a.pdf", pdf, (coded(start=0, end=len(pdf), path=("pdf",)),)),
-        # Eleven bytes in; the body is one long line and what is left of it.
-        Held("a.eml", mail, (coded(start=attached + 14, end=mail.index(b"--bb--") - 2, path=("base64",)),)),
+        Held("a.eml", mail, (at("attachment", start=11),)),
         Held("a.pyc", pyc, (coded(start=16, end=len(pyc), path=("pyc",)),)),
     ]
 

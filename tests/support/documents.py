@@ -146,6 +146,27 @@ def eml(token: str = TOKEN) -> bytes:
     return b"\r\n".join(lines)
 
 
+def winmail(body: str = TOKEN, attachments: dict[str, bytes] | None = None) -> bytes:
+    """Outlook's winmail.dat, with a plain body and attached files."""
+
+    def attribute(level: int, number: int, data: bytes) -> bytes:
+        return struct.pack("<BHHI", level, number, 6, len(data)) + data + struct.pack("<H", sum(data) & 0xFFFF)
+
+    pieces = [b"\x78\x9f\x3e\x22\1\0", attribute(1, 0x800C, body.encode() + b"\0")]
+    for name, data in (attachments or {}).items():
+        long_name = (name + "\0").encode("utf-16-le")
+        properties = struct.pack("<IHHII", 1, 0x1F, 0x3707, 1, len(long_name)) + long_name + bytes(-len(long_name) % 4)
+        pieces += [attribute(2, 0x9002, bytes(14)), attribute(2, 0x800F, data), attribute(2, 0x9005, properties)]
+    return b"".join(pieces)
+
+
+def wal(token: str = TOKEN) -> bytes:
+    """A write-ahead log with a frame for each page of a database. Its salts and checksums are zero."""
+    data = sqlite([("PRAGMA page_size = 512", ()), ("CREATE TABLE t (a)", ()), ("INSERT INTO t VALUES (?)", (token,))])
+    frames = (struct.pack(">II16x", n, n // 2 * 2) + data[(n - 1) * 512 : n * 512] for n in (1, 2))
+    return struct.pack(">III20x", 0x377F0682, 3007000, 512) + b"".join(frames)
+
+
 def har(token: str = TOKEN) -> bytes:
     """One exchange with a header, a posted body and a base64 answer."""
     request = {
@@ -249,7 +270,9 @@ def samples() -> list[tuple[str, str, bytes]]:
         ("pypirc", ".pypirc", f"[pypi]\nusername = __token__\npassword: {TOKEN}\n".encode()),
         ("rtf", "a.rtf", office.rtf([TOKEN])),
         ("sqlite", "a.db", users()),
+        ("sqlite-wal", "a.db-wal", wal()),
         ("tfplan", "tfplan", tfplan()),
         ("tfstate", "a.tfstate", tfstate()),
+        ("tnef", "winmail.dat", winmail()),
         ("xml-text", "word/document.xml", docx()),
     ]

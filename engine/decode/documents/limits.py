@@ -67,47 +67,5 @@ KEYSTORE_ENTRIES_MAX = 10_000
 PLIST_OBJECTS_MAX = 400_000
 """Objects of a binary property list."""
 
-SQLITE_CELLS_MAX = 1_000_000
-"""Rows of a database, deleted ones included."""
-
-SQLITE_BLOB_PART_BYTES = 1024
-"""A BLOB of at least this size becomes its own part, so that its format (an archive, a key) can be recognised."""
-
-SQLITE_COLUMNS_MAX = 2000
-"""Columns of a row: the limit of SQLite itself."""
-
 SWEEP_RUN_BYTES_MIN = 6
 """Shorter runs of printable bytes in damaged or deleted content are noise."""
-
-MAIL_DEPTH_MAX = 16
-"""Multiparts and messages inside each other."""
-
-MAIL_PARTS_MAX = 50_000
-"""Bodies and attachments of one mailbox."""
-
-MAIL_HEADER_BYTES_MAX = 64 * 1024
-"""Header block of one body. Anything beyond it is treated as body."""
-
-MAIL_FIELD_BYTES_MAX = 4096
-"""Length of one parsed header field. It is small because the parser backtracks."""
-
-PDF_INPUT_BYTES_MAX = 32 * MIB
-"""The PDF reader keeps what it has parsed as objects, at many times the size of the file."""
-
-PDF_PAGES_MAX = 500
-"""Pages read of one PDF."""
-
-PDF_STREAM_BYTES_MAX = 8 * MIB
-"""One decompressed stream of a PDF."""
-
-PDF_OBJECTS_MAX = 500_000
-"""Objects that the cross-reference table of a PDF may list."""
-
-PDF_OPERANDS_MAX = 500_000
-"""Operands and operators of one page."""
-
-PDF_FORMS_MAX = 1000
-"""Form XObjects (reusable drawings) that one page may draw. Forms can draw each other."""
-
-PDF_STEPS_MAX = 6_000_000
-"""Steps that reading one PDF may take (see `pdf.Budget`): a few seconds, or 450 pages full of text."""

@@ -22,6 +22,10 @@ _BY_MAGIC: dict[bytes, tuple[bytes, str]] = {
     for magic, kind in (
         (b"%PDF-", "pdf"),
         (b"SQLite format 3\0", "sqlite"),
+        (b"\x37\x7f\x06\x82", "sqlite-wal"),
+        (b"\x37\x7f\x06\x83", "sqlite-wal"),
+        (b"\xd9\xd5\x05\xf9\x20\xa1\x63\xd7", "sqlite-wal"),  # a rollback journal
+        (b"\x78\x9f\x3e\x22", "tnef"),
         (b"bplist0", "plist"),
         (b"dex\n0", "dex"),
         (b"\xce\xce\xce\xce", "keystore"),

@@ -30,8 +30,10 @@ EXTRACTORS = {
     "pypirc": "credentials:extract_pypirc",
     "rtf": "rtf:extract_rtf",
     "sqlite": "sqlite:extract_sqlite",
+    "sqlite-wal": "sqlite_wal:extract_wal",
     "tfplan": "tfplan:extract_tfplan",
     "tfstate": "tfstate:extract_tfstate",
+    "tnef": "tnef:extract_tnef",
     "xml-text": "office:extract_office",
 }
 """The extractor of each kind, as `module:function` in this package. A module is imported on first use."""

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gossip.engine.decode.documents.limits import SQLITE_COLUMNS_MAX
+COLUMNS_MAX = 2000
+"""Columns of a row: the limit of SQLite itself."""
 
 Value = bytes | bytearray | int | None
 """A column value: text as UTF-8 bytes, a BLOB as a bytearray, an integer, or None for NULL and floats."""
 
-_HEADER_BYTES = 100
+MAGIC = b"SQLite format 3\0"
+HEADER_BYTES = 100
 _CHARSETS = {2: "utf-16-le", 3: "utf-16-be"}
 _POINTERS_AT = {2: 12, 5: 12, 10: 8, 13: 8}
 """Bytes of a page's header, by its kind: 2 and 5 are inner pages of indexes and tables, 10 and 13 their leaves."""
@@ -24,28 +26,43 @@ rowid and header length before the types take three bytes or more.
 class Pages:
     """A database as numbered pages."""
 
-    def __init__(self, data: bytes, page_bytes: int) -> None:
+    def __init__(self, data: bytes, page_bytes: int, header: bytes) -> None:
         self.data = data
         self.damaged = False
-        self.charset = _CHARSETS.get(int.from_bytes(data[56:60], "big"), "utf-8")
+        self.charset = _CHARSETS.get(int.from_bytes(header[56:60], "big"), "utf-8")
+        """The encoding of text, or an empty string if it has to be guessed for each value."""
         self.count = -(-len(data) // page_bytes)
+        self.highest = self.count
+        """The highest page number to which a page may refer."""
         self.followed: set[int] = set()
         """The overflow pages visited so far. They hold the rest of a long row."""
         self._page_bytes = page_bytes
-        self._usable = page_bytes - data[20]
-        # In a valid file rows do not overlap, so their total size is capped at the size of the file.
-        self._room = len(data)
+        self._usable = page_bytes - sum(header[20:21])
+        # In a valid file rows do not overlap, so their total size is capped by the size of the file.
+        # The factor allows for a log, where versions of a row may share their overflow pages.
+        self._room = 2 * len(data)
 
     @staticmethod
     def of(data: bytes) -> Pages | None:
         """Return the pages of a file, or None if its header is invalid."""
-        if len(data) < _HEADER_BYTES or not data.startswith(b"SQLite format 3\0"):
+        if len(data) < HEADER_BYTES or not data.startswith(MAGIC):
             return None
         size = int.from_bytes(data[16:18], "big")
         size = 65_536 if size == 1 else size
-        if not 512 <= size <= 65_536 or size & (size - 1) or size - data[20] < 480:
-            return None
-        return Pages(data, size)
+        return Pages(data, size, data[:HEADER_BYTES]) if is_page_size(size) and size - data[20] >= 480 else None
+
+    def find(self, number: int, referrer: int = 0) -> int:
+        """Return the page that `referrer` means by a page number, or 0 if the file does not hold it."""
+        return number if 1 <= number <= self.count else 0
+
+    def is_new(self, content: bytes) -> bool:
+        """Whether a row or a run of text is yet to be read. Only a log holds the same one several times."""
+        return True
+
+    @property
+    def spent(self) -> bool:
+        """Whether rows were left unread because together they are larger than the file."""
+        return self._room < 0
 
     def span(self, number: int) -> tuple[int, int]:
         """Half-open span of page `number`, counted from 1, in the file."""
@@ -54,7 +71,7 @@ class Pages:
 
     def header_at(self, number: int) -> int:
         """Return the offset of a page's header. On the first page it follows the file header."""
-        return _HEADER_BYTES if number == 1 else (number - 1) * self._page_bytes
+        return HEADER_BYTES if number == 1 else (number - 1) * self._page_bytes
 
     def kind(self, number: int) -> int:
         """Kind of a page, as its first byte says."""
@@ -103,26 +120,31 @@ class Pages:
         local = least + (length - least) % (usable - 4)
         return length, at, local if local <= largest else least
 
-    def payloads(self, number: int) -> Iterator[bytes]:
-        """Yield the records of a page, joined with their overflow pages. A damaged one yields its readable part."""
+    def payloads(self, number: int) -> Iterator[tuple[int | None, bytes]]:
+        """Yield the rowid, if there is one, and the record of each row of a page, joined with its overflow pages. A
+        damaged record yields its readable part.
+        """
         kind = self.kind(number)
         _, end = self.span(number)
         for position in self.cells(number):
+            if self.spent:
+                return
             length, at, local = self.cell(kind, position)
             piece = self.data[at : min(at + local, end)]
-            if length > local:
-                piece = b"".join([piece, *self._overflow(at + local, length - local)])
-            self.damaged |= len(piece) < length
+            overflow = self.find(self.u32(at + local), number) if length > local else 0
+            if not self.is_new(b"%d %s" % (overflow, self.data[position:at] + piece)):
+                self._room -= len(piece)
+                continue
+            if overflow:
+                piece = b"".join([piece, *self._overflow(overflow, length - local, number)])
             self._room -= len(piece)
-            if self._room < 0:
-                self.damaged = True
-                return
-            yield piece
+            self.damaged |= len(piece) < length or self.spent
+            yield varint(self.data, varint(self.data, position)[1])[0] if kind == 13 else None, piece
 
-    def _overflow(self, at: int, left: int) -> Iterator[bytes]:
-        """Yield the overflow pieces of a long record. `at` is the offset of the first overflow page's number."""
-        number, room = self.u32(at), self._room
-        while left > 0 and 1 <= number <= self.count and room > 0:
+    def _overflow(self, number: int, left: int, referrer: int) -> Iterator[bytes]:
+        """Yield the overflow pieces of a long record, from page `number` on."""
+        room = self._room
+        while left > 0 and number and room > 0:
             self.followed.add(number)
             start, end = self.span(number)
             piece = self.data[start + 4 : min(start + 4 + left, start + self._usable, end)]
@@ -130,7 +152,12 @@ class Pages:
             # Add one, so that a cycle of truncated pages with empty pieces still ends.
             room -= len(piece) + 1
             yield piece
-            number = self.u32(start)
+            number = self.find(self.u32(start), referrer)
+
+
+def is_page_size(size: int) -> bool:
+    """Whether SQLite allows pages of this size."""
+    return 512 <= size <= 65_536 and size & (size - 1) == 0
 
 
 def varint(data: bytes, at: int, end: int | None = None) -> tuple[int, int]:
@@ -156,7 +183,7 @@ def values(record: bytes, charset: str) -> tuple[Value, ...]:
     stop = min(header_bytes, len(record))
     found: list[Value] = []
     position = header_bytes
-    while at < stop and len(found) < SQLITE_COLUMNS_MAX:
+    while at < stop and len(found) < COLUMNS_MAX:
         kind, at = varint(record, at, stop)
         value, position = _value(record, position, kind, charset)
         found.append(value)
@@ -170,10 +197,17 @@ def _value(data: bytes, at: int, kind: int, charset: str) -> tuple[Value, int]:
         raw = data[at:end]
         if kind % 2 == 0:
             return bytearray(raw), end
+        charset = charset or _guessed_charset(raw)
         return raw if charset == "utf-8" else raw.decode(charset, "replace").encode(), end
     if kind in {8, 9}:
         return kind - 8, end
     return int.from_bytes(data[at:end], "big", signed=True) if 1 <= kind <= 6 else None, end
+
+
+def _guessed_charset(text: bytes) -> str:
+    """Return the encoding of a text value. In UTF-16, every other byte of ASCII text is zero."""
+    even, odd = text[0::2].count(0), text[1::2].count(0)
+    return "utf-8" if len(text) % 2 or even == odd else "utf-16-be" if even > odd else "utf-16-le"
 
 
 def content_bytes(kind: int) -> int:

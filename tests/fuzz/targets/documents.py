@@ -87,6 +87,7 @@ def seeds(kind: str) -> Iterator[tuple[str, bytes]]:
     made = {
         "class": documents.java_class, "eml": documents.eml, "har": documents.har, "ipynb": documents.ipynb,
         "pdf": documents.pdf, "pyc": documents.pyc, "tfstate": documents.tfstate, "xml-text": documents.docx,
+        "sqlite-wal": documents.wal, "tnef": documents.winmail,
     }  # fmt: skip
     if kind in LOGINS:
         yield "login", LOGINS[kind].encode()

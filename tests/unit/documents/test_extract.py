@@ -12,6 +12,7 @@ import pytest
 
 from gossip.engine.decode.documents import EXTRACTORS, Extracted, Part, extract, extractor_for
 from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
+from gossip.engine.structure.tables import named_cell
 from tests.support import documents
 from tests.support.documents import TOKEN
 
@@ -29,8 +30,8 @@ MAIL = [
     ("headers", 0, 105, b"Subject: caf\xc3\xa9\n"),
     ("body", 124, 170, b"plain " + T),
     ("html body", 271, 321, b"caf\xc3\xa9 " + T),
-    ("kéy.bin", 471, 531, b"\0bin " + T),
-    ("body", 590, 600, b"inner text"),
+    ("attachment", 471, 531, b"\0bin " + T),
+    ("forwarded message, body", 590, 600, b"inner text"),
 ]
 SCHEMA = b"".join(
     b'type = "%s"\nname = "%s"\ntbl_name = "%s"\nsql = "%s"\n' % row
@@ -83,21 +84,21 @@ EXPECTED: dict[str, list[tuple[str, int, int, bytes]]] = {
         ("alias", 59, 75, b"certificate: ca\n"),
     ],
     "mbox": [
-        *((f"message 1: {label}", start + 11, end + 11, text) for label, start, end, text in MAIL),
-        ("message 2: body", 635, 642, b"second\n"),
+        *((f"message 1, {label}", start + 11, end + 11, text) for label, start, end, text in MAIL),
+        ("message 2, body", 635, 642, b"second\n"),
     ],
     ".netrc": [("", 0, 82, b'machine = "h.example" login = "bob" password = "' + T + b'"\n')],
-    "a.pdf": [("properties", 0, 681, b'Title = "A title"\n'), ("page 1", 0, 681, T)],
+    "a.pdf": [("page 1", 0, 681, T), ("properties", 0, 681, b'Title = "A title"\n')],
     "a.plist": [(label, 0, 517, text) for label, text in PLIST],
     "b.plist": [(label, 0, 194, text) for label, text in PLIST],
     ".pypirc": [("", 0, 79, b'pypi.username = "__token__"\npypi.password = "' + T + b'"\n')],
     "a.db": [
-        ("schema", 0, 4096, SCHEMA),
-        ("users", 4096, 8192, b'user name = "ann"\ntoken = "one-' + T + b'"\nuser name = "cyd"\ntoken = "three-' + T + b'"\n'),
-        ("users (deleted)", 4096, 8192, b'user name = "bob"\ntoken = "two-' + T + b'"\n'),
-        ("settings", 12288, 16384, b'key = "api.key"\napi.key = "' + T + b'"\n'),
-        ("blobs.payload", 16384, 20480, b"\0\1" + T * 200),
-        ("blobs.payload", 16384, 20480, b'payload = "' + T + b'"\n'),
+        ("table sqlite_schema", 0, 4096, SCHEMA),
+        ("table users", 4096, 8192, b'user name = "ann"\n' + named_cell(b"token", b"one-" + T) + b'user name = "cyd"\n' + named_cell(b"token", b"three-" + T)),
+        ("table users", 4096, 8192, b'user name = "bob"\n' + named_cell(b"token", b"two-" + T)),
+        ("table settings", 12288, 16384, b'key = "api.key"\n' + named_cell(b"api.key", T)),
+        ("table blobs, column payload, row 1", 16384, 20480, b"\0\1" + T * 200),
+        ("table blobs", 16384, 20480, b'payload = "' + T + b'"\n'),
     ],
     "a.tfstate": [
         ("", 44, 104, b'output.key = "' + T + b'"\noutputs.key.type = "string"\n'),
@@ -217,8 +218,8 @@ def test_sqlite_without_rowid_overflow_freed_pages_and_utf16() -> None:
     found = extract("sqlite", "a.db", data)
     assert found.problem == ""
     texts = {part.label: part.text for part in found.parts}
-    assert texts["w"] == b'k = "key"\nv = "' + long + b'"\n'
-    assert any(b"gone-" + T in text for label, text in texts.items() if "deleted" in label)
+    assert texts["table w"] == b'k = "key"\nkey = "' + long + b'"\n'
+    assert any(b"gone-" + T in part.text for part in found.parts if part.label == "free page")
 
 
 def test_caps_and_unknown_kinds(monkeypatch) -> None:
@@ -244,7 +245,7 @@ def test_pdf_properties_that_hold_others() -> None:
     """All that they say, and nothing that differs from one reading to the next."""
     info = b"<< /Title 7 0 R /Keys [(in a list) 7 0 R] /D << /X (deep) >> /N 5 >>"
     parts = extract("pdf", "a.pdf", documents.pdf(extra={6: info, 7: b"(a title)"})).parts
-    assert parts[0].text.decode() == 'Title = "a title"\nKeys = "in a list "\nD = "deep"\nN = "5"\n'
+    assert parts[1].text.decode() == 'D = "deep"\nKeys = "in a list a title"\nTitle = "a title"\n'
 
 
 def test_encrypted_pdf() -> None:
@@ -261,4 +262,5 @@ def test_encrypted_pdf() -> None:
         writer.write(stream)
         found.append(extract("pdf", "a.pdf", stream.getvalue()))
     assert [part.text for part in found[0].parts if part.label == "page 1"] == [T]
-    assert (found[0].problem, found[1].parts, found[1].problem) == ("", (), "encrypted with a password")
+    assert [part.text for part in found[0].parts if b"Title" in part.text] != []
+    assert (found[0].problem, found[1].parts, found[1].cause) == ("", (), "encrypted")
