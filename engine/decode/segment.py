@@ -45,6 +45,7 @@ class Segment:
     """The number of UTF-8 continuation bytes in that line before `base`."""
     _breaks: list[int] = field(default_factory=list)
     _continuing: list[int] = field(default_factory=list)
+    _begins: list[int] = field(default_factory=lambda: [0])
 
     def spot(self, start: int, end: int) -> Spot:
         """Return the lines and columns of a half-open span of the segment."""
@@ -64,13 +65,24 @@ class Segment:
 
     def _line_of(self, offset: int) -> tuple[int, int]:
         """Return the document offset of the line that holds `offset`, and its continuation bytes up to `offset`."""
-        begin = self.data.rfind(b"\n", 0, offset) + 1
+        begin = self._line_begin(offset)
         if offset - begin <= _STEP:
             continuing = self._count_continuing(begin, offset)
         else:
             upto = [_upto(at, self._continuing, self._count_continuing) for at in (begin, offset)]
             continuing = upto[1] - upto[0]
         return (self.base + begin, continuing) if begin else (self.line_start, self.continuing_before + continuing)
+
+    def _line_begin(self, offset: int) -> int:
+        """Return where the line that holds `offset` begins in the data, without searching a long line every time."""
+        near = max(0, offset - _STEP)
+        begin = self.data.rfind(b"\n", near, offset) + 1
+        if begin or not near:
+            return begin
+        while len(self._begins) <= offset // _STEP:
+            at = len(self._begins) * _STEP
+            self._begins.append(self.data.rfind(b"\n", at - _STEP, at) + 1 or self._begins[-1])
+        return self._begins[offset // _STEP]
 
     def _count_breaks(self, start: int, end: int) -> int:
         return self.data.count(b"\n", start, end)

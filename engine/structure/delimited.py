@@ -8,7 +8,7 @@ from functools import cache
 from typing import NamedTuple
 
 from gossip.engine.structure.entry import Placed, Span
-from gossip.engine.structure.grid import WIDE_CHARACTER, is_secret_name
+from gossip.engine.structure.grid import WIDE_CHARACTER, is_label, is_secret_name
 from gossip.engine.structure.rows import LINE, Table, filled, split_spans, stripped
 from gossip.engine.structure.walks import reach
 from gossip.schemas import lazy
@@ -18,15 +18,16 @@ _RARE_MARKS = (b"|", b":", b"^", b"~")
 """Separators that usually mean something else. They make a table only with a heading, and rows of the same width."""
 _MARGIN = lazy.regex(rb"(?:\xef\xbb\xbf)?([+-](?![ -])|(?:#|//|>) ?(?!define)|)")
 """What a diff, a comment or a quotation puts before each line."""
-_CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A#define|\A'|\A/\*""")
+_CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A(?:#define|(?:from|import) |r?'|/\*|<\w+>)""")
+_WORDED = lazy.regex(rb"[A-Za-z\x80-\xff]")
 _REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")
 _MINIFIED = lazy.regex(rb"[)=]\{|\}\)|\);")
 _SHORT_LINE_BYTES = 400
 _INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"[,;\t]')
 _HEADING_LINES_MAX = 16
 _CLOSER = lazy.regex(rb"""[ \t]*(?:```|~~~|"{3}\W*\Z|'{3}|EOF\Z|diff --git )""")
-_STRAY_LINES_MAX, _FIRST_STRAY_LINES_MAX = 200, 2
-"""A table has ended after this many lines that are not rows. The second number applies before its first row."""
+_STRAYS_PER_ROW, _STRAYS_MAX = 4, 200
+"""Each row allows some lines that are not rows, such as titles and comments. The table ends when they are used up."""
 
 
 class _Record(NamedTuple):
@@ -83,8 +84,10 @@ def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:
             continue
         record = _record(data, margin.end(), reach(data, start), mark)
         names = [column for column, text in enumerate(record.texts) if is_secret_name(text.strip())]
-        if not names or len(filled(record.texts)) == 1:
+        if not names or sum(_WORDED.search(text) is not None for text in record.texts) == 1:
             continue
+        if mark in _RARE_MARKS and not all(is_label(text) for text in record.texts):
+            return None
         spaced = mark + b" " in line and all(text[:1] in b" " for text in record.bare[1:])
         values = {record.texts[column + 1] for column in names if column + 1 < len(record.texts) and not spaced}
         if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
@@ -96,7 +99,8 @@ def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:
 def _is_code(text: bytes, values: set[bytes]) -> bool:
     """Whether an unquoted cell is a piece of source code. The value beside a name may have any punctuation inside."""
     if text in values:
-        return text.endswith((b";", b"{", b"(")) or (text.endswith(b")") and b"(" not in text)
+        closes = text.endswith(b")") and b"(" not in text
+        return closes or text.endswith((b";", b"{", b"(")) or text.startswith((b"= ", b":= "))
     return _CODE.search(_REMARK.sub(b"", WIDE_CHARACTER.sub(b"a", text)).strip()) is not None
 
 
@@ -123,7 +127,8 @@ class _Delimited(Table):
         """Whether rows must be as wide as the heading, because prose and code have such lines too."""
         self._widths = (width, width)
         """The widths of the heading and of the last row. Some programs leave out the empty cells at the end."""
-        self._rows = self._strays = 0
+        self._first, self._after_stray = True, False
+        self._allowed_strays = 0
 
     def row(self, data: bytes, end: int) -> list[Placed]:
         start = self.at + len(self._margin) * data.startswith(self._margin, self.at)
@@ -132,20 +137,20 @@ class _Delimited(Table):
         if not cells:
             self.grid.gap()
             return []
-        if self._rows and len(texts) not in self._widths and not self._is_ragged_row(texts):
+        if not self._first and len(texts) not in self._widths and not self._is_ragged_row(texts):
             self.grid.gap()
-            self._strays += 1
-            most = _STRAY_LINES_MAX if self._rows > 1 else _FIRST_STRAY_LINES_MAX
-            self.open = self._strays <= most and not _CLOSER.match(data, start, self.at)
+            self._allowed_strays, self._after_stray = self._allowed_strays - 1, True
+            self.open = self._allowed_strays >= 0 and not _CLOSER.match(data, start, self.at)
             return self._other_heading(texts, span)
-        found = self.entries(cells, span)
-        self._rows, self._strays, self._widths = self._rows + 1, 0, (self._widths[0], len(texts))
+        found, first = self.entries(cells, span), self._first
+        self._first, self._after_stray, self._widths = False, False, (self._widths[0], len(texts))
+        self._allowed_strays = min(_STRAYS_MAX, self._allowed_strays + _STRAYS_PER_ROW)
         self.open = bool(self.grid.columns)
-        return [] if self._rows == 1 and self.form in _RARE_MARKS else found
+        return [] if first and self.form in _RARE_MARKS else found
 
     def _is_ragged_row(self, texts: list[bytes]) -> bool:
         """Whether a line of another width is a row, and not a title, a sentence or code."""
-        if self._strict or self._strays or len(texts) == 1:
+        if self._strict or self._after_stray or len(texts) == 1:
             return False
         return not (all(text.startswith(b" ") for text in texts[1:]) or texts[-1].endswith((b");", b"{")))
 
@@ -156,5 +161,5 @@ class _Delimited(Table):
             return []
         if any(_is_code(text, {texts[-1]}) for text in texts):
             return []
-        self._widths, self._strays, self.open = (len(texts), self._widths[0]), 0, True
+        self._widths, self._after_stray, self.open = (len(texts), self._widths[0]), False, True
         return self.entries(cells, span)

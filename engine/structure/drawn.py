@@ -17,7 +17,7 @@ _LEADING_BAR = lazy.regex(rb"[^\w|\xe2]{0,80}+(?:\||" + _BOX_BAR + rb")")
 _RULER = lazy.regex(rb"(?:\xef\xbb\xbf|[#/*>]*+)[+|: \t]*+(?:[-=]|\xe2[\x94\x95].)(?:[-+|:= \t]|\xe2[\x94\x95].)*+")
 _COLUMN_RULER = lazy.regex(rb" *+(?:-++(?: ++-++)++|=++(?: ++=++)++) *+")
 _DASHES = lazy.regex(rb"[-=]+")
-_EMPHASIS = lazy.regex(rb"(?s)(`+) ?(.+?) ?\1|(\*\*|__|\"|\{\{)(.+)(?:\3|\}\})|<(code|b|strong|tt)>(.+)</\5>")
+_EMPHASIS = lazy.regex(rb"(?s)(`{1,3}+) ?(.*[^ `]) ?\1|(\*\*|__|\"|\{\{)(.+)(?:\3|\}\})|<(code|b|strong|tt)>(.+)</\5>")
 _EMPHASISED_BYTES_MAX = 4096
 
 

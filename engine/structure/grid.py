@@ -26,6 +26,7 @@ _NAME = lazy.regex(
 WIDE_CHARACTER = lazy.regex(rb"[\x80-\xff][@-~]?")
 """In Shift JIS, GBK and Big5, the second byte of a character can be ASCII."""
 _ENGLISH = lazy.regex(rb"(?i)pass(?!wort)|pw|secret\b|token|key")
+_NO_BREAK_SPACE = "\xa0".encode()
 _DIGITS = b"0123456789"
 _LABEL = lazy.regex(
     rb"(?:(?:(?:[A-Z]?[a-z]++(?:[A-Z][a-z]{2,}+)*+[A-Z]*+|[A-Z]++[a-z]*+)[0-9]{0,2}|[0-9]{1,4})"
@@ -73,13 +74,14 @@ def _is_random(cell: bytes) -> bool:
     return b" " not in text and pieces >= _RANDOM_PIECES_MIN and pieces * _PIECE_BYTES_MAX >= len(text)
 
 
-def _is_label(cell: bytes) -> bool:
+def is_label(cell: bytes) -> bool:
+    """Whether a cell has only words and short numbers."""
     return _LABEL.fullmatch(cell if cell.isascii() else WIDE_CHARACTER.sub(b"a ", cell)) is not None
 
 
 def _is_value(cell: bytes) -> bool:
     """Whether a cell is clearly data, and not a heading."""
-    return not _is_label(cell) and (_is_random(cell) or _ADDRESS.match(cell) is not None)
+    return not is_label(cell) and (_is_random(cell) or _ADDRESS.match(cell) is not None)
 
 
 class Grid:
@@ -106,7 +108,7 @@ class Grid:
         """Return the named cells of the next row. `may_head` is False if the format says that the row is data."""
         after_gap, self._after_gap = self._after_gap, not cells
         below = [(column, name) for column, name in self.columns.items() if column in cells]
-        if self._sure and below and not any(_is_label(cells[column]) for column, _ in below):
+        if self._sure and below and not any(is_label(cells[column]) for column, _ in below):
             return _without_hashes(below, cells)
         names = [column for column, text in cells.items() if is_secret_name(text)]
         if self._sure and below:
@@ -126,20 +128,20 @@ class Grid:
         texts = list(cells.values())
         if not names:
             ends = after_gap and bool(self.columns) and len(texts) > 1
-            return ends and all(map(_is_label, texts)) and 2 * self._familiar(cells) >= len(texts)
+            return ends and all(map(is_label, texts)) and 2 * self._familiar(cells) >= len(texts)
         if _is_other_table(cells, names) or texts[0].isdigit() or 4 * sum(map(_is_value, texts)) > len(texts):
             return False
-        if any(_is_random(cells.get(column + 1, b"")) and not _is_label(cells[column + 1]) for column in names):
+        if any(_is_random(cells.get(column + 1, b"")) and not is_label(cells[column + 1]) for column in names):
             return False
         if not (self._sure and self.columns):
             return True
-        if len(texts) == 1 or not all(_is_label(cells.get(column, b"")) for column in self.columns):
+        if len(texts) == 1 or not all(is_label(cells.get(column, b"")) for column in self.columns):
             return False
         return after_gap or self._familiar(cells) > 0
 
     def _familiar(self, cells: Cells) -> int:
         """Return how many cells, besides names of secrets, are common headings or were in the last heading."""
-        others = (text for text in cells.values() if not is_secret_name(text) and _is_label(text))
+        others = (text for text in cells.values() if not is_secret_name(text) and is_label(text))
         return sum(text in self._heading or _HEADING_WORD.search(text) is not None for text in others)
 
 
@@ -164,7 +166,9 @@ def _beside(cells: Cells, names: list[int]) -> Named:
         if column not in wanted or columns[at + 1] in wanted:
             continue
         value = cells[columns[at + 1]]
-        if not _is_label(value):
+        if _NO_BREAK_SPACE in value:
+            continue
+        if not is_label(value):
             named.append((columns[at + 1], cells[column]))
         elif not _HEADING_WORD.search(value) and (len(columns) == 2 or value.count(b" ") + value.count(b"-") > 2):
             named.append((columns[at + 1], cells[column]))  # a password that is made of words

@@ -6,7 +6,6 @@ https://dev.mysql.com/doc/refman/8.4/en/string-literals.html, https://www.postgr
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from functools import lru_cache
 
 from gossip.engine.structure.entry import Placed, Span
@@ -17,8 +16,8 @@ from gossip.schemas import lazy
 
 FORM = b"sql"
 KEYWORD = lazy.regex(rb"(?i)(?:insert|replace|upsert|create)\s|(?-i:COPY )")
-_QUOTED_NAME = rb'"[^"\n]++"|`[^`\n]++`|\[[^\]\n]++\]'
-_TABLE = rb"(?:(?:[\w$-]++|" + _QUOTED_NAME + rb")\.)*+(?P<table>" + _QUOTED_NAME + rb"|[^\s(]++)"
+_QUOTED_NAME = rb'"[^"\n]{1,128}+"|`[^`\n]{1,128}+`|\[[^\]\n]{1,128}+\]'
+_TABLE = rb"(?:(?:[\w$-]++|" + _QUOTED_NAME + rb")\.)*+(?P<table>" + _QUOTED_NAME + rb"|[^\s(]{1,256}+)"
 _NAMES = rb"\s*+(?:\((?P<names>[^()]*+)\))?"
 _INSERT = lazy.regex(
     rb"(?i)(?:insert|replace|upsert)\s++(?:(?:ignore|delayed|low_priority|or\s++\w++|into)\s++){0,3}"
@@ -27,7 +26,7 @@ _INSERT = lazy.regex(
     + rb"""[\s"'+\\]*+(?:overriding \w+ value\s++)?values?\s*+\("""
 )
 _CREATE = lazy.regex(rb"(?i)create\s++(?:\w++\s++){0,2}?table\s++(?:if not exists\s++)?" + _TABLE + rb"\s*+\(")
-_COPY = lazy.regex(rb"(?i)copy " + _TABLE + _NAMES + rb"\s*+from stdin(?P<options>[^\r\n]*+)\r?\n")
+_COPY = lazy.regex(rb"(?i)copy " + _TABLE + _NAMES + rb"\s*+from stdin(?P<options>[^\r\n]{0,256}+)\r?\n")
 _HEAD_BYTES_MAX = 256 * 1024
 """More than the names of a table's columns can take: no database has over 4,096 columns."""
 _COMMENT = rb"(?:--|#)[ \t][^\n]*+|/\*(?:[^*/]++|\*(?!/)|/(?!\*))*+\*/"
@@ -43,7 +42,8 @@ _BACKSLASHED = {
 _ITEM_END = lazy.regex(rb"\s*+(?:[,)]|::)")
 _BEFORE_LITERAL = lazy.regex(rb"(?s)(?:[\s+]|" + _COMMENT + rb")*+(?:[\w.]++\s*+\(\s*+)?(?:[NnEe]|_\w++ ?)?")
 """What may precede the quote of a value: a function such as `crypt(`, and a prefix for its character set."""
-_NEXT_ROW = lazy.regex(rb"(?:\s|" + _COMMENT + rb")*+,(?:[\s+]|" + _COMMENT + rb")*+(?:ROW)?\(")
+_NEXT_ROW = lazy.regex(rb"(?:\s|" + _COMMENT + rb")*+(?:,(?:[\s+]|" + _COMMENT + rb")*+(?:ROW)?(\()?)?")
+_END_OF_COPY = lazy.regex(rb"[-+\s]*+(?:\\\.\s*\Z|```|COPY .* (?i:from stdin))")
 _ESCAPE = lazy.regex(rb"(?s)\\(.)")
 _CONTROLS = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"0": b"\0", b"b": b"\b", b"Z": b"\x1a"}
 _VALUE_COLUMN = lazy.regex(rb"(?i)val(?:ue)?\Z")
@@ -146,10 +146,10 @@ class _Inserted(Table):
                 item = -1
             else:
                 depth += (text == b"(") - (text == b")")
-        following = None if depth else _NEXT_ROW.match(data, at, end)
-        if following or not depth or at - self.at > _RETRIED_BYTES_MAX:
-            self.at = following.end() if following else at
-        self.open = following is not None
+        gap = None if depth else _NEXT_ROW.match(data, at, end)
+        if gap or at - self.at > _RETRIED_BYTES_MAX:
+            self.at = gap.end() if gap else at
+        self.open = bool(gap and gap[1])
         return self.entries(cells, spans.__getitem__, may_head=False)
 
     def _string(self, data: bytes, quote: re.Match[bytes], end: int) -> tuple[bytes, Span, int]:
@@ -176,8 +176,10 @@ class _Copied(Table):
     def row(self, data: bytes, end: int) -> list[Placed]:
         line = LINE.match(data, self.at, end)
         assert line is not None, "it matches nothing, too"
-        self.at, self.open = line.end(), line[1].lstrip(b"+-") != b"\\."
+        self.at = line.end()
+        if _END_OF_COPY.match(line[1]):
+            self.open = False
+            return []
         texts = line[1].split(self.form)
         cells = filled([b"" if text == b"\\N" else _unescaped(text) for text in texts] if b"\\" in line[1] else texts)
-        span: Callable[[int], Span] = split_spans(data, line.start(), texts)
-        return self.entries(cells, span, may_head=False)
+        return self.entries(cells, split_spans(data, line.start(), texts), may_head=False)
