@@ -14,6 +14,7 @@ from gossip.schemas import lazy
 
 _NAMED_CELL = lazy.regex(rb"\x1e([^\x1e\x1f]*+)\x1f\n([^\x1e]*)\n\x1e")
 _HTML_CELL_END = lazy.regex(rb"(?i)</?t[dhr]\Z")
+_SEPARATOR = lazy.regex(rb"[,;\t|]")
 _OPEN_TABLES_MAX = 12
 _LINES = b"lines"
 
@@ -86,7 +87,7 @@ class Tables(Walk):
             forgotten = self._statements.forgotten
             table, self._read[sql.FORM] = self._statements.table_at(data, at)
             self.lost += self._statements.forgotten - forgotten
-            if table is not None or self._read[sql.FORM] > at:
+            if table is not None or not _SEPARATOR.search(data, at, end):  # else it may be a cell, as `Create token,`
                 return table
         if _HTML_CELL_END.search(data, at, end):
             floor = self._read.get(html_tables.FORM, 0)

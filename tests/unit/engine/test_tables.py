@@ -108,6 +108,33 @@ def test_forms(form: str) -> None:
 
 
 @pytest.mark.parametrize(
+    ("user", "password", "encoding"),
+    [
+        ("Benutzer", "Passwort", "cp1252"),
+        ("Identifiant", "Mot de passe", "utf-8"),
+        ("Użytkownik", "Hasło", "cp1250"),
+        ("Логин", "ПАРОЛЬ администратора", "cp1251"),
+        ("用户名", "数据库密码", "gbk"),
+        ("帳號", "密碼", "big5"),
+        ("ユーザー名", "パスワード", "shift_jis"),
+        ("아이디", "비밀번호", "euc_kr"),
+    ],
+)
+def test_headings_in_other_languages(user: str, password: str, encoding: str) -> None:
+    """In each form, as UTF-8 and in the legacy encoding of the language."""
+    forms = (
+        f"{user};{password}\r\n{OTHER};{A}\r\n",
+        f'"{password}","{user}"\n"{A}","{OTHER}"\n',
+        f"{user}\t{OTHER}\n{password}\t{A}\n",
+        f"| {user} | **{password}** |\n|-|-|\n| {OTHER} | {A} |\n",
+        f"<tr><th>{user}<th><b>{password}</b></th><tr><td>{OTHER}<td>{A}</tr>",
+        f"INSERT INTO u (`{user}`, `{password}`) VALUES ('{OTHER}', '{A}');",
+    )
+    found = [scanned(form.encode(name))[0] for form in forms for name in ("utf-8", encoding)]
+    assert found == [[A]] * 12
+
+
+@pytest.mark.parametrize(
     ("text", "mark"),
     [
         ('user,password\nada,"§""§"\n', '"'),
