@@ -6,7 +6,7 @@ A `Collector` gathers a target's commits and matches, `walk_batch` searches the 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -98,12 +98,20 @@ class Collector:
     def gathered(self, workers: int = 1) -> tuple[Gathered, list[WalkBatch]]:
         """The matches of a full collector, and the walks that find their commits."""
         assert self.plan is not None, "every plan ends with a report"
-        matched = {match.object_id for unit in self._matches for match in unit.matches}
-        lost = {blob_in(loss.where) for unit in self._matches for loss in unit.losses}
         skipped = tuple((reason, one) for reason in self._skipped.skipped_named for one in self._skipped.named(reason))
-        wanted = frozenset(map(bytes.fromhex, matched.union(lost, (blob_in(one.where) for _, one in skipped))))
+        wanted = _needed(self._matches) | _blobs(one.where for _, one in skipped)
         walks = [replace(walk, round=self.plan.round) for walk in batches(self._histories, wanted, workers)]
         return Gathered(self.plan, tuple(self._matches), not self._lost, len(walks), skipped), walks
+
+
+def _needed(units: Sequence[UnitMatches]) -> frozenset[bytes]:
+    """The raw ids of the blobs that have a match or a loss."""
+    matched = frozenset(bytes.fromhex(match.object_id) for unit in units for match in unit.matches)
+    return matched | _blobs(loss.where for unit in units for loss in unit.losses)
+
+
+def _blobs(locations: Iterable[str]) -> frozenset[bytes]:
+    return frozenset(bytes.fromhex(blob_in(where)) for where in locations)
 
 
 def batches(histories: list[HistoryUnit], wanted: frozenset[bytes], workers: int) -> list[WalkBatch]:
@@ -167,11 +175,12 @@ def resolved(worker: Worker, gathered: Gathered, walks: list[WalkResult]) -> Ite
 
 
 def _walked_beyond(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> WalkResult:
-    """The unreachable places of the blobs that have a match and that the walks did not find."""
-    matched = {match.object_id for unit in gathered.units for match in unit.matches}
-    rest = frozenset(map(bytes.fromhex, matched)).difference(place.blob for walk in walks for place in walk.places)
+    """The unreachable places of the wanted blobs that the walks did not find. Left-out blobs alone are not worth it."""
+    placed = {place.blob for walk in walks for place in walk.places}
+    rest = _needed(gathered.units) - placed
     if not rest or tools.config.reachable_only:
         return WalkResult(gathered.target, ())
+    rest |= _blobs(one.where for _, one in gathered.skipped) - placed
     try:
         return WalkResult(gathered.target, tuple(tools.history(gathered.target).places_beyond(rest)))
     except (GossipError, OSError) as err:

@@ -9,6 +9,8 @@ import pytest
 from gossip.connectors.git.modes import history
 from gossip.operators import units
 from gossip.operators.content import scan_unit
+from gossip.operators.git_messages import scan_messages
+from gossip.schemas.git_messages import MESSAGES
 from tests.support.cli import TOKEN_RULES
 
 if TYPE_CHECKING:
@@ -29,13 +31,14 @@ def rules(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def scans(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The ids of the units whose content is scanned. Each unit of a history has one loose object."""
+    """The ids of the units whose content is scanned. Each unit of a history has one loose object, or its messages."""
     ids: list[str] = []
 
     def counted(tools: Tools, unit: ScanUnit) -> UnitResult:
         ids.append(unit.id)
-        return scan_unit(tools, unit)
+        return (scan_messages if unit.kind == MESSAGES else scan_unit)(tools, unit)
 
     monkeypatch.setattr(units, "scan_unit", counted)
+    monkeypatch.setattr(units, "scan_messages", counted)
     monkeypatch.setattr(history, "OBJECTS_PER_UNIT", 1)
     return ids
