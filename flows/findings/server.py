@@ -1,7 +1,8 @@
 """Serves the report page over HTTP, read-only, and rebuilds it when the lake changes.
 
-On a loopback address no login is needed. Another site could still send a browser here under its own name (DNS
-rebinding), so the Host header must name this machine. Other addresses require a token, which such a site lacks.
+On a loopback address no login is needed: the system says which user a request comes from, and others are refused.
+Another site could still send a browser here under its own name (DNS rebinding), so the Host header must name this
+machine. Other addresses require a token, which such a site lacks.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import visible
 from gossip.flows.process.http import Handler, Server
+from gossip.flows.process.sockets import listening_owner, owner
 from gossip.schemas.errors import GossipError, MisuseError
 
 if TYPE_CHECKING:
@@ -93,6 +95,13 @@ class PageServer(Server):
         super().__init__(listener, _Handler)
         self.page = page
         self.token = token
+        self.owner = listening_owner(listener)
+        """The user who runs the server; None on a system that does not say who owns a socket."""
+
+    def admits(self, connection: socket.socket) -> bool:
+        """Whether a loopback connection comes from the owner, or from root, who can read the lake in any case."""
+        peer, own = connection.getpeername()[:2], connection.getsockname()[:2]
+        return self.owner is None or owner(peer, own) in (self.owner, 0)
 
 
 class _Handler(Handler):
@@ -100,6 +109,8 @@ class _Handler(Handler):
 
     def respond(self) -> tuple[int, bytes, Mapping[str, str]]:
         """Serve the page at `/`, and at `/state` the lake version, which the page polls to detect changes."""
+        if self.server.token is None and not self.server.admits(self.connection):
+            return 403, b"this page is for the user who serves it; --token-file lets others in\n", HEADERS
         if self.server.token is None and not _is_local(self.headers.get("Host", "")):
             return 421, b"address this machine as localhost, or by its IP address\n", HEADERS
         if self.server.token is not None and not self._is_authorized(self.server.token):

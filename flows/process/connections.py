@@ -8,36 +8,23 @@ connected and before it reads anything. Nobody can connect later, because Bytewa
 from __future__ import annotations
 
 import os
-import socket
-import sys
 import time
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from bytewax import operators as op
 from bytewax.inputs import DynamicSource, StatelessSourcePartition
 
+from gossip.flows.process import sockets
 from gossip.operators.failures import reported
 from gossip.schemas.errors import RetryableError
 
 if TYPE_CHECKING:
     from bytewax.dataflow import Dataflow
 
-_TABLE = "/proc/net/tcp"
 _ESTABLISHED = "01"
 _SOCKET = "socket:["
-_UNACCEPTED = "0"
-"""The inode of a socket that the other process has not accepted yet."""
 _ACCEPT_SECONDS = 30.0
-
-
-class _End(NamedTuple):
-    """One end of a connection, as the system lists it."""
-
-    here: str
-    there: str
-    user: int
-    inode: str
 
 
 class _Guard(DynamicSource[None], StatelessSourcePartition[None]):
@@ -82,23 +69,14 @@ def check(addresses: Sequence[str], user: int | None = None) -> None:
 
 def _trusted(addresses: Sequence[str], user: int) -> bool | None:
     """Whether all peers are connected and belong to `user`; None while a busy peer has not accepted yet."""
-    with open(_TABLE, encoding="ascii") as file:
-        ends = [
-            _End(line[1], line[2], int(line[7]), line[9]) for line in map(str.split, file) if line[3] == _ESTABLISHED
-        ]
-    wanted = set(map(_listed, addresses))
+    ends = [end for end in sockets.ends(sockets.TABLE) if end.state == _ESTABLISHED]
+    wanted = {sockets.listed(host, int(port)) for host, _, port in (one.rpartition(":") for one in addresses)}
     own = _own_sockets()
     ours = {(end.here, end.there) for end in ends if end.inode in own and {end.here, end.there} & wanted}
-    if ours & {(end.there, end.here) for end in ends if end.inode == _UNACCEPTED}:
+    if ours & {(end.there, end.here) for end in ends if end.inode == sockets.NO_INODE}:
         return None
-    others = {(end.there, end.here) for end in ends if end.user == user and end.inode != _UNACCEPTED}
+    others = {(end.there, end.here) for end in ends if end.user == user and end.inode != sockets.NO_INODE}
     return len(ours) == len(addresses) - 1 and ours <= others
-
-
-def _listed(address: str) -> str:
-    """An address in the format of /proc/net/tcp."""
-    host, _, port = address.rpartition(":")
-    return f"{int.from_bytes(socket.inet_aton(host), sys.byteorder):08X}:{int(port):04X}"
 
 
 def _own_sockets() -> set[str]:
