@@ -7,20 +7,22 @@ Content from before the change is read only if something was found.
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from functools import cached_property, lru_cache
+from itertools import chain
 from typing import TYPE_CHECKING, cast
 
 from gossip.engine.decode.transforms.escapes import BackslashEscape
 from gossip.engine.findings import display_path
 from gossip.operators.content import scan_unit
 from gossip.schemas.errors import GossipError
+from gossip.schemas.git_messages import is_message
 from gossip.schemas.protocols import BEFORE, Document
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import ScanUnit
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from gossip.operators.worker import Tools, Worker
     from gossip.schemas.finding import Finding
@@ -29,6 +31,11 @@ if TYPE_CHECKING:
 
 _MODES = frozenset({"since", "staged"})
 _WORD = re.compile(rb"\w")
+_SPACED = bytes(byte if bytes((byte,)).isalnum() or byte == ord("_") else ord(" ") for byte in range(256))
+"""A table that turns every byte outside a word into a space."""
+_SEARCHES_MAX = 32
+"""Up to this many secrets are searched for one by one, which is faster than splitting a file into words."""
+_PIECE_BYTES = 1 << 20
 _ESCAPES = BackslashEscape()
 _TEXT_BYTES_MIN = 8
 _COMPARED_BYTES_MAX = 64 << 20
@@ -44,17 +51,18 @@ def is_change(target: Target) -> bool:
 
 def new_secrets(worker: Worker, target: int, findings: Sequence[Finding]) -> tuple[list[Finding], list[Loss]]:
     """Return the findings whose secrets are new, in order, and losses for the missing files needed to judge others."""
-    if not findings:
-        return [], []
     secrets: dict[str, list[Finding]] = defaultdict(list)
     for finding in findings:
-        secrets[_key(finding)].append(finding)
+        if not is_message(finding.path):  # a message is always new
+            secrets[_key(finding)].append(finding)
+    if not secrets:
+        return list(findings), []
     try:
         comparison = _Comparison(worker.tools, target, [found[0] for found in secrets.values()])
         new = {id(finding) for found in secrets.values() for finding in comparison.new(found)}
     except GossipError:  # what cannot be compared counts as new
         return list(findings), []
-    return [finding for finding in findings if id(finding) in new], comparison.losses
+    return [finding for finding in findings if id(finding) in new or is_message(finding.path)], comparison.losses
 
 
 def _key(finding: Finding) -> str:
@@ -95,11 +103,12 @@ class _Comparison:
         for finding in self._scanned(self._before.gone):
             found[_key(finding)].add((finding.path, finding.object_id))
         texts = {_key(finding): self._text(finding) for finding in self._examples}
+        index = _WordIndex(texts)
         for file in self._before.gone:
-            content = self._content(file)
-            for key, text in texts.items():
-                if stands_in(text, content):
-                    found[key].add((display_path(file[0]), file[1].hex()))
+            content, place = self._content(file), (display_path(file[0]), file[1].hex())
+            for key in index.candidates(content):
+                if place not in found[key] and stands_in(texts[key], content):
+                    found[key].add(place)
         return found
 
     @cached_property
@@ -192,6 +201,38 @@ class _Comparison:
         except GossipError:
             return b""
         return b"".join(parts)
+
+
+class _WordIndex:
+    """Says which of many texts may stand in a file, at a cost that does not grow with their number.
+
+    Where a text is not part of a longer word, each of its words is a word of the file. So it is filed under one of its
+    words, the rarest among all texts.
+    """
+
+    def __init__(self, texts: Mapping[str, bytes]) -> None:
+        words = {key: set(_words(text)) for key, text in texts.items() if text}
+        counts = Counter(chain.from_iterable(words.values()))
+        few = len(words) <= _SEARCHES_MAX
+        self._always = [key for key, own in words.items() if few or not own]
+        self._by_word: defaultdict[bytes, list[str]] = defaultdict(list)
+        for key, own in words.items():
+            if own and not few:
+                self._by_word[min(own, key=lambda word: (counts[word], -len(word), word))].append(key)
+
+    def candidates(self, content: bytes) -> list[str]:
+        """Return the keys of the texts that may stand in `content`."""
+        present = self._by_word.keys() & _words(content) if self._by_word else ()
+        return [*self._always, *(key for word in present for key in self._by_word[word])]
+
+
+def _words(content: bytes) -> Iterator[bytes]:
+    """Yield the words of `content`. It is split in pieces, because a list of all words takes many times its size."""
+    spaced, start = content.translate(_SPACED), 0
+    while start < len(spaced):
+        end = spaced.find(b" ", start + _PIECE_BYTES) + 1 or len(spaced)
+        yield from spaced[start:end].split()
+        start = end
 
 
 def _plain(text: bytes) -> bytes:

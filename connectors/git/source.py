@@ -112,7 +112,7 @@ class GitSource:
 
     def _with_messages(self, change: CommittedChange) -> list[bytes]:
         """The commits of a range, and the annotated tags that lead to them."""
-        commits = change._graph.commits  # noqa: SLF001
+        commits = change.graph.commits
         tips = (name for name, ref in self._repository.tips() if commits and ref.startswith("refs/tags/"))
         return [*commits, *dict.fromkeys(tags_of(self._store(), tips, commits))]
 

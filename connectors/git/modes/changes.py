@@ -6,6 +6,7 @@ Each change also describes the state before it (`Before`), which tells new secre
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from functools import cached_property
 from itertools import islice, product
 from pathlib import Path
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.detect import small_text
 from gossip.connectors.git.history.graph import Graph, commits_at, read_graph
-from gossip.connectors.git.history.trees import TreeReader, files_of, introduced, tree_entry
+from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, introduced, tree_entry
 from gossip.connectors.git.history.walk import planned_commits, tree_of
 from gossip.connectors.git.packs.entries import parse_entries
 from gossip.connectors.git.packs.formats import is_hex_id
@@ -38,6 +39,8 @@ LOOKUP_TREES_MAX = 1024
 INDEX = ".git/index"
 """The location reported for a loss of the index, wherever the worktree really keeps it."""
 
+_ENTRIES_KEPT_MAX = 500_000
+"""Most entries of parsed folders in memory; each takes about 250 bytes."""
 _MERGED = ("MERGE_HEAD", "CHERRY_PICK_HEAD", "REBASE_HEAD")
 """Files that name the commits of an unfinished merge, cherry-pick or rebase (gitrevisions(7))."""
 
@@ -76,11 +79,11 @@ def trees_of(store: ObjectStore, commits: Iterable[bytes]) -> list[bytes]:
 
 
 def _before(trees: TreeReader, known: Iterable[bytes], gone: Iterable[File], came: Iterable[frozenset[File]]) -> Before:
-    searched = tuple(known)[:LOOKUP_TREES_MAX]
+    searched, folders = tuple(known)[:LOOKUP_TREES_MAX], _Folders(trees)
 
     def at(path: str) -> Iterator[File]:
         for raw in raw_paths(path):
-            for blob in dict.fromkeys(blob_at(trees, tree, raw) for tree in searched):
+            for blob in dict.fromkeys(folders.blob_at(tree, raw) for tree in searched):
                 if blob is not None:
                     yield raw, blob
 
@@ -88,20 +91,36 @@ def _before(trees: TreeReader, known: Iterable[bytes], gone: Iterable[File], cam
     return Before(at, tuple(gone), brought)
 
 
-def blob_at(trees: TreeReader, tree: bytes, path: bytes) -> bytes | None:
-    """The id of the file at a path of a tree, None where there is none."""
-    parts = path.split(b"/")
-    where = b""
-    for left, part in zip(range(len(parts) - 1, -1, -1), parts, strict=True):
-        try:
-            entries = map(tree_entry, parse_entries(trees.tree(tree, where).data, len(tree)))
-            found = next((entry for entry in entries if entry.name == part), None)
-        except PermanentError:
-            return None
-        if found is None or found.is_link or found.is_tree != bool(left):
-            return None
-        tree, where = found.id, where + part + b"/"
-    return tree
+class _Folders:
+    """Looks up paths in trees. Each folder is parsed once, because a change may touch thousands of its files."""
+
+    def __init__(self, trees: TreeReader) -> None:
+        self._trees = trees
+        self._folders: dict[bytes, dict[bytes, TreeEntry]] = {}
+        self._entries = 0
+
+    def blob_at(self, tree: bytes, path: bytes) -> bytes | None:
+        """The id of the file at a path of a tree, None where there is none."""
+        parts = path.split(b"/")
+        where = b""
+        for left, part in zip(range(len(parts) - 1, -1, -1), parts, strict=True):
+            found = self._folder(tree, where).get(part)
+            if found is None or found.is_link or found.is_tree != bool(left):
+                return None
+            tree, where = found.id, where + part + b"/"
+        return tree
+
+    def _folder(self, tree: bytes, where: bytes) -> dict[bytes, TreeEntry]:
+        """The entries of a tree by name; none if it is damaged."""
+        if tree not in self._folders:
+            if self._entries > _ENTRIES_KEPT_MAX:
+                self._folders, self._entries = {}, 0
+            entries = self._folders[tree] = {}
+            with suppress(PermanentError):
+                for entry in map(tree_entry, parse_entries(self._trees.tree(tree, where).data, len(tree))):
+                    entries.setdefault(entry.name, entry)
+            self._entries += len(entries)
+        return self._folders[tree]
 
 
 class StagedChange:
@@ -160,12 +179,12 @@ class CommittedChange:
         trees = TreeReader(self._store)
         # A file that was only moved or copied is not new, so the blobs of the base trees count as seen.
         seen = {blob for tree in self._starts() for _, blob in files_of(trees, tree)}
-        for commit in planned_commits(self._store, self._graph):
+        for commit in planned_commits(self._store, self.graph):
             for path, blob in introduced(trees, commit.tree, commit.parents):
                 if blob not in seen:
                     seen.add(blob)
                     yield blob, path, commit.name
-        self.losses.extend((*self._repository.refs.losses, *self._graph.losses, *trees.losses))
+        self.losses.extend((*self._repository.refs.losses, *self.graph.losses, *trees.losses))
 
     def before(self) -> Before:
         """The state before the change."""
@@ -175,7 +194,7 @@ class CommittedChange:
     @property
     def cut_off(self) -> bool:
         """Whether the range reaches the boundary of a shallow clone, so that its base is unknown."""
-        return not self._repository.shallow().isdisjoint(self._graph.commits)
+        return not self._repository.shallow().isdisjoint(self.graph.commits)
 
     @cached_property
     def _tips(self) -> list[tuple[bytes, str]]:
@@ -190,9 +209,10 @@ class CommittedChange:
         return [(head, "HEAD")] if head else []
 
     @cached_property
-    def _graph(self) -> Graph:
+    def graph(self) -> Graph:
+        """The commits of the change."""
         return read_graph(self._store, self._tips, self._repository.shallow(), (self._since,) if self._tips else ())
 
     def _starts(self) -> list[bytes]:
         """The base trees: those of the revision and of the parents just outside the range."""
-        return trees_of(self._store, [self._since, *self._graph.outside()])
+        return trees_of(self._store, [self._since, *self.graph.outside()])

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
+from gossip.connectors.git.modes import changes
 from gossip.connectors.git.objects.store import ObjectStore
+from gossip.operators import novelty
 from gossip.schemas.summary import Loss
 from tests.support.changes import every_way, pushed, since, staged
 from tests.support.cli import TOKEN_RULES
@@ -228,3 +231,20 @@ def test_a_file_with_many_secrets(tmp_path: Path, rules: Path, monkeypatch: pyte
         asked.clear()
         assert scan() == []
         assert len(asked) < 30
+
+
+@pytest.mark.parametrize("folder", ["old", "new"])
+def test_work_grows_with_the_files(folder: str, tmp_path: Path, rules: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Many files with old secrets are edited, or moved too. Folders are parsed once, and files searched for their own."""
+    count, calls = 60, Counter[str]()
+    for module, name in ((changes, "tree_entry"), (novelty, "stands_in")):
+        real = getattr(module, name)
+        monkeypatch.setattr(module, name, lambda *given, real=real, name=name: calls.update([name]) or real(*given))
+    before = {f"old/{n}": f"id=abcdefg{n:03}\nkey = {plain_token(n).decode()}\n" for n in range(count)}
+    after = {path.replace("old", folder): text.replace("id=", "pw=") for path, text in before.items()}
+    writer = RepoWriter.create(tmp_path / "repo")
+    base = writer.commit(files(before), ref=MAIN)
+    tip = writer.commit(files(after | {"other": "pw=abcdefg999\n"}), (base,))
+    assert since(rules, writer, base, tip) == [("other", "abcdefg999")]
+    assert calls["tree_entry"] <= count + 2
+    assert calls["stands_in"] <= 2 * count
