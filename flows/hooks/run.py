@@ -6,11 +6,10 @@ No dataflow is built: the user is waiting, and one process finishes so small a s
 from __future__ import annotations
 
 import os
-import shlex
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gossip.connectors.report.display import visible
+from gossip.connectors.report.display import shell_line, visible
 from gossip.engine.findings import display_path
 from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.scope import Scope, scope_of
@@ -49,7 +48,7 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
         rules=_required(options.rules, scope.root),
         tenant_key_file=_required(options.tenant_key_file, scope.root),
     )
-    reporter = HookReporter(scope.what, scope.stand, _baseline_advice(options, scope))
+    reporter = HookReporter(scope.what, scope.stand, _baseline_advice(options, scope), scope.root)
     config = _config(options, scope.target)
     known = _Suppressed(_baseline_secrets(options, config.tenant_key), scope.named)
     source = open_source(scope.target)  # a wrong revision is misuse, not a loss that an option could accept
@@ -72,7 +71,7 @@ def _baseline_advice(options: HookOptions, scope: Scope) -> str:
     verb = "update" if os.path.lexists(options.baseline) else "create"
     cwd = os.path.normpath(os.path.join(scope.root, scope.stand))
     words = script_options({name: getattr(options, name) for name in _BASELINE_OPTIONS}, cwd)
-    return f"{advice}:\n  {visible(shlex.join(['gossip', 'baseline', verb, *words]))}"
+    return f"{advice}:\n  {shell_line('gossip', 'baseline', verb, *words)}"
 
 
 def _resolved(path: str | None, root: str) -> str | None:
@@ -86,7 +85,7 @@ def _required(path: str | None, root: str) -> str | None:
     found = _resolved(path, root)
     if found is None or os.path.isabs(found) or os.path.lexists(found):
         return found
-    shown = visible(shlex.quote(found))
+    shown = shell_line(found)
     raise MisuseError(
         f"{shown}: not here, and the hook needs it; if another branch has it: git checkout BRANCH -- {shown}"
     )

@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
+from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.report.display import shell_line, visible
+from gossip.schemas.git_messages import is_message
 
 if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
@@ -35,6 +37,8 @@ _REMOVE = {
     "files": "revoke it, and take it out of the file; if it was committed, the history keeps it.",
 }
 _ALLOW = "put a comment with gossip:allow on its line"
+_REWORD = "revoke it, and reword the commit (git commit --amend, git rebase -i) or make the tag again."
+_ALLOW_IN_MESSAGE = "put gossip:allow on its line of the message"
 _SAME_COMMIT = " in the same commit"
 """A comment added by a later commit does not apply to this one."""
 _ELSE = "; where none can stand, the hook's option --baseline helps."
@@ -50,8 +54,8 @@ _PASS = {
 class HookReporter:
     """A `Reporter` that groups findings by secret, in scan order."""
 
-    def __init__(self, what: str, stand: str = "", or_else: str = "") -> None:
-        """`what` and `stand` come from the `Scope`. Paths are shown relative to `stand`, so that editors open them.
+    def __init__(self, what: str, stand: str = "", or_else: str = "", root: str = "") -> None:
+        """`what`, `stand` and `root` come from the `Scope`. Paths are shown relative to `stand`, for editors.
 
         `or_else` is advice on allowing a finding through the baseline, if there is one. For a commit it ends in a
         command, to which the file names are appended.
@@ -59,6 +63,7 @@ class HookReporter:
         self._what = what
         self._user_folder = stand
         self._or_else = or_else
+        self._root = root
         self._secrets: dict[str, list[Finding]] = {}
 
     def finding(self, finding: Finding, /) -> None:
@@ -103,10 +108,13 @@ class HookReporter:
         if self._secrets:
             or_else = self._or_else or ("." if self._what == "received" else _ELSE)
             if self._or_else and self._what == "commit":
-                files = dict.fromkeys(self._path(places[0]) for places in self._secrets.values())
+                files = dict.fromkeys(self._argument(places[0]) for places in self._secrets.values())
                 or_else += f" -- {shell_line(*files)}"
             allow = _ALLOW if self._what in _REMOVE else _ALLOW + _SAME_COMMIT
-            found = [f"If it is real: {_REMOVE.get(self._what, _REWRITE)}", f"If it is not: {allow}{or_else}"]
+            remove = _REMOVE.get(self._what, _REWRITE)
+            if all(is_message(one.path) for places in self._secrets.values() for one in places):
+                remove, allow = _REWORD, _ALLOW_IN_MESSAGE
+            found = [f"If it is real: {remove}", f"If it is not: {allow}{or_else}"]
         if unseen:
             found.append(_UNSEEN)
         return [*found, _PASS[self._what]] if found and self._what in _PASS else found
@@ -125,13 +133,20 @@ class HookReporter:
     def _path(self, finding: Finding) -> str:
         return (
             os.path.relpath(finding.path, self._user_folder)
-            if finding.path and self._user_folder
+            if finding.path and self._user_folder and not is_message(finding.path)
             else finding.shown_path
         )
 
+    def _argument(self, finding: Finding) -> str:
+        """Return a finding's path as a command takes it: with the bytes for which its `\\xNN` stand."""
+        names = [os.fsdecode(raw) for raw in raw_paths(self._path(finding))]
+        literal = os.path.lexists(os.path.join(self._root, self._user_folder, names[0]))
+        return names[0] if literal else names[-1]
+
     def _place(self, finding: Finding) -> str:
         members = "".join(f"!{member}" for member in finding.container_path)
-        return f"{visible(self._path(finding) + members)}:{finding.line}:{finding.column}"
+        inside = f" ({visible(finding.location)})" if finding.location else ""
+        return f"{visible(self._path(finding) + members)}:{finding.line}:{finding.column}{inside}"
 
 
 def _losses(summary: Summary) -> list[str]:
