@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from gossip.connectors.lake.views import FORMS, ROWS_PER_BATCH, Explained, connect
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.finding import LOCATION
 from gossip.schemas.live import RANKS
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
-unreachable decode_path container_path
+unreachable decode_path container_path location
 """
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
@@ -47,6 +48,8 @@ _URGENT_FIRST = f"""
 CASE coalesce(live, '') {" ".join(f"WHEN '{live}' THEN {rank}" for live, rank in RANKS.items())} END,
 list_position(['high', 'medium', 'low'], level), introduced DESC, first_path, first_line, finding_id
 """
+LOCATION_SQL = f"coalesce(list_filter(facts, lambda fact: fact ^@ '{LOCATION}=')[1][{len(LOCATION) + 2}:], '')"
+"""SQL for where in a structured document an occurrence is; empty in other content."""
 VERDICT = "coalesce(live, 'unasked')"
 """SQL for the liveness of a finding's secret, as filters name it."""
 # Built as text: a MAP would refuse a duplicate name, and with it the whole list.
@@ -216,7 +219,7 @@ class Findings:
 
     def _placed(self, of: str, also: str, values: list[str]) -> Iterator[tuple[int, list[str]]]:
         """Yield each row's occurrences as JSON, in row order. They are fetched whole: a connection has one reader."""
-        place = _object(*((name, f'"{name}"') for name in PLACE_FIELDS))
+        place = _object(*((name, LOCATION_SQL if name == LOCATION else f'"{name}"') for name in PLACE_FIELDS))
         table = places_of(self._connection, f"{place} AS place", of, f"AND n <= {self.shown} {also}", values)
         batches = table.to_batches(ROWS_PER_BATCH)
         return ((n, [text for _, text in pairs]) for n, pairs in groupby(_values(iter(batches)), key=itemgetter(0)))

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.found import VERDICT, Wanted, choose, places_of
+from gossip.connectors.lake.found import LOCATION_SQL, VERDICT, Wanted, choose, places_of
 from gossip.connectors.lake.views import Explained
 from gossip.schemas.triage import KNOWN_STATES
 
@@ -95,7 +95,9 @@ FROM wanted LEFT JOIN (
 _PLACES = """
 CASE WHEN path = '' AND object_id <> '' THEN '<blob ' || left(object_id, 8) || '>' ELSE path END AS path,
 line, "column", left(commit, 12) AS commit, author || CASE WHEN email = '' THEN '' ELSE ' <' || email || '>' END AS who,
-{date} AS date, presence, array_to_string(list_concat(container_path, decode_path), ' > ') AS inside
+{date} AS date, presence,
+array_to_string(list_concat(container_path, list_filter([{location}], lambda one: one <> ''), decode_path), ' > ')
+AS inside
 """
 
 
@@ -158,7 +160,9 @@ def overview(connection: duckdb.DuckDBPyConnection, targets: tuple[str, ...], no
             losses=_losses(_rows(connection, _LOSSES)),
             scanned=_rows(connection, _SCANNED)[0],
             findings=connection.sql(_FINDINGS.format(verdict=VERDICT, **days_of)).to_arrow_table(),
-            places=places_of(connection, _PLACES.format(date=_DAY.format("try_cast(date AS TIMESTAMPTZ)"))),
+            places=places_of(
+                connection, _PLACES.format(location=LOCATION_SQL, date=_DAY.format("try_cast(date AS TIMESTAMPTZ)"))
+            ),
             verdicts=verdicts if verdicts.keys() - {"unasked"} else {},
         )
 

@@ -192,6 +192,8 @@ class LakeTable:
         # The library refuses columns whose metadata differs from the table's, which may be older. A cast would load
         # Arrow's compute functions, which takes longer than the write.
         bare = pa.table(rows.columns, schema=pa.schema([column.remove_metadata() for column in rows.schema]))
+        if self.location.local is not None:
+            _check_writable(os.path.join(self.location.local, self.name), self.shown)
         cleanup = self.location.local is not None and (self.delta.version() + 1) % _CLEANUP_COMMITS == 0
         with guarded("write to it", self.shown):
             write_deltalake(
@@ -375,6 +377,12 @@ def _check_readable(folder: str, shown: str) -> None:
         return
     except OSError as err:
         raise classed(err, "read it", shown) from err
+
+
+def _check_writable(folder: str, shown: str) -> None:
+    """Raise for a folder without write permission, for which the Delta library would print a panic first."""
+    if os.path.isdir(folder) and not os.access(folder, os.W_OK, effective_ids=os.access in os.supports_effective_ids):
+        raise classed(PermissionError(), "write to it", shown)
 
 
 def append_next(

@@ -7,10 +7,12 @@ read nor write a file, load an extension, or change a setting. Its own Delta ext
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
+from weakref import WeakSet
 
 from gossip.connectors.lake.location import Location
 from gossip.connectors.lake.storage import LakeMissingError, classed, reason
@@ -236,6 +238,9 @@ VIEWS = (
 """Name and SQL of every view, each after those that it uses."""
 
 
+_CONNECTIONS: WeakSet[duckdb.DuckDBPyConnection] = WeakSet()
+
+
 @dataclass
 class Answer:
     """The result of a query. It is streamed, and can be read once, by `rows` or by `arrow`."""
@@ -307,6 +312,7 @@ def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
     import duckdb
 
     connection = duckdb.connect(":memory:")
+    _CONNECTIONS.add(connection)
     try:
         for name, alias in _ROWS_OF.items():
             table = tables.get(name)
@@ -320,6 +326,15 @@ def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
         connection.close()
         raise
     return connection
+
+
+def interrupt_queries() -> None:
+    """End the queries that run in this process. It may be called from any thread."""
+    import duckdb
+
+    for connection in list(_CONNECTIONS):
+        with suppress(duckdb.Error):  # it is closed
+            connection.interrupt()
 
 
 def open_tables(place: Location) -> dict[str, LakeTable]:
@@ -360,6 +375,8 @@ class Explained:
         import duckdb
         import pyarrow as pa
 
+        if isinstance(err, RuntimeError) and str(err) == "Query interrupted":
+            interrupt_queries()  # after a signal DuckDB's threads go on, and closing the connection waits for them
         if isinstance(err, (duckdb.Error, OSError, pa.ArrowException)) and not isinstance(err, BrokenPipeError):
             raise _explained(err) from err
 

@@ -53,6 +53,8 @@ COMMANDS = MappingProxyType(
 
 VARIABLE = "_GOSSIP_COMPLETE"
 """Click's variable that a shell sets when it requests completions."""
+_RECEIVED: list[int] = []
+"""The signals that have asked the command to end."""
 
 
 @contextmanager
@@ -154,6 +156,7 @@ def end_by_signals() -> None:
     """
 
     def end(signum: int, _frame: object) -> None:
+        _RECEIVED.append(signum)
         raise SystemExit(128 + signum)
 
     def end_later(lost: sys.UnraisableHookArgs) -> None:
@@ -181,6 +184,8 @@ def fail(err: object, code: int, *, debug: bool = False) -> None:
     """Print one line on stderr and exit with `code`."""
     from gossip.connectors.report.display import visible
 
+    if _RECEIVED:  # libraries such as DuckDB and Arrow replace the handler's exception by an error of their own
+        sys.exit(128 + _RECEIVED[0])
     if debug:
         import traceback
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import gossip
 from gossip.connectors.report.display import shell_line
 from gossip.engine.usertext import read_text
+from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.process.stdio import say
 from gossip.flows.run.lake_names import lake_named
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from gossip.engine.live.model import Revoking
 
 
+@interruptible_queries()
 def write_report(values: Mapping[str, Any]) -> None:
     """Write the HTML report. Raises MisuseError, and lake and output errors."""
     from gossip.connectors.report.base import Output
@@ -61,6 +63,8 @@ def serve_page(values: Mapping[str, Any]) -> None:
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, stop)
         say(f"gossip: findings at {url_of(listener)}/\n")
+        if server.token is None and server.owner is None:
+            say("gossip: this system does not say who connects, so all its users can read the page; use --token-file\n")
         server.serve_forever()
     say(f"gossip: stopped by {stopped[0]}\n")
 

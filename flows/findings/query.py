@@ -10,6 +10,7 @@ from decimal import Decimal
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
 
+from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.run.lake_names import lake_named
 from gossip.schemas.errors import MisuseError
 
@@ -22,6 +23,7 @@ _BY_EXTENSION = MappingProxyType(
 )
 
 
+@interruptible_queries()
 def run_query(
     sql: str, *, state: str | None, uri: str | None, fmt: str | None, output: str | None, options: Iterable[str]
 ) -> None:

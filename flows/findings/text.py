@@ -59,6 +59,7 @@ def list_row(row: Mapping[str, Any]) -> Row:
         finding_id=row["finding_id"],
         status=",".join(remarks),
         live=row["live"] or "",
+        location=shown["location"],
     )
 
 
@@ -148,6 +149,8 @@ def _place(place: Mapping[str, Any]) -> Iterable[str]:
     yield f"    {where}{'  (' + ', '.join(remarks) + ')' if remarks else ''}"
     if place["container_path"]:
         yield f"      inside {' > '.join(place['container_path'])}"
+    if place["location"]:
+        yield f"      in     {place['location']}"
     if place["decode_path"]:
         yield f"      decoded {' > '.join(place['decode_path'])}"
     if place["commit"]:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.report.display import counted, utf8
 from gossip.connectors.report.listing import ROWS_SHOWN, listed
 from gossip.connectors.report.terminal import use_color
+from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.findings.query import default_format
 from gossip.flows.findings.text import finding_lines, list_row
 from gossip.flows.process.command_line import command
@@ -38,6 +39,7 @@ _CSV_COLUMNS = (
 )  # fmt: skip
 
 
+@interruptible_queries()
 def list_findings(values: Mapping[str, Any]) -> int:
     """List findings and return the exit code. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import Findings
@@ -146,6 +148,7 @@ def moment(text: str, option: str, *, end: bool = False) -> datetime:
     return found if found.tzinfo is not None else found.replace(tzinfo=UTC)
 
 
+@interruptible_queries()
 def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
     """Record a triage decision for findings. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import resolve
@@ -180,6 +183,7 @@ def _login() -> str:
         return "unknown"
 
 
+@interruptible_queries()
 def show_finding(name: str, values: Mapping[str, Any]) -> None:
     """Write the details of one finding to stdout. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import Findings, Wanted, resolve
