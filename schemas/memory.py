@@ -86,6 +86,16 @@ class Outbox(Protocol):
         """Close the connection."""
 
 
+class Unreported(Protocol):
+    """Keeps new findings until an output has them. A GossipError from it ends the run."""
+
+    def add(self, target_id: str, findings: Iterable[Finding]) -> None:
+        """Keep findings. Call it before they are committed."""
+
+    def sync(self) -> None:
+        """Make the added findings durable."""
+
+
 class Memory(Protocol):
     """The stored state that an incremental scan reads and extends. Each process may have its own instance."""
 

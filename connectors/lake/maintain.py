@@ -223,9 +223,9 @@ def tables(place: Location) -> list[LakeTable]:
     return [table for _, table in sorted(open_tables(place).items())]
 
 
-def needs_compaction(table: LakeTable) -> bool:
-    """Whether a table has more than SMALL_FILES_MAX small files. Reads the log as it was at the last refresh."""
-    return sum(size < SMALL_FILE_BYTES for size in table.sizes().values()) > SMALL_FILES_MAX
+def needs_compaction(table: LakeTable, small_files_max: int | None = None) -> bool:
+    """Whether a table, as of its last refresh, has more small files than allowed: by default SMALL_FILES_MAX."""
+    return sum(size < SMALL_FILE_BYTES for size in table.sizes().values()) > (small_files_max or SMALL_FILES_MAX)
 
 
 def sizes(place: Location) -> tuple[int, int]:
@@ -234,7 +234,7 @@ def sizes(place: Location) -> tuple[int, int]:
     return len(found), sum(found)
 
 
-def compact(place: Location, *, only_if_needed: bool = False) -> list[Compacted]:
+def compact(place: Location, *, only_if_needed: bool = False, small_files_max: int | None = None) -> list[Compacted]:
     """Merge small files. Scans may go on meanwhile: they only add, and old files stay until `vacuum`.
 
     Raises RetryableError where another compaction came first.
@@ -244,7 +244,7 @@ def compact(place: Location, *, only_if_needed: bool = False) -> list[Compacted]
     done: list[Compacted] = []
     for table in tables(place):
         before = len(table.files())
-        if not only_if_needed or needs_compaction(table):
+        if not only_if_needed or needs_compaction(table, small_files_max):
             try:
                 merge_files(table, COMPACT_TARGET_BYTES)
             except CommitFailedError as err:

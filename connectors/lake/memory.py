@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from typing import Any
 
     from gossip.connectors.lake.location import Location
-    from gossip.schemas.memory import Outbox
+    from gossip.schemas.memory import Outbox, Unreported
     from gossip.schemas.rows import Columns
 
 _VERDICTS_PAUSE = timedelta(seconds=15)
@@ -55,6 +55,8 @@ class LakeMemory:
         outbox: Callable[[int, Callable[[int, int], set[str]]], Outbox] | None = None,
     ) -> None:
         self._outbox = outbox
+        self.unreported: Unreported | None = None
+        """Receives the new findings before they are committed, if the run has outputs that must get them."""
         self.location = location
         self.context = context
         self.shards = shards
@@ -109,6 +111,10 @@ class LakeMemory:
         with suppress(LakeMissingError):
             yield from self.tables.table(OCCURRENCES).rows(columns, shard_name(shard), self._of_target(target_id))
 
+    def occurrences(self, target_id: str) -> set[str]:
+        """The ids of a target's committed occurrences, of all policies."""
+        return {name for (name,) in self.found(target_id, shard_of(target_id, self.shards), ("occurrence_id",))}
+
     def seen(self, target_id: str, shard: int, buffered: Columns) -> Iterator[Seen]:
         """Yield each occurrence of a target once, whatever the policy, with its last known presence."""
         named = ("occurrence_id", "finding_id", "path", "object_id", "start", "end", "container_path")
@@ -134,6 +140,8 @@ class LakeMemory:
 
     def commit(self, shards: Iterable[Shard]) -> None:
         """Commit the buffers of some shards together. Raises FencedError and errors of the storage."""
+        if self.unreported is not None:
+            self.unreported.sync()
         commit_together(cast("LakeShard", shard).commits for shard in shards)
         self.verdicts.end_pause()
 
@@ -199,6 +207,8 @@ class LakeShard:
         news = target.news.take(record.findings)
         self._units[record.target_id].append((record.policy, record.unit_id))
         new = {finding.occurrence_id for finding in news.findings}
+        if self._memory.unreported is not None:  # first, because a full buffer commits at once
+            self._memory.unreported.add(record.target_id, news.findings)
         self.commits.add(record, (f.occurrence_id for f in record.findings if f.occurrence_id not in new))
         return news
 

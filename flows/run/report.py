@@ -59,6 +59,8 @@ class RunReport:
         )
         self.empty = True
         """Whether no result has been added yet."""
+        self.earlier = 0
+        """How many of the findings an earlier run has found, but could not report."""
         self.levels: Counter[str] = Counter()
         """Findings by level. `secrets` is the same, but counts a secret that occurs in several places once."""
         self.secrets: Counter[str] = Counter()
@@ -68,6 +70,8 @@ class RunReport:
         """The distinct secrets so far, whichever rule found them, as 8-byte hashes."""
         self._unplaced: set[str] = set()
         """Hashes of the secrets whose locations are not resolved yet."""
+        self._received: set[int] | None = None
+        """The occurrences that were passed on or suppressed, as 8-byte hashes; None if nobody will ask."""
         self._min_confidence = config.min_confidence
         self._reporters = list(reporters)
         self._watcher = watcher
@@ -111,6 +115,25 @@ class RunReport:
             self._write_out(kept)
         else:
             self._held += kept
+        if self._received is not None:  # last: a signal may have interrupted the outputs
+            self._received.update(hash(finding.occurrence_id) for finding in findings)
+
+    def track(self) -> None:
+        """Remember the findings that arrive from now on, for `has`."""
+        self._received = set()
+
+    def has(self, finding: Finding) -> bool:
+        """Whether an occurrence has arrived since `track` was called."""
+        return self._received is not None and hash(finding.occurrence_id) in self._received
+
+    def add_earlier(self, findings: list[Finding]) -> None:
+        """Add findings of an earlier run that no output has got."""
+        if findings:
+            before = self.summary.findings
+            self._report(findings)
+            self.earlier += self.summary.findings - before
+            self._seen.update(hash(finding.secret_hash) for finding in findings)
+            self.summary.secrets = len(self._seen)
 
     def hold(self) -> None:
         """Give the outputs no finding until `release` or `close`."""

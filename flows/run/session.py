@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 _NO_KEY = bytes(32)
+SCAN_FILES_MAX = 16
+"""The small files that a scan leaves in a table. They are fewer than a watch leaves, which reads each only once."""
 
 
 class Session:
@@ -108,6 +110,17 @@ class Session:
         """Complete the commits that a killed run began, and write the run row. Raises storage errors."""
         self.memory.recover()
         self.write_run(summary)
+
+    def tidy(self) -> None:
+        """Compact the lake if that is due, since each scan adds files that every later command reads.
+
+        Files that earlier compactions have replaced are removed at the same time. Raises storage errors.
+        """
+        from gossip.connectors.lake.maintain import compact, vacuum
+
+        done = compact(self.state.lake, only_if_needed=True, small_files_max=SCAN_FILES_MAX)
+        if any(table.files_after < table.files_before for table in done):
+            vacuum(self.state.lake)
 
     def write_run(self, summary: Summary) -> None:
         """Write the run row, unless it exists. Raises storage errors."""

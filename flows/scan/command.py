@@ -6,7 +6,7 @@ from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from gossip.connectors.report.display import visible
+from gossip.connectors.report.display import counted, visible
 from gossip.flows.process.errors import Interrupted
 from gossip.flows.process.stdio import say, say_compiling, tell
 from gossip.flows.run.report import RunReport
@@ -19,6 +19,7 @@ from gossip.flows.scan.settings import baseline_of, config_of_scan, open_session
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
 from gossip.schemas.config import ScanConfig
+from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import UNOBSERVED, Observer
 from gossip.schemas.protocols import Reporter
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL, Summary
@@ -26,6 +27,7 @@ from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL, Summary
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.engine.rules.cache import Compiling
+    from gossip.flows.run.delivery import Delivery
     from gossip.flows.run.session import Session
     from gossip.flows.scan.profile import Profiles
     from gossip.flows.scan.progress import ProgressBar
@@ -52,6 +54,8 @@ def run_scan(options: ScanOptions) -> int:
         report = scan.report(outputs.reporters, known, outputs.bar)
         _say_repeated(config, options)
         stopped = _run_and_close(scan, options, report, outputs.bar, profiles, verifying)
+        if session is not None and stopped is None:
+            _after(session, report, quiet=options.quiet)
         if stopped != EXIT_CLEAN and not options.quiet:
             from gossip.flows.scan.summary import say_summary
 
@@ -125,14 +129,15 @@ def _run_and_close(
 
     if verifying is not None:
         report.hold()
+    delivery = _delivery(scan, report)
     try:
         try:
             execute(scan, report, options.jobs, started, profiles)
         except Interrupted as stop:
             report.interrupted(f"by {stop}")
-            _end(report, scan.session, bar)
+            _end(scan, report, delivery, bar, None, complete=False)
             return EXIT_SIGNAL + stop.number
-        _end(report, scan.session, bar, verifying)
+        _end(scan, report, delivery, bar, verifying, complete=True)
     except BrokenPipeError:
         # The reader of the only output has closed it, which is not an error.
         return EXIT_CLEAN
@@ -143,16 +148,43 @@ def _run_and_close(
     return EXIT_SIGNAL + verifying.stop.number if verifying and verifying.stop else None
 
 
+def _delivery(scan: Scan, report: RunReport) -> Delivery | None:
+    if scan.session is None:
+        return None
+    from gossip.flows.run.delivery import Delivery
+
+    return Delivery(scan, report)
+
+
 def _end(
-    report: RunReport, session: Session | None, bar: ProgressBar | None, verifying: Verifying | None = None
+    scan: Scan,
+    report: RunReport,
+    delivery: Delivery | None,
+    bar: ProgressBar | None,
+    verifying: Verifying | None,
+    *,
+    complete: bool,
 ) -> None:
     """Verify the secrets, close the outputs and write the run's row. Each step runs even if an earlier one fails."""
     if bar is not None:
         bar.stop()
     with ExitStack() as then:
-        if session is not None:
-            then.callback(session.end, report.summary)
-        then.callback(report.close)
+        if scan.session is not None:
+            then.callback(scan.session.end, report.summary)
+        then.callback(report.close if delivery is None else delivery.close)
+        if delivery is not None and complete:
+            delivery.add_earlier(lambda target: scan.worker.tools.item(target.index))
         if verifying is not None:
             report.release(verifying.verified)
             report.summary.unverified = verifying.unverified
+
+
+def _after(session: Session, report: RunReport, *, quiet: bool) -> None:
+    """Say what an incremental scan has taken over, and compact its lake. A failure there changes no result."""
+    if report.earlier and not quiet:
+        say(f"gossip: this report includes {counted(report.earlier, 'finding')} that an earlier run could not report\n")
+    try:
+        session.tidy()
+    except GossipError as err:
+        if not quiet:
+            tell(f"gossip: the lake was not compacted: {visible(str(err))}\n")

@@ -18,6 +18,7 @@ from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
+from gossip.flows.run.delivery import Delivery
 from gossip.flows.run.detector import build_detector, policy_of
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
@@ -31,7 +32,7 @@ from gossip.flows.service.journal import say_losses
 from gossip.flows.service.loop import Service
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import SCAN
-from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
+from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, item_named, shared_key
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
 from gossip.flows.targets.poller import Poller
 from gossip.schemas.errors import MisuseError
@@ -91,6 +92,7 @@ class SharedScan(Service):
     _session: SharedSession
     _scan: Scan
     _report: RunReport
+    _delivery: Delivery
 
     def __init__(
         self, options: ScanOptions, settings: ShareSettings, state: State, poller: Poller, to: EventTopic | None
@@ -113,6 +115,7 @@ class SharedScan(Service):
         self._join()  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
         report = self._report = self._scan.report(outputs.reporters, known)
+        self._delivery = Delivery(self._scan, report)
         self.take_signals()
         try:
             self.loop()
@@ -185,7 +188,10 @@ class SharedScan(Service):
         if parked is None:
             report.interrupted(f"by {self.stopped.name}" if self.stopped else "")
         try:
-            report.close()
+            if parked is not None:
+                named = self._poller.named.targets
+                self._delivery.add_earlier(lambda target: item_named(named[target.index]), forks_later=True)
+            self._delivery.close()
         finally:
             if parked is not None:
                 self._recovery.folder.discard()

@@ -71,11 +71,12 @@ def by_shard(targets: Iterable[Target], shards: int) -> dict[int, list[Target]]:
     """Group targets by shard, omitting empty shards. Pass them as the user named them; remote ones are not fetched."""
     found = defaultdict(list)
     for target in targets:
-        found[shard_of(_item(target).hex(), shards)].append(target)
+        found[shard_of(item_named(target).hex(), shards)].append(target)
     return dict(found)
 
 
-def _item(target: Target) -> bytes:
+def item_named(target: Target) -> bytes:
+    """The id of a target as the user named it; a remote one is not fetched."""
     try:
         source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
         return item_of(source.connector, source.instance)
