@@ -31,7 +31,7 @@ class Delivery:
         self._memory.unreported = self._unreported = Unreported(scan.session.state.folder)
         report.track()
         self._others: list[Kept] | None = None
-        """What earlier runs have left for other targets; None until the scan is complete."""
+        """The findings that earlier runs have left for other targets; None until the scan is complete."""
 
     def add_earlier(self, target_id: Callable[[Target], bytes], *, forks_later: bool = False) -> None:
         """Report what earlier runs found in the targets of a complete scan, but did not report.

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gzip
 import ssl
+import subprocess
+import sys
 from base64 import b64encode
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -11,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.support.certificates import make_certificates
-from tests.support.cli import gossip
+from tests.support.cli import environment, gossip
 from tests.support.repos import plain_token
 from tests.support.stores.scans import Outcome, Scans
 from tests.support.stores.service import HTML, LOGIN, MAINTENANCE, Reply, Request, Stored
@@ -220,3 +222,16 @@ def test_a_login_stays_with_its_server(scans: Scans) -> None:
     assert (ran.code, ran.summary["targets"]) == (1, [scans.service.url("a.txt")])
     sent = [{request.headers["Authorization"] for request in web.requests} for web in (scans.service, other)]
     assert sent == [{f"Basic {b64encode(login.encode()).decode()}"}, {None}]
+
+
+def test_a_signed_link_that_an_earlier_version_has_scanned(scans: Scans) -> None:
+    """That version made its ids of the whole URL. They are kept, so that nothing is reported again."""
+    scans.service.put({"a.txt": plain_token(1)})
+    link = f"a.txt?private_token={WORD}"
+    earlier = (
+        "import sys; from gossip.connectors.objects import access, names; from gossip.flows.cli.main import main;"
+        "access.keep_identity(names.parse_url(sys.argv[-1])); main()"
+    )
+    line = [sys.executable, "-c", earlier, *scans.line(link, "-q", scans.state)]
+    assert subprocess.run(line, env=environment(), capture_output=True, check=False).returncode == 1
+    assert (scans.remembered(link), scans.states()) == (Outcome(0, []), ["present"])

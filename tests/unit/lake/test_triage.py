@@ -11,6 +11,7 @@ from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import compact, verify
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import query
+from gossip.schemas.errors import MisuseError
 from gossip.schemas.triage import Verdict, VerdictStatus
 from tests.support.cli import ROOT, environment
 from tests.support.lake import START, digest, shard, unit
@@ -112,3 +113,12 @@ def test_upkeep_takes_verdicts_along(tmp_path: Path) -> None:
     assert len(standing(tmp_path)) == 3
     (found,) = verify(place, lambda text: "hunter2" in text).violations
     assert (found.check, found.rows, found.ids) == ("secret-like", 1, (digest("finding", 1),))
+
+
+def test_a_table_that_is_read_only(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It is refused before the Delta library is asked, which would print a panic."""
+    verdicts = [Verdict(digest("finding", 1), "fixed", "ada", START, "")]
+    record_verdicts(location(str(tmp_path)), verdicts)
+    monkeypatch.setattr("os.access", lambda *_given, **_named: False)  # root may write everywhere
+    with pytest.raises(MisuseError, match="permission denied, cannot write to it"):
+        record_verdicts(location(str(tmp_path)), verdicts)
