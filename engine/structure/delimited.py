@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from functools import cache
+from itertools import takewhile
 from typing import NamedTuple
 
 from gossip.engine.structure.entry import Placed, Span
@@ -22,7 +23,7 @@ _CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A(?:#define|(?:from|impo
 _WORDED = lazy.regex(rb"[A-Za-z\x80-\xff]")
 _REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")
 _MINIFIED = lazy.regex(rb"[)=]\{|\}\)|\);")
-_SHORT_LINE_BYTES = 400
+_SHORT_LINE_BYTES, _EARLIER_BYTES = 400, 512
 _INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"[,;\t]')
 _HEADING_LINES_MAX = 16
 _CLOSER = lazy.regex(rb"""[ \t]*(?:```|~~~|"{3}\W*\Z|'{3}|EOF\Z|diff --git )""")
@@ -92,7 +93,12 @@ def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:
         values = {record.texts[column + 1] for column in names if column + 1 < len(record.texts) and not spaced}
         if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
             return None
-        return _Delimited(mark, margin.start(1), margin[1], len(record.texts), strict=spaced or mark in _RARE_MARKS)
+        table = _Delimited(mark, margin.start(1), margin[1], len(record.texts), strict=spaced or mark in _RARE_MARKS)
+        # A cell can have several lines, so the widest of the earlier lines stand for the rows.
+        earlier = reversed(data[max(0, start - _EARLIER_BYTES) : start].splitlines())
+        for width in sorted(takewhile(bool, (len(filled(one.split(mark))) for one in earlier)))[-2:]:
+            table.grid.follow(width)
+        return table
     return None
 
 

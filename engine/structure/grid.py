@@ -17,7 +17,7 @@ Cells = Mapping[int, bytes]
 Named = list[tuple[int, bytes]]
 """The column and the name of each cell of a row that may hold a secret."""
 
-_NAME_BYTES_MAX = 96
+_NAME_BYTES_MAX, _NAME_SPACES_MAX = 96, 5
 _NAME = lazy.regex(
     rb"""((?:[\x80-\xff][@-~]?|[^\x00-\x09\x0b\x0c\x0e-\x1f!"$%;<=>?@\[\]^{|}(),])++)"""
     rb"""(?:\([^()]*\)|\[[^\[\]]*\])?[ *:]*"""
@@ -26,7 +26,10 @@ _NAME = lazy.regex(
 WIDE_CHARACTER = lazy.regex(rb"[\x80-\xff][@-~]?")
 """In Shift JIS, GBK and Big5, the second byte of a character can be ASCII."""
 _ENGLISH = lazy.regex(rb"(?i)pass(?!wort)|pw|secret\b|token|key")
-_NO_BREAK_SPACE = "\xa0".encode()
+_SENTENCE = lazy.regex(rb"://|: +[^ *]|(?:\.|\xe3\x80\x82)\s*\Z")
+_PHRASE = lazy.regex(rb"[A-Za-z0-9]++(?: [a-z0-9]++){2,}+[!0-9]?|[A-Za-z0-9]{4,6}+(?: [A-Za-z0-9]{4,6}+){3,}+")
+"""The passwords that have spaces: a pass phrase, and groups of generated characters."""
+_SPACE = lazy.regex(rb"\s|\xc2\xa0")
 _DIGITS = b"0123456789"
 _LABEL = lazy.regex(
     rb"(?:(?:(?:[A-Z]?[a-z]++(?:[A-Z][a-z]{2,}+)*+[A-Z]*+|[A-Z]++[a-z]*+)[0-9]{0,2}|[0-9]{1,4})"
@@ -38,7 +41,9 @@ _PIECE = lazy.regex(rb"[A-Z]?[a-z]+|[A-Z]|[0-9]+|[^\w\x80-\xff.-]")
 _RANDOM_PIECES_MIN, _PIECE_BYTES_MAX, _JUDGED_BYTES = 5, 3, 64
 _HEADING_WORD = lazy.regex(
     rb"(?i)(?<![a-z])(?:(?:user|host|login|first|last)?name|user|login|account|e-?mail|host|server|system|service|site"
-    rb"|url|id|ip|port|title|type|notes?|comments?|description|owner|role|status|date|value)s?(?![a-z0-9])"
+    rb"|url|id|ip|port|title|type|notes?|comments?|description|owner|role|status|date|value|benutzer(?:name)?"
+    rb"|utilisateur|identifiant|usuario|utente|gebruiker)s?(?![a-z0-9])|"
+    + "Логин|Пользователь|用户|用戶|账号|帳號|ユーザ|아이디|사용자".encode()
 )
 _HASH = lazy.regex(
     rb"(?:0x|\\x)?(?:[0-9a-f]{32}|[0-9A-F]{32})(?:[0-9a-fA-F]{8}){0,12}(?::\S+)?\Z"
@@ -60,7 +65,7 @@ def is_secret_name(cell: bytes) -> bool:
 @lru_cache(maxsize=4096)
 def _is_secret_name(cell: bytes) -> bool:
     found = _NAME.fullmatch(cell)
-    if found is None or b"://" in cell:
+    if found is None or _SENTENCE.search(found[1]) or found[1].strip().count(b" ") > _NAME_SPACES_MAX:
         return False
     name = read_name(found[1])
     # In a table, a ticket is nearly always that of an issue tracker.
@@ -79,6 +84,16 @@ def is_label(cell: bytes) -> bool:
     return _LABEL.fullmatch(cell if cell.isascii() else WIDE_CHARACTER.sub(b"a ", cell)) is not None
 
 
+def _is_text(cell: bytes) -> bool:
+    """Whether a cell holds a sentence or foreign words, which the scorer would take for random characters."""
+    if not cell.isascii():
+        return _SPACE.search(cell) is not None or not (_is_random(cell) or cell.translate(None, _DIGITS) != cell)
+    if not _SPACE.search(cell):
+        return False
+    joined = cell.replace(b" ", b"", 1)
+    return not (_PHRASE.fullmatch(cell) or (_is_random(joined) and not _SPACE.search(joined) and not is_label(cell)))
+
+
 def _is_value(cell: bytes) -> bool:
     """Whether a cell is clearly data, and not a heading."""
     return not is_label(cell) and (_is_random(cell) or _ADDRESS.match(cell) is not None)
@@ -94,10 +109,16 @@ class Grid:
         self._sure = False
         """False if the heading may instead be a name with its value."""
         self._after_gap = False
+        self._widths = (0, 0)
+        """The number of cells in the last two rows."""
+
+    def follow(self, cells: int) -> None:
+        """Record a row that has this many cells that are not empty, without reading it."""
+        self._widths = (self._widths[1], cells)
 
     def gap(self) -> None:
         """Record an empty row or a title, after which another table may begin."""
-        self._after_gap = True
+        self._after_gap, self._widths = True, (0, 0)
 
     def head(self, cells: Cells) -> None:
         """Take a row as the heading of the following rows."""
@@ -106,7 +127,11 @@ class Grid:
 
     def named(self, cells: Cells, *, may_head: bool = True) -> Named:
         """Return the named cells of the next row. `may_head` is False if the format says that the row is data."""
-        after_gap, self._after_gap = self._after_gap, not cells
+        named = self._named(cells, may_head=may_head)
+        self._after_gap, self._widths = not cells, (self._widths[1], len(cells))
+        return [(column, name) for column, name in named if not _is_text(cells[column])]
+
+    def _named(self, cells: Cells, *, may_head: bool) -> Named:
         below = [(column, name) for column, name in self.columns.items() if column in cells]
         if self._sure and below and not any(is_label(cells[column]) for column, _ in below):
             return _without_hashes(below, cells)
@@ -116,7 +141,7 @@ class Grid:
             beside = _beside(cells, [column for column in names[:1] if column == below[0][0] == next(iter(cells))])
         else:
             beside = _beside(cells, names)
-        if may_head and self._is_heading(cells, names, after_gap=after_gap):
+        if may_head and self._is_heading(cells, names):
             # Without evidence, this may be a row of the same table that happens to hold only words.
             earlier = self.columns if self._sure and not self._familiar(cells) else {}
             self.head(cells)
@@ -124,24 +149,25 @@ class Grid:
             return beside
         return list((dict(beside) | dict(_without_hashes(below, cells))).items())
 
-    def _is_heading(self, cells: Cells, names: list[int], *, after_gap: bool) -> bool:
+    def _is_heading(self, cells: Cells, names: list[int]) -> bool:
         texts = list(cells.values())
         if not names:
-            ends = after_gap and bool(self.columns) and len(texts) > 1
+            ends = self._after_gap and bool(self.columns) and len(texts) > 1
             return ends and all(map(is_label, texts)) and 2 * self._familiar(cells) >= len(texts)
         if _is_other_table(cells, names) or texts[0].isdigit() or 4 * sum(map(_is_value, texts)) > len(texts):
             return False
         if any(_is_random(cells.get(column + 1, b"")) and not is_label(cells[column + 1]) for column in names):
             return False
         if not (self._sure and self.columns):
-            return True
+            # After rows that are as wide, this is more likely one of them, as in a list of translations.
+            return min(self._widths) < len(texts) or self._familiar(cells) > 0
         if len(texts) == 1 or not all(is_label(cells.get(column, b"")) for column in self.columns):
             return False
-        return after_gap or self._familiar(cells) > 0
+        return self._after_gap or self._familiar(cells) > 0
 
     def _familiar(self, cells: Cells) -> int:
         """Return how many cells, besides names of secrets, are common headings or were in the last heading."""
-        others = (text for text in cells.values() if not is_secret_name(text) and is_label(text))
+        others = (text for text in cells.values() if text.count(b" ") < 2 and not is_secret_name(text) and is_label(text))
         return sum(text in self._heading or _HEADING_WORD.search(text) is not None for text in others)
 
 
@@ -166,8 +192,6 @@ def _beside(cells: Cells, names: list[int]) -> Named:
         if column not in wanted or columns[at + 1] in wanted:
             continue
         value = cells[columns[at + 1]]
-        if _NO_BREAK_SPACE in value:
-            continue
         if not is_label(value):
             named.append((columns[at + 1], cells[column]))
         elif not _HEADING_WORD.search(value) and (len(columns) == 2 or value.count(b" ") + value.count(b"-") > 2):

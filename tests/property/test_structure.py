@@ -15,6 +15,7 @@ from gossip.engine.rules.loader import load_builtin
 from gossip.engine.structure.readers import READERS
 from tests.golden.test_forms import FORMS, LOOKALIKES
 from tests.property.test_segments import chunked
+from tests.unit.engine.test_tables import FORMS as TABLES
 
 BUILTIN = load_builtin()
 RULES = replace(BUILTIN, rules=tuple(rule for rule in BUILTIN.rules if rule.scorer))
@@ -22,6 +23,7 @@ PROGRAM = compile_rules(RULES, "off")
 WHOLE, REMEMBERING = Detector(RULES, PROGRAM), Detector(RULES, PROGRAM)
 OVERLAP = overlap_bytes(max(plan.width + plan.ahead for plan in PROGRAM.plans) + READ_BEHIND_BYTES)
 TEXTS = [expand(text.replace("§", "<an:20>"), name).encode() for name, text in (FORMS | LOOKALIKES).items()]
+TEXTS += [text.encode() for text in TABLES.values()]
 LONG = [
     expand("secret_key = <an:5000>\n", "long").encode(),
     b"user,password\n" + b"".join(expand("jane,<an:90>\n", str(row)).encode() for row in range(200)),

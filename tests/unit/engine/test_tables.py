@@ -168,11 +168,13 @@ def test_hashes_and_placeholders_are_no_passwords() -> None:
         f"#define\tAPI_TOKEN\t{OTHER}\n",
         f"| a | b |\n|--|--|\n| token | string |\n| {OTHER} | string |\n",
         f"Suite,Pass,Fail\na,{OTHER},0\n",
+        f"Save,Sichern\nQuit,Beenden\nNew password,Neu\n{OTHER},{OTHER}\n",
+        "User,Password\nada,Podpůrná vrstva GDK\nbob,CRC error; %06lX - %06lX\n",
         f"Ticket,Token count\n{OTHER},{OTHER}\n",
     ],
 )
 def test_what_only_looks_like_a_table_of_secrets(code: str) -> None:
-    """Source code, a table of parameters, and other meanings of the words."""
+    """Source code, a table of parameters, translations, and other meanings of the words."""
     assert secrets(code) == []
 
 
