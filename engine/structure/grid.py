@@ -167,7 +167,9 @@ class Grid:
 
     def _familiar(self, cells: Cells) -> int:
         """Return how many cells, besides names of secrets, are common headings or were in the last heading."""
-        others = (text for text in cells.values() if text.count(b" ") < 2 and not is_secret_name(text) and is_label(text))
+        others = (
+            text for text in cells.values() if text.count(b" ") < 2 and not is_secret_name(text) and is_label(text)
+        )
         return sum(text in self._heading or _HEADING_WORD.search(text) is not None for text in others)
 
 
