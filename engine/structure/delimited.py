@@ -18,7 +18,7 @@ _MARKS = (b"\t", b";", b",")
 _RARE_MARKS = (b"|", b":", b"^", b"~")
 """Separators that usually mean something else. They make a table only with a heading, and rows of the same width."""
 _MARGIN = lazy.regex(rb"(?:\xef\xbb\xbf)?([+-](?![ -])|(?:#|//|>) ?(?!define)|)")
-"""What a diff, a comment or a quotation puts before each line."""
+"""The prefix that a diff, a comment or a quotation puts before each line."""
 _CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A(?:#define|(?:from|import) |r?'|/\*|<\w+>)""")
 _WORDED = lazy.regex(rb"[A-Za-z\x80-\xff]")
 _REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")

@@ -41,7 +41,7 @@ _BACKSLASHED = {
 }
 _ITEM_END = lazy.regex(rb"\s*+(?:[,)]|::)")
 _BEFORE_LITERAL = lazy.regex(rb"(?s)(?:[\s+]|" + _COMMENT + rb")*+(?:[\w.]++\s*+\(\s*+)?(?:[NnEe]|_\w++ ?)?")
-"""What may precede the quote of a value: a function such as `crypt(`, and a prefix for its character set."""
+"""The text that may precede the quote of a value: a function such as `crypt(`, and a prefix for its character set."""
 _NEXT_ROW = lazy.regex(rb"(?:\s|" + _COMMENT + rb")*+(?:,(?:[\s+]|" + _COMMENT + rb")*+(?:ROW)?(\()?)?")
 _END_OF_COPY = lazy.regex(rb"[-+\s]*+(?:\\\.\s*\Z|```|COPY .* (?i:from stdin))")
 _ESCAPE = lazy.regex(rb"(?s)\\(.)")
