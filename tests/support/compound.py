@@ -168,3 +168,10 @@ def message_streams(texts: Mapping[str, str], files: Mapping[str, bytes] | None 
 def msg(paragraphs: Sequence[str] = (), rows: Rows = ()) -> bytes:
     """An Outlook message in plain text, in which tabs separate the cells."""
     return compound(message_streams({"1000": "".join(f"{line}\r\n" for line in (*paragraphs, *map("\t".join, rows)))}))
+
+
+def package(name: str, content: bytes) -> bytes:
+    """The native data of a file that was dragged into a document."""
+    path = f"C:\\{name}\0".encode()
+    head = b"\2\0" + name.encode() + b"\0" + path + b"\0\0\3\0" + struct.pack("<I", len(path)) + path
+    return head + struct.pack("<I", len(content)) + content

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import io
+import re
 import struct
+import zipfile
 from collections.abc import Callable, Mapping, Sequence
 from xml.sax.saxutils import escape
 
+from gossip.engine.decode.documents import Extracted, extract, extractor_for
+from gossip.engine.decode.documents.workbook import extract_workbook, is_workbook_member
 from tests.support.archives import zipped
 from tests.support.compound import Rows, doc, msg, ppt, sheet_cells, xls
 
@@ -182,3 +187,27 @@ FORMATS: dict[str, Callable[[Sequence[str], Rows], bytes]] = {
     "a.xml": excel_2003,
 }  # fmt: skip
 """The builder of each format, by the name of its file."""
+
+
+def labelled(found: Extracted) -> list[tuple[str, str]]:
+    """The label and the text of each line of a document that was read whole. Embedded files are left out."""
+    assert (found.problem, found.truncated) == ("", False)
+    return [
+        (part.label_at(line.start()), line[0].decode())
+        for part in found.parts
+        if not part.file
+        for line in re.finditer(rb"[^\r\n]+", part.text)
+    ]
+
+
+def read(data: bytes) -> list[tuple[str, str]]:
+    """The labelled lines of an office file, which is recognised by its content."""
+    members = {"": data}
+    if data.startswith(b"PK"):
+        with zipfile.ZipFile(io.BytesIO(data)) as archive:
+            members = {name: archive.read(name) for name in archive.namelist()}
+    texts = [found for _, found in extract_workbook(members)]
+    for name, content in members.items():
+        if not is_workbook_member(name) and (kind := extractor_for(name, content)):
+            texts.append(extract(kind, name, content))
+    return [line for found in texts for line in labelled(found)]

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from bisect import bisect_right
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from gossip.engine.decode.documents.cells import Budget, Lines, Table, is_name
@@ -14,6 +15,9 @@ _REPEATS_MAX = 32
 
 _DEPTH_MAX = 8
 """Tables inside each other that `nest` tells apart. The cells of deeper ones go to the innermost of them."""
+
+_EDGE_TOLERANCE = 100
+"""Edges of cells that are this close, in twentieths of a point, are the same edge."""
 
 _EARLIER = ", before tracked changes"
 
@@ -41,6 +45,7 @@ class _OpenTable:
     """A table that is being read."""
 
     table: Table
+    start: int
     row: int = 0
     column: int = 1
     paragraphs: list[str] = field(default_factory=list)
@@ -49,6 +54,20 @@ class _OpenTable:
     """The same before tracked changes."""
     changed: dict[tuple[int, int], str] = field(default_factory=dict)
     """The earlier text of each changed cell."""
+    edges: dict[int, Sequence[int]] = field(default_factory=dict)
+    """The right edges of the cells of each row, in formats that have no grid of columns."""
+
+    def align(self) -> None:
+        """Move the cells of rows with merged cells to the columns that they have in the row with the most cells."""
+        grid = sorted(max(self.edges.values(), key=len, default=()))
+        for row, edges in self.edges.items():
+            if len(edges) < len(grid) and row in self.table.rows:
+                columns = [1]
+                for edge in edges:
+                    columns.append(max(bisect_right(grid, edge + _EDGE_TOLERANCE), columns[-1]) + 1)
+                shift = columns[-1] - len(columns)
+                cells = self.table.rows[row].items()
+                self.table.rows[row] = {columns[at - 1] if at <= len(edges) else at + shift: text for at, text in cells}
 
 
 class Body:
@@ -63,7 +82,9 @@ class Body:
         self._lines, self._remarks = Lines(out), Lines(out)
         # A string is the label of a comment, note or text box, whose text is no part of the cell around it.
         self._open: list[_OpenTable | str] = []
-        self._paragraphs = self._tables = 0
+        self._paragraphs = self._tables = self._start = 0
+        self.span: tuple[int, int | None] = (0, None)
+        """The bytes that the current paragraph comes from, if the reader knows them."""
 
     def move_to(self, place: str, *, numbered: bool = False) -> None:
         """Begin another slide or section."""
@@ -106,7 +127,7 @@ class Body:
         self._tables += 1
         name = self.labelled(f"table {self._tables}")
         locate = locate or (lambda row, column: f"{name}, row {row}, column {column}")
-        self._open.append(_OpenTable(Table(self._out, self._budget, locate)))
+        self._open.append(_OpenTable(Table(self._out, self._budget, locate), self.span[0]))
 
     def nest(self, depth: int) -> None:
         """Begin or end tables until `depth` of them are open, for formats that mark only cells and rows."""
@@ -127,6 +148,12 @@ class Body:
         """Go down `count` rows, or to the row `to`, and to its first cell."""
         if inner := self._table():
             inner.row, inner.column = to or inner.row + count, 1
+
+    def end_row(self, edges: Sequence[int]) -> None:
+        """Finish a row whose cells have these right edges, and begin the next one."""
+        if inner := self._table():
+            inner.edges[inner.row] = edges
+            self.next_row()
 
     def next_column(self, count: int = 1, *, to: int = 0) -> None:
         """Go `count` columns to the right, or to the column `to`."""
@@ -155,8 +182,9 @@ class Body:
         finally:
             inner = self._open.pop()
             if isinstance(inner, _OpenTable):
-                rows = inner.table.rows
-                inner.table.flush()
+                rows = dict(inner.table.rows)
+                inner.align()
+                inner.table.flush(inner.start, self.span[1])
                 if inner.changed:
                     self._add_earlier(inner, rows)
 
@@ -166,7 +194,13 @@ class Body:
         names = {(row, column): text for row in rows for column, text in rows[row].items() if is_name(text)}
         for (row, column), text in sorted((names | inner.changed).items()):
             table.put(row, column, text)
-        table.flush()
+        table.flush(inner.start, self.span[1])
+
+    def split(self) -> None:
+        """Add the paragraphs so far to the output, so that the following ones get a span of their own."""
+        start, self._start = self._start, self.span[0]
+        self._lines.flush(start, self.span[1])
+        self._remarks.flush(start, self.span[1])
 
     def close(self) -> None:
         """Add all that is still held to the output."""
@@ -174,5 +208,4 @@ class Body:
             while self._open:
                 self.end()
         finally:
-            self._lines.flush()
-            self._remarks.flush()
+            self.split()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -17,6 +18,8 @@ _REPEATS_CHARS_MAX = 1 << 20
 _CELL_COST = 4
 """What a cell costs besides its characters. It bounds the number of cells that are held."""
 
+_MARGIN_CODE = re.compile(r'&(?:"[^"&]*"|K[-+0-9A-F]{6}|[0-9]+|[A-Z])')
+
 
 def cell_name(row: int, column: int) -> str:
     """Return a cell's name in A1 notation. Rows and columns count from 1."""
@@ -31,6 +34,11 @@ def sheet_cell(sheet: str) -> Callable[[int, int], str]:
     """Return a function that labels the cells of a sheet. A long name is shortened, so that the cell stays visible."""
     place = f"sheet {sheet[:60]}, " if sheet else ""
     return lambda row, column: f"{place}cell {cell_name(row, column)}"
+
+
+def margin_text(text: str) -> str:
+    """Return the header or footer of a sheet without its formatting codes, such as `&C` and `&"Arial,Bold"`."""
+    return "&".join(_MARGIN_CODE.sub(" ", piece) for piece in text.split("&&")).strip()
 
 
 def is_name(text: str) -> bool:
@@ -57,17 +65,12 @@ class Table:
         self.rows: dict[int, dict[int, str]] = {}
         self._out = out
         self._budget = budget
-        self._named_rows: set[int] = set()
-        self._named_columns: set[int] = set()
-
-    @property
-    def has_names(self) -> bool:
-        """Whether any cell so far names a secret."""
-        return bool(self._named_rows)
+        self.named_rows: set[int] = set()
+        self.named_columns: set[int] = set()
 
     def is_named(self, row: int, column: int) -> bool:
         """Whether a cell in the same row or column names a secret. Numbers elsewhere are not worth keeping."""
-        return column in self._named_columns or row in self._named_rows
+        return column in self.named_columns or row in self.named_rows
 
     def put(self, row: int, column: int, text: str) -> None:
         """Keep the text of a cell, unless it is blank."""
@@ -81,26 +84,27 @@ class Table:
             self._out.stop()
         kept = text.strip()
         if kept and is_name(kept):
-            self._named_rows.add(row)
-            self._named_columns.add(column)
+            self.named_rows.add(row)
+            self.named_columns.add(column)
         else:
             budget.seen.add(text)
         if kept:
             cells = self.rows.setdefault(row, {})
-            cells[column] = f"{cells[column]}\n{kept}" if column in cells else kept
-            if len(cells[column]) > len(kept):
-                budget.used += len(cells[column])
+            if column in cells:  # a faulty file may give a cell twice
+                kept = f"{cells[column]}\n{kept}"
+                budget.used += len(kept)
+            cells[column] = kept
 
     def put_number(self, row: int, column: int, number: str | float) -> None:
         """Keep a number if the name of a secret refers to its cell."""
         if self.is_named(row, column):
             self.put(row, column, number if isinstance(number, str) else f"{number:.16g}")
 
-    def flush(self) -> None:
-        """Add the table to the output, and empty it."""
+    def flush(self, start: int = 0, end: int | None = None) -> None:
+        """Add the table to the output, and empty it. It came from the document's bytes [start, end)."""
         rows, self.rows = self.rows, {}
         if rows:
-            add_table(self._out, ((row, dict(sorted(rows[row].items()))) for row in sorted(rows)), self.locate)
+            add_table(self._out, sorted(rows.items()), self.locate, start, end)
 
 
 class Lines:
@@ -125,12 +129,12 @@ class Lines:
             self._labels.append(label)
         self._text += text.encode("utf-8", "replace") + b"\n"
 
-    def flush(self) -> None:
-        """Add the lines to the output, and forget them."""
+    def flush(self, start: int = 0, end: int | None = None) -> None:
+        """Add the lines to the output, and forget them. They came from the document's bytes [start, end)."""
         text, offsets, labels = bytes(self._text), self._offsets, self._labels
         self._text, self._offsets, self._labels = bytearray(), [], []
         if text:
-            self._out.add(text, labels[0], locate=lambda at: labels[bisect_right(offsets, at) - 1])
+            self._out.add(text, labels[0], start, end, locate=lambda at: labels[bisect_right(offsets, at) - 1])
 
 
 @contextmanager

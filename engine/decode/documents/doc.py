@@ -27,6 +27,7 @@ _IN_TABLE, _ROW_END, _INNER_CELL_END, _INNER_ROW_END, _DEPTH = 0x2416, 0x2417, 0
 _ELSEWHERE = (0x6645, 0x6646, 0x646B)
 """Properties that give the offset of further properties in the `Data` stream."""
 _TABLE_DEFINITION = 0xD608
+_KEPT = (_DELETED, _INSERTED, _IN_TABLE, _ROW_END, _INNER_CELL_END, _INNER_ROW_END, _DEPTH, _TABLE_DEFINITION)
 _OPERAND_BYTES = (1, 1, 2, 4, 2, 2, 0, 3)
 """By the top three bits of a property's code. 0 means that the length precedes the operand."""
 
@@ -34,6 +35,9 @@ _PAGE_BYTES = 512
 _MARK = re.compile("[\r\x07\x0c\x13\x14\x15]")
 """The ends of paragraphs, cells and sections, and the beginning, separator and end of a field."""
 _CHARACTERS = dict.fromkeys((*range(9), 0x1F)) | {0x0B: "\n", 0x0E: "\n", 0x1E: "-"}
+
+_Properties = dict[int, bytes]
+"""The operand of each property, by its code."""
 
 
 class _Piece(NamedTuple):
@@ -100,19 +104,28 @@ def _pieces(table: bytes, size: int) -> Iterator[_Piece]:
         yield _Piece(start, offset, end - start, width)
 
 
-def _properties(data: bytes) -> dict[int, int]:
-    """Return the operands of fixed size in a list of properties, by their code."""
+def _properties(data: bytes) -> _Properties:
+    """Parse a list of properties."""
     found = {}
     at = 0
     while at + 2 < len(data):
         code = data[at] | data[at + 1] << 8
         at += 2
-        if size := _OPERAND_BYTES[code >> 13]:
-            found[code] = int.from_bytes(data[at : at + size], "little")
-        else:
-            size = 1 + (int.from_bytes(data[at : at + 2], "little") if code == _TABLE_DEFINITION else data[at])
+        length = _integer(data[at : at + 2]) if code == _TABLE_DEFINITION else data[at]
+        size = _OPERAND_BYTES[code >> 13] or 1 + length
+        found[code] = data[at : at + size]
         at += size
     return found
+
+
+def _integer(data: bytes) -> int:
+    return int.from_bytes(data, "little")
+
+
+def _edges(definition: bytes) -> list[int]:
+    """Return the right edges of a row's cells. They follow the length, the number of cells and the left edge."""
+    end = min(5 + 2 * _integer(definition[2:3]), len(definition) - 1)
+    return [struct.unpack_from("<h", definition, at)[0] for at in range(5, end, 2)]
 
 
 class _Formatting:
@@ -121,9 +134,9 @@ class _Formatting:
     def __init__(self, overflow: bytes = b"") -> None:
         self._overflow = overflow
         self._overflow_room = 2 * len(overflow)
-        self._parsed: dict[bytes, dict[int, int]] = {}
+        self._parsed: dict[bytes, _Properties] = {}
         self._starts = [0]
-        self._properties: list[dict[int, int]] = [{}]
+        self._properties: list[_Properties] = [{}]
 
     def load(self, data: bytes, index: bytes, *, paragraphs: bool) -> None:
         """Read the pages that `index` lists, and keep the properties that concern tables and tracked changes."""
@@ -146,24 +159,24 @@ class _Formatting:
                     self._starts.append(start)
                     self._properties.append(properties)
 
-    def _parse(self, raw: bytes) -> dict[int, int]:
+    def _parse(self, raw: bytes) -> _Properties:
         if raw not in self._parsed:
             found = _properties(raw)
             for code in _ELSEWHERE:
-                if (at := found.get(code)) is not None and self._overflow_room > 0:
-                    size = int.from_bytes(self._overflow[at : at + 2], "little")
+                if code in found and self._overflow_room > 0:
+                    at = _integer(found[code])
+                    size = _integer(self._overflow[at : at + 2])
                     self._overflow_room -= size
                     found = _properties(self._overflow[at + 2 : at + 2 + size]) | found
-            kept = (_DELETED, _INSERTED, _IN_TABLE, _ROW_END, _INNER_CELL_END, _INNER_ROW_END, _DEPTH)
             # 0x80 means "as in the style", which is off for all of these.
-            self._parsed[raw] = {code: found[code] for code in kept if found.get(code, 0) & 0x7F}
+            self._parsed[raw] = {code: found[code] for code in _KEPT if found.get(code, b"").strip(b"\0\x80")}
         return self._parsed[raw]
 
-    def at(self, offset: int) -> dict[int, int]:
+    def at(self, offset: int) -> _Properties:
         """Return the properties at an offset."""
         return self._properties[bisect_right(self._starts, offset) - 1]
 
-    def runs(self, start: int, end: int) -> Iterator[tuple[int, int, dict[int, int]]]:
+    def runs(self, start: int, end: int) -> Iterator[tuple[int, int, _Properties]]:
         """Split the offsets [start, end) where the properties change."""
         changes = self._starts[bisect_right(self._starts, start) : bisect_right(self._starts, end - 1)]
         for first, last in pairwise((start, *dict.fromkeys(changes), end)):
@@ -182,7 +195,7 @@ class _Reader:
         self._fields: list[bool] = []
         self._instructions = 0
 
-    def read(self, data: bytes, piece: _Piece, span: tuple[int, int], properties: dict[int, int]) -> None:
+    def read(self, data: bytes, piece: _Piece, span: tuple[int, int], properties: _Properties) -> None:
         """Read the part of a piece that is stored at the offsets `span`, and whose characters have `properties`."""
         start, end = span
         text = data[start:end].decode(WESTERN if piece.width == 1 else "utf-16-le", "replace")
@@ -200,7 +213,7 @@ class _Reader:
             at = mark.end()
         self._add(text[at:], properties)
 
-    def _add(self, text: str, properties: dict[int, int]) -> None:
+    def _add(self, text: str, properties: _Properties) -> None:
         text = text.translate(_CHARACTERS)
         if self._instructions:
             self._paragraph.instructions.append(text)
@@ -223,14 +236,14 @@ class _Reader:
             self._body.nest(0)
             self._body.move_to(f"{self._place}, {name}" if self._place else name)
 
-    def _end_paragraph(self, properties: dict[int, int], *, in_cell: bool) -> None:
+    def _end_paragraph(self, properties: _Properties, *, in_cell: bool) -> None:
         body, paragraph, self._paragraph = self._body, self._paragraph, Paragraph()
-        body.nest(properties.get(_DEPTH, int(_IN_TABLE in properties)))
+        body.nest(_integer(properties.get(_DEPTH, b"")) or int(_IN_TABLE in properties))
         body.add(paragraph)
         if in_cell or _INNER_CELL_END in properties or _INNER_ROW_END in properties:
             body.end_cell()
         if _ROW_END in properties or _INNER_ROW_END in properties:
-            body.next_row()
+            body.end_row(_edges(properties.get(_TABLE_DEFINITION, b"")))
 
     def close(self) -> None:
         """Add the text that no mark has ended."""

@@ -51,8 +51,8 @@ def read_msg(storage: Storage, out: Output, place: str) -> None:
     out.add("".join(f"{text}\n" for values in texts.values() for text in values if text), place or "properties")
     # The plain body has lost the tables and the addresses of links.
     out.attach(html, "body.html", place)
-    if _RTF in files and not html:
-        out.attach(_rtf(files[_RTF]), "body.rtf", place)
+    if not html and b"\\fromtext" not in (rich := _rtf(files.get(_RTF, b"")))[:100]:
+        out.attach(rich, "body.rtf", place)
     content = files.get(_CONTENT, b"")
     if _ENVELOPED in content[:20] or file_name.endswith(".rpmsg"):
         out.encrypted("the message is encrypted")

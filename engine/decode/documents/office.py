@@ -21,9 +21,12 @@ _PLACES = {
 }
 """The labels of members whose file name does not serve as one."""
 
+_PACKAGED = ("content.xml", "styles.xml", "manifest.xml")
+"""The members of an OpenDocument file."""
+
 _SNIFFED_BYTES = 8192
 
-_SPACES_MAX = 1000
+_SPACES_MAX = 64
 """Spaces that one OpenDocument element may stand for."""
 
 _ELEMENTS_MAX = 5_000_000
@@ -51,7 +54,9 @@ def extract_office(data: bytes, out: Output, name: str) -> None:
     else:
         reader = _OpenXml(Body(out), out)
     with closing(reader):
-        read_xml(data, reader, out, _ELEMENTS_MAX)
+        # Flat files that are not well-formed are mostly templates in source code. They are still scanned as text.
+        flat = not (member or name.lower().endswith(_PACKAGED))
+        read_xml(data.lstrip() if flat else data, reader, out, _ELEMENTS_MAX, tolerant=flat)
 
 
 def _place(stem: str) -> str:
@@ -194,6 +199,7 @@ class _OpenDocument(_Reader):
     _CELLS = frozenset({"table-cell", "covered-table-cell"})
     _NUMERIC = frozenset({"float", "percentage", "currency", "date", "time", "boolean"})
     _ASIDES = {"annotation": "comment", "note": "note", "notes": "notes", "deletion": "deleted text"}  # noqa: RUF012
+    _SHAPES = frozenset({"text-box", "custom-shape", "rect"})
     _SILENT = frozenset({"binary-data", "creator", "date", "date-string", "creator-initials", "note-citation"})
 
     def __init__(self, body: Body, out: Output) -> None:
@@ -202,7 +208,10 @@ class _OpenDocument(_Reader):
         self._cells: list[tuple[int, bool]] = []
         self._row_repeats: list[int] = []
         self._slides = self._silent = 0
-        self._spreadsheet = False
+        self._spreadsheet = self._inserted = False
+        # The deleted text of each tracked change by its id. The changes are listed before the text that refers to them.
+        self._deletions: dict[str, list[str]] = {}
+        self._deletion: list[str] | None = None
 
     def start(self, name: str, attributes: dict[str, str]) -> None:
         """Begin a paragraph, an aside or a part of a table, or add the characters that an element stands for."""
@@ -223,8 +232,19 @@ class _OpenDocument(_Reader):
             body.begin_table(sheet_cell(attribute(attributes, "name")) if self._spreadsheet else None)
         elif name in self._SILENT:
             self._silent += 1
+        elif name.startswith("change"):
+            self._start_change(name, attributes)
         else:
             self._start_section(name)
+
+    def _start_change(self, name: str, attributes: dict[str, str]) -> None:
+        if name == "changed-region":
+            self._deletion = self._deletions[attribute(attributes, "id")] = []
+        elif name == "change" and self._paragraphs:
+            deleted = self._deletions.pop(attribute(attributes, "change-id"), ())
+            self._paragraphs[-1].add("".join(deleted), deleted=True)
+        elif name in {"change-start", "change-end"}:
+            self._inserted = name == "change-start"
 
     def _start_section(self, name: str) -> None:
         body = self._body
@@ -232,6 +252,8 @@ class _OpenDocument(_Reader):
             body.begin_aside(self._ASIDES[name])
         elif name in self._ASIDES:
             body.begin_aside(f"{body.label()}, {self._ASIDES[name]}".removeprefix(", "))
+        elif name in self._SHAPES and self._cells:
+            body.begin_aside(f"{body.label()}, text box")
         elif name == "shapes":
             body.begin_aside(body.label().rpartition("cell ")[0] + "drawing")
         elif name == "page":
@@ -255,15 +277,19 @@ class _OpenDocument(_Reader):
             self._body.end_cell(repeats, repeated=True, numeric=numeric and self._spreadsheet)
         elif name == "table-row":
             self._body.next_row(self._row_repeats.pop() - 1)
-        elif name in {"table", "shapes"} or name in self._ASIDES:
+        elif name in {"table", "shapes"} or name in self._ASIDES or (name in self._SHAPES and self._cells):
             self._body.end()
+        elif name == "changed-region":
+            self._deletion = None
         elif name in self._SILENT:
             self._silent -= 1
 
     def text(self, data: str) -> None:
         """Add characters to the innermost open paragraph."""
-        if not self._silent:
-            super().text(data)
+        if self._paragraphs and not self._silent:
+            self._paragraphs[-1].add(data, inserted=self._inserted)
+            if self._deletion is not None:
+                self._deletion.append(data)
 
 
 class _Excel2003(_Reader):

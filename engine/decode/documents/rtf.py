@@ -18,6 +18,12 @@ _TOKENS_MAX = 5_000_000
 _DEPTH_MAX = 1000
 """Groups inside each other."""
 
+_CELLS_MAX = 64
+"""Cells of a row in Word. The edges of further ones are ignored."""
+
+_PART_BYTES = 256 * 1024
+"""Stored bytes after which a new part begins at the next blank paragraph. A match is placed by a search in its part."""
+
 _TOKEN = re.compile(
     rb"\\(?P<word>[a-zA-Z]{1,32})(?P<number>-?[0-9]{1,10})? ?|\\'(?P<byte>[0-9a-fA-F]{2})|\\(?P<symbol>.)"
     rb"|(?P<brace>[{}])|(?P<text>[^\\{}]+)",
@@ -34,15 +40,15 @@ _CHARACTERS = {
 _ENDS = frozenset({b"par", b"sect", b"page", b"\n", b"\r", b"cell", b"nestcell", b"row", b"nestrow"})
 _SKIPPED = frozenset({
     b"colortbl", b"stylesheet", b"pict", b"listtext", b"pntext", b"nonesttables", b"shprslt", b"sp", b"ud",
-    b"NeXTGraphic", b"filetbl", b"revtbl",
+    b"NeXTGraphic", b"filetbl", b"revtbl", b"xe", b"tc",
 })  # fmt: skip
 """Groups without text, or with a copy of other text for older programs."""
-_TRANSPARENT = frozenset({b"shpinst", b"nesttableprops", b"do"})
+_TRANSPARENT = frozenset({b"shpinst", b"nesttableprops", b"do", b"cs"})
 """Groups that are marked as optional with `\\*`, but hold text or the end of a row."""
 _ASIDES = {
     b"footnote": "footnote", b"annotation": "comment", b"shptxt": "text box", b"dptxbxtext": "text box",
     **{name + side: name.decode() for name in (b"header", b"footer") for side in (b"", b"l", b"r", b"f")},
-    **dict.fromkeys((b"title", b"subject", b"author", b"operator", b"keywords", b"doccomm", b"company"), "properties"),
+    **dict.fromkeys((b"info", b"title", b"subject", b"author", b"keywords", b"doccomm", b"company"), "properties"),
 }  # fmt: skip
 _DESTINATIONS = frozenset({b"fonttbl", b"fldinst", b"objdata"})
 _DOCUMENT_CODE_PAGES = {b"mac": 10000, b"pc": 437, b"pca": 850}
@@ -91,7 +97,8 @@ class _Reader:
         self._default_font = -1
         # Characters are decoded in runs, because one can take two bytes or two UTF-16 code units.
         self._bytes, self._units, self._object = bytearray(), bytearray(), bytearray()
-        self._skip = 0
+        self._skip = self._part_start = self._paragraph_start = 0
+        self._edges: list[int] = []
         self._optional = self._in_row = False
 
     def read(self) -> None:
@@ -198,7 +205,9 @@ class _Reader:
         elif word in {b"pard", b"intbl", b"itap"}:
             group.table_depth = {b"pard": 0, b"intbl": max(group.table_depth, 1), b"itap": max(number, 0)}[word]
         elif word == b"trowd":
-            self._in_row = True
+            self._in_row, self._edges = True, []
+        elif word == b"cellx":
+            self._edges.append(number)
         elif word == b"uc":
             group.fallback = max(number, 0)
         elif word == b"revised":
@@ -238,6 +247,12 @@ class _Reader:
 
     def _end_paragraph(self, word: bytes) -> None:
         body, paragraph, self._paragraph = self._body, self._paragraph, Paragraph()
+        body.span, self._paragraph_start = (self._paragraph_start, self._at), self._at
+        # A key may span several paragraphs, but neither a blank one nor a large picture.
+        between = not paragraph.current or self._at - body.span[0] > _PART_BYTES
+        if between and self._at - self._part_start > _PART_BYTES:
+            self._part_start = self._at
+            body.split()
         if word in {b"cell", b"row"}:
             body.nest(1)
         elif word in {b"nestcell", b"nestrow"}:
@@ -248,7 +263,7 @@ class _Reader:
         if word.endswith((b"cell", b"row")):
             body.end_cell()
         if word.endswith(b"row"):
-            body.next_row()
+            body.end_row(self._edges[:_CELLS_MAX])
             self._in_row = self._in_row and word != b"row"
 
     def _attach_object(self) -> None:
@@ -263,6 +278,7 @@ class _Reader:
 
     def close(self) -> None:
         """Add the text that nothing has ended, as if all open groups were closed."""
+        self._body.span = (self._paragraph_start, None)
         with closing(self._body):
             while self._outer:
                 self._brace(opening=False)

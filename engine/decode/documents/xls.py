@@ -8,7 +8,16 @@ from bisect import bisect_right
 from collections.abc import Iterator
 from itertools import accumulate
 
-from gossip.engine.decode.documents.cells import Budget, Lines, SharedStrings, Table, cell_name, flushed, sheet_cell
+from gossip.engine.decode.documents.cells import (
+    Budget,
+    Lines,
+    SharedStrings,
+    Table,
+    cell_name,
+    flushed,
+    margin_text,
+    sheet_cell,
+)
 from gossip.engine.decode.documents.codepages import WESTERN, codec
 from gossip.engine.decode.documents.compound import Storage, strings
 from gossip.engine.decode.documents.parts import Output
@@ -20,9 +29,8 @@ _FORMULA, _FORMULA_STRING, _OBJECT, _OBJECT_TEXT, _NOTE = 0x06, 0x207, 0x5D, 0x1
 _CELLS = frozenset({_LABEL, _RICH_LABEL, _STRING_INDEX, _NUMBER, _RK, _RKS, _FORMULA})
 _OTHER_FORMULAS = frozenset({0x18, 0x221, 0x4BC})
 """Defined names, array formulas and shared formulas."""
+_MARGINS = {0x14: "header", 0x15: "footer"}
 _SWEPT = {
-    0x14: "header",
-    0x15: "footer",
     0xCD: "data connection",
     0x1AE: "link",
     0x1B8: "link",
@@ -189,7 +197,7 @@ class _Reader:
             table.put(row, column, self._text(pieces, 6))
         elif kind == _FORMULA and b"\x17" in record:
             self._add_literals(record[22:], table.locate(row, column))
-        if not table.has_names:
+        if not table.named_rows:
             return
         if kind in {_RK, _RKS}:
             for index, at in enumerate(range(6, len(record) - 3, 6)):
@@ -222,6 +230,9 @@ class _Reader:
             row, column, _, owner = struct.unpack_from("<4H", record)
             text = "\n".join(self._boxes.pop(owner, ())) if self._unicode else self._narrow(record[6:])
             self.lines.add(text, f"{self._sheet}comment on cell {cell_name(row + 1, column + 1)}")
+        elif kind in _MARGINS:
+            text = _Strings(pieces, 0).read() if self._unicode else self._narrow(record[1:])
+            self.lines.add(margin_text(text), self._sheet + _MARGINS[kind])
         elif kind in _OTHER_FORMULAS:
             self._add_literals(b"".join(pieces), f"{self._sheet}formula")
         elif kind in _SWEPT or kind == _OBJECT:

@@ -6,7 +6,16 @@ import re
 from functools import lru_cache
 
 from gossip.engine.decode.documents import xlsb
-from gossip.engine.decode.documents.cells import Budget, Lines, SharedStrings, Table, flushed, sheet_cell
+from gossip.engine.decode.documents.cells import (
+    Budget,
+    Lines,
+    SharedStrings,
+    Table,
+    cell_name,
+    flushed,
+    margin_text,
+    sheet_cell,
+)
 from gossip.engine.decode.documents.parts import Output
 from gossip.engine.decode.documents.xmlsafe import attribute, number, read_xml
 
@@ -92,10 +101,18 @@ class Workbook:
                 return
             rest = _without_numbers(data)
             read_xml(rest, _SheetReader(table, lines, self._strings, title), out, _ELEMENTS_MAX)
-            if table.has_names and len(rest) < len(data):
-                for cell in _NUMBER_CELL.finditer(data):
-                    if cell[3]:
-                        table.put_number(int(cell[2]), _column(cell[1].decode()), cell[3].decode())
+            if table.named_rows and len(rest) < len(data):
+                _put_numbers(data, table)
+
+
+def _put_numbers(data: bytes, table: Table) -> None:
+    """Put back those numbers that `_without_numbers` removed and that the name of a secret may refer to."""
+    rows = {b"%d" % row for row in table.named_rows}
+    columns = {cell_name(0, column)[:-1].encode() for column in table.named_columns}
+    for cell in _NUMBER_CELL.finditer(data):
+        letters, row, value = cell.groups()
+        if value and (letters in columns or row in rows):
+            table.put(int(row), _column(letters.decode()), value.decode())
 
 
 def _without_numbers(data: bytes) -> bytes:
@@ -177,7 +194,6 @@ class _SheetReader(_StringsReader):
     """Reads the cells of a sheet. Inline strings have the form of shared ones."""
 
     _MARGINS = frozenset({"oddHeader", "oddFooter", "evenHeader", "evenFooter", "firstHeader", "firstFooter"})
-    _MARGIN_CODE = re.compile(r'&(?:"[^"&]*"|K[-+0-9A-F]{6}|[0-9]+|[A-Z])')
 
     def __init__(self, table: Table, lines: Lines, strings: SharedStrings, title: str) -> None:
         super().__init__([])
@@ -215,8 +231,7 @@ class _SheetReader(_StringsReader):
         elif name == "rPh":
             self._phonetic = False
         elif name in self._MARGINS:
-            text = "&".join(self._MARGIN_CODE.sub(" ", piece) for piece in self._take().split("&&"))
-            self._lines.add(text.strip(), f"sheet {self._title[:60]}, {name[-6:].lower()}")
+            self._lines.add(margin_text(self._take()), f"sheet {self._title[:60]}, {name[-6:].lower()}")
 
     def _value(self, value: str) -> None:
         if self._type == "s":

@@ -11,6 +11,10 @@ from gossip.engine.decode.documents.parts import Output
 
 _LONG_RUN = re.compile(rb"<[^<]{%d}" % XML_TAG_BYTES_MAX)
 _TAG = re.compile(rb"""<(?:[^"'>]++|"[^"]*+"|'[^']*+')*+>""")
+_MULTIBYTE = re.compile(
+    rb"""<\?xml[^>]{0,40}encoding=["'](gbk|gb2312|gb18030|big5|shift_jis|euc-jp|euc-kr)["']""", re.IGNORECASE
+)
+"""The declaration of a character set that expat cannot read."""
 
 
 class Handler(Protocol):
@@ -43,13 +47,21 @@ def number(text: str, default: int) -> int:
     return int(text) if len(text) < 10 and text.isdecimal() else default
 
 
-def read_xml(data: bytes, handler: Handler, out: Output, elements_max: int = XML_EVENTS_MAX) -> None:
-    """Feed `data` to `handler`. Damage, entity declarations and caps are noted in `out` and end the reading."""
+def read_xml(
+    data: bytes, handler: Handler, out: Output, elements_max: int = XML_EVENTS_MAX, *, tolerant: bool = False
+) -> None:
+    """Feed `data` to `handler`. Damage, entity declarations and caps are noted in `out` and end the reading.
+
+    If `tolerant`, XML that is not well-formed ends the reading without being noted.
+    """
     # A long text is fine: flat office files hold their pictures as base64.
     if any(not _TAG.match(data, *run.span()) for run in _LONG_RUN.finditer(data)):
         out.damaged(f"XML has a tag of more than {XML_TAG_BYTES_MAX} bytes")
         return
-    parser = expat.ParserCreate()
+    declared = _MULTIBYTE.match(data)
+    if declared:
+        data = data.decode(declared[1].decode(), "replace").encode()
+    parser = expat.ParserCreate("utf-8" if declared else None)
     parser.buffer_text = True
     depth = events = 0
 
@@ -80,7 +92,8 @@ def read_xml(data: bytes, handler: Handler, out: Output, elements_max: int = XML
         # All at once: older versions of expat read a long token again for every chunk.
         parser.Parse(data, True)
     except expat.ExpatError:
-        out.damaged("XML is not well-formed")
+        if not tolerant:
+            out.damaged("XML is not well-formed")
     except LookupError:
         out.damaged("XML in a character set that is not known")
     except _RefusedError as err:
