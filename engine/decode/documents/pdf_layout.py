@@ -18,6 +18,9 @@ _ALIGNED = 1.0
 """Edges that differ by less than this many points are aligned."""
 _NEIGHBOURS = 24
 """The fragments on either side among which one is compared with others."""
+_CELL_LINES_MAX = 30
+_RECENT_TABLES = 3
+"""The tables that a row may continue. Those of a page with several columns of text alternate."""
 _MARGIN_ROWS = 6
 """The rows of headers, footers and footnotes that may stand between two pages of a table."""
 
@@ -106,7 +109,7 @@ def _settled(fragments: list[Fragment]) -> list[Fragment]:
 
 
 def _rows(fragments: list[Fragment]) -> list[list[_Cell]]:
-    """Group fragments into cells and rows, in the order in which they are drawn."""
+    """Group fragments into cells and rows, by the order in which they are drawn. Rows go from top to bottom."""
     rows: list[list[_Cell]] = []
     for fragment in fragments:
         box = fragment.box
@@ -116,7 +119,7 @@ def _rows(fragments: list[Fragment]) -> list[list[_Cell]]:
         row = rows[-1]
         cell, last = row[-1], row[-1].lines[-1].box
         height = box.bottom - box.top
-        if box.left > last.right - _ALIGNED and cell.box.top - 8 * height < box.top < last.bottom + 8 * height:
+        if box.left > last.right - _ALIGNED and abs(box.top - last.top) < _CELL_LINES_MAX * height:
             if len(row) == 1 and len(cell.lines) > 1 and box.top > cell.box.top + height / 2 and _level(last, box):
                 # The lines before the last are a paragraph, and the last is the first cell of a table below it.
                 rows[-1:] = [[_Cell(cell.lines[:-1])], [_Cell(cell.lines[-1:])]]
@@ -126,7 +129,9 @@ def _rows(fragments: list[Fragment]) -> list[list[_Cell]]:
             cell.box = cell.box.joined(box)
         else:
             rows.append([_Cell([fragment])])
-    return _with_late_cells([piece for row in rows for piece in _split(row)])
+    rows = _with_late_cells([piece for row in rows for piece in _split(row)])
+    # Browsers draw a table's heading before the text above it.
+    return sorted(rows, key=lambda row: min(cell.box.top for cell in row))
 
 
 def _split(row: list[_Cell]) -> list[list[_Cell]]:
@@ -169,6 +174,7 @@ class _Table:
         """The latest cell of each column."""
         self.bottom = max(cell.box.bottom for cell in row)
         self._spacing: float | None = None
+        self._heading = [cell.text() for cell in row]
 
     def take(self, page: int, row: list[_Cell]) -> bool:
         """Add a row if it continues the table, directly below it or on the next page. Returns whether it does."""
@@ -178,20 +184,25 @@ class _Table:
         reach = 4 * height if self._spacing is None else 1.5 * self._spacing + height
         if same_page and not -height < gap < reach:
             return False
-        places = self._places(row)
-        if places is None:
+        if not same_page and [cell.text() for cell in row] == self._heading:
+            self.rows.append((page, dict(enumerate(row))))
+        elif (places := self._places(row)) is not None and self._fits(places, same_page=same_page):
+            for at, cell in places.items():
+                self.columns[at : at + 1] = [cell.box]
+            self.rows.append((page, places))
+        else:
             return False
-        aligned = sum(at < len(self.columns) and self.columns[at].aligned(cell.box) for at, cell in places.items())
-        # The cells of a heading are often centred above cells that are not, but other rows are aligned.
-        if (len(self.rows) > 1 or len(row) == 1) and 2 * aligned < len(row) + (not same_page):
-            return False
-        for at, cell in places.items():
-            self.columns[at : at + 1] = [cell.box]
-        self.rows.append((page, places))
         self.bottom = max(cell.box.bottom for cell in row)
         if same_page:
             self._spacing = max(gap, self._spacing or 0)
         return True
+
+    def _fits(self, places: dict[int, _Cell], *, same_page: bool) -> bool:
+        """Whether enough cells line up with their columns. A heading is often centred above cells that are not."""
+        pairs = [(self.columns[at], cell.box) for at, cell in places.items() if at < len(self.columns)]
+        if len(self.rows) == 1 and len(places) > 1:
+            return any(column.overlap(box) > 0 for column, box in pairs)
+        return 2 * sum(column.aligned(box) for column, box in pairs) >= len(places) + (not same_page)
 
     def _places(self, row: list[_Cell]) -> dict[int, _Cell] | None:
         """Return the cells by their columns, or None if they do not fit. A cell that is in none gets a new column."""
@@ -223,16 +234,20 @@ class Tables:
     def add_page(self, page: int, fragments: list[Fragment]) -> None:
         """Find the rows of a page."""
         rows = _rows(_settled(fragments))
-        current: _Table | None = None
+        recent: list[_Table] = []
         owners: list[_Table | None] = []
         for index, row in enumerate(rows):
+            if len(row) > COLUMNS_MAX:
+                continue
             earlier = self._open if len(row) > 1 and index < _MARGIN_ROWS else []
-            candidates = [table for table in earlier if table.rows[-1][0] < page] + ([current] if current else [])
-            current = next((table for table in candidates if len(row) <= COLUMNS_MAX and table.take(page, row)), None)
-            if current is None and 1 < len(row) <= COLUMNS_MAX:
-                current = _Table(page, row)
-                self._all.append(current)
-            owners.append(current)
+            candidates = [table for table in earlier if table.rows[-1][0] < page] + recent
+            owner = next((table for table in candidates if table.take(page, row)), None)
+            if owner is None and len(row) > 1:
+                owner = _Table(page, row)
+                self._all.append(owner)
+            if owner is not None:
+                recent = list(dict.fromkeys([owner, *recent]))[:_RECENT_TABLES]
+            owners.append(owner)
         last = dict.fromkeys(filter(None, reversed(owners[-_MARGIN_ROWS:])))
         self._open = [table for table in last if len(table.rows) > 1 or len(table.columns) > 2]
 
@@ -254,8 +269,8 @@ def unwrapped(fragments: list[Fragment]) -> str:
     found = []
     pieces: list[str] = []
     for line, following in pairwise([*fragments, Fragment("", Box(0, 0, 0, 0), sure=True)]):
-        box = line.box
-        full = box.right > edge - (box.bottom - box.top) and box.right - box.left > 10 * (box.bottom - box.top)
+        box, height = line.box, line.box.bottom - line.box.top
+        full = box.right > edge - 3 * height and box.right - box.left > 10 * height
         rest = _FIRST_WORD.match(following.text) if full and box.above(following.box) else None
         if rest and not _PLAIN_WORD.fullmatch(rest[0]) and (start := _LAST_WORD.search(line.text)):
             if pieces or len(start[1]) + len(rest[0]) >= _TOKEN_CHARS_MIN:
