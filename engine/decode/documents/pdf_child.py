@@ -8,6 +8,7 @@ import math
 import re
 import resource
 import signal
+import struct
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
@@ -23,6 +24,7 @@ _PAGE_WORK = 100
 _WALL_FACTOR = 60
 """A child that hangs without using the processor is ended after this many times its CPU time."""
 
+_RECT = struct.Struct("4f")
 _HYPHEN = "\ufffe"
 """PDFium puts this in place of a hyphen at the end of a line, and leaves out the line break."""
 _PIECE = re.compile(r"[^\s\ufffe]++\ufffe?")
@@ -168,6 +170,7 @@ class _Geometry:
     def __init__(self, chars: Any, turns: int) -> None:
         self._chars = chars
         self._rect = pdfium.FS_RECTF()
+        self._address = ctypes.pointer(self._rect)
         self._turns = turns
 
     def fragments(self, text: str) -> list[Fragment]:
@@ -183,7 +186,7 @@ class _Geometry:
             apart = self._apart(last, box, stop, start)
             if apart is not None:
                 found.append(Fragment(text[begin:stop], first.joined(last), sure))
-                begin, first, sure = start, box, apart
+                begin, first, sure = start, box if apart else self._from_origin(start, box), apart
             stop, last = end, self._box(end - 1)
         found.append(Fragment(text[begin:stop], first.joined(last), sure))
         return found
@@ -200,17 +203,23 @@ class _Geometry:
             return False if gap > 0.6 * height or self._object(stop - 1) != self._object(start) else None
         return False if gap > 0.65 * height else None
 
+    def _from_origin(self, index: int, box: Box) -> Box:
+        """Return the box of a character without what it draws left of its origin, as a `j` does."""
+        x, y = ctypes.c_double(), ctypes.c_double()
+        pdfium.FPDFText_GetCharOrigin(self._chars, index, x, y)
+        return box._replace(left=(x.value, -y.value, -x.value, y.value)[self._turns])
+
     def _object(self, index: int) -> bytes:
         """Return the address of the text object that draws a character."""
         return bytes(pdfium.FPDFText_GetTextObject(self._chars, index))
 
     def _box(self, index: int) -> Box:
-        rect = self._rect
-        pdfium.FPDFText_GetLooseCharBox(self._chars, index, rect)
+        pdfium.FPDFText_GetLooseCharBox(self._chars, index, self._address)
+        left, top, right, bottom = _RECT.unpack(self._rect)
         if self._turns == 0:
-            return Box(rect.left, -rect.top, rect.right, -rect.bottom)
+            return Box(left, -top, right, -bottom)
         if self._turns == 1:
-            return Box(-rect.top, -rect.right, -rect.bottom, -rect.left)
+            return Box(-top, -right, -bottom, -left)
         if self._turns == 2:
-            return Box(-rect.right, rect.bottom, -rect.left, rect.top)
-        return Box(rect.bottom, rect.left, rect.top, rect.right)
+            return Box(-right, bottom, -left, top)
+        return Box(bottom, left, top, right)

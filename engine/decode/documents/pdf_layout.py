@@ -38,9 +38,15 @@ class Box(NamedTuple):
     right: float
     bottom: float
 
+    @property
+    def edge(self) -> int:
+        """The left edge in half points."""
+        return round(2 * self.left)
+
     def joined(self, other: Box) -> Box:
         """Return the smallest rectangle that holds both."""
-        return Box(*map(min, self[:2], other[:2]), *map(max, self[2:], other[2:]))
+        left, top, right, bottom = other
+        return Box(min(self.left, left), min(self.top, top), max(self.right, right), max(self.bottom, bottom))
 
     def overlap(self, other: Box) -> float:
         """Return the width that both share, which is negative if there is a gap between them."""
@@ -90,13 +96,16 @@ class _Cell:
         return "".join(pieces)
 
 
-def _settled(fragments: list[Fragment]) -> list[Fragment]:
-    """Join each fragment that follows a small gap to the one before, unless it is aligned with a column."""
+def _settled(fragments: list[Fragment], columns: list[Box]) -> list[Fragment]:
+    """Join each fragment that follows a small gap to the one before, unless it is aligned with one of its neighbours
+    or with one of `columns`.
+    """
     groups: list[list[Fragment]] = []
-    for index, fragment in enumerate(fragments):
-        box = fragment.box
-        near = () if fragment.sure else fragments[max(0, index - _NEIGHBOURS) : index + _NEIGHBOURS]
-        if fragment.sure or any(abs(other.box.left - box.left) < 0.2 and other is not fragment for other in near):
+    lefts = [fragment.box.edge for fragment in fragments]
+    known = [box.edge for box in columns]
+    for index, (fragment, left) in enumerate(zip(fragments, lefts, strict=True)):
+        near = [] if fragment.sure else lefts[max(0, index - _NEIGHBOURS) : index + _NEIGHBOURS] + known
+        if fragment.sure or near.count(left) > 1 or left - 1 in near or left + 1 in near:
             groups.append([fragment])
         else:
             groups[-1].append(fragment)
@@ -233,7 +242,7 @@ class Tables:
 
     def add_page(self, page: int, fragments: list[Fragment]) -> None:
         """Find the rows of a page."""
-        rows = _rows(_settled(fragments))
+        rows = _rows(_settled(fragments, [box for table in self._open for box in table.columns]))
         recent: list[_Table] = []
         owners: list[_Table | None] = []
         for index, row in enumerate(rows):
