@@ -13,18 +13,19 @@ _FRAGMENT_BYTES_MAX = 16 * 1024
 _DAMAGE = ("damaged", "trailing-data")
 
 
-def unpack(kind: str, data: bytes, limit: int, dropped: Counter[str]) -> Iterator[bytes]:
+def unpack(kind: str, data: bytes, limit: int, dropped: Counter[str], *, excerpt: bool) -> Iterator[bytes]:
     """Yield the texts of a file whose `packed_kind` is `kind`, at most `limit` bytes in all.
 
-    What cannot be read is counted in `dropped`: as `inflated-bytes` beyond the limit, and else as `encoded-file`.
+    What cannot be read is counted in `dropped`: as `inflated-bytes` beyond the limit, and else as `encoded-file`. An
+    `excerpt` comes from a copy of some text, and may be cut where the original is not. Its damage is not counted.
     """
-    fragment = len(data) <= _FRAGMENT_BYTES_MAX
+    fragment = excerpt or len(data) <= _FRAGMENT_BYTES_MAX
     if kind in ("gzip", "zlib"):
         inflated = inflate(data, limit)
         if inflated.cut:
             dropped["inflated-bytes"] += 1
-        elif not inflated.complete and len(inflated.data) > _FRAGMENT_BYTES_MAX and not fragment:
-            # The size of the output counts too, because other data may begin like zlib by chance.
+        elif not inflated.complete and not fragment and (kind == "gzip" or len(inflated.data) > _FRAGMENT_BYTES_MAX):
+            # Other data may begin like zlib by chance, but then gives little output.
             dropped["encoded-file"] += 1
         if inflated.data:
             yield inflated.data

@@ -134,8 +134,9 @@ def _unwrapped(buffer: Buffer, budget: Budget) -> Iterator[Decoded]:
         return
     # Unpacked text earns an allowance as stored text does. Only the outermost does, so that the total stays linear.
     credit = 0 if inner_spans(buffer, (0, size)) else min(INFLATED_RATIO_MAX * size, INFLATED_LARGE_BYTES_MAX)
+    excerpt = buffer.parent is not None and (buffer.parent.escaped or buffer.parent.undecorated)
     base = 0
-    for text in unpack(kind, data, max(INFLATED_BYTES_MAX, credit), budget.dropped):
+    for text in unpack(kind, data, max(INFLATED_BYTES_MAX, credit), budget.dropped, excerpt=excerpt):
         budget.earn(2 * min(len(text), max(0, credit - base)))
         yield Decoded(kind, text, _Packed(size, base), 0, size)
         base += len(text)

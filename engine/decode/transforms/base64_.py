@@ -11,6 +11,7 @@ from itertools import accumulate
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin, run_start
 from gossip.engine.decode.transforms.compressed import BASE64_FORMS, is_read_whole, packed_kind
 from gossip.engine.limits import DECODE_REACH_BYTES, ENCODED_MIN_CHARS
+from gossip.schemas import lazy
 
 _ALPHABET = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_"
 _RUN = re.compile(rb"[A-Za-z0-9+/_-]*")
@@ -26,6 +27,9 @@ _DASHES = b"--"
 """The start of a line that ends a block (a MIME boundary, a PEM footer). Dashes are also URL-safe base64."""
 _STARTS = (b"H4sIA", b"H4sIC", b"SDRzSU")
 """A line that begins with gzip data begins a block, as in a list with one compressed record on each line."""
+_PACKED = (b"H4sI", b"UEsDB")
+_ESCAPE = lazy.regex(rb"(\\/|%2[fF]|\\u002[fF]|&#(?:47|x2[fF]);)|%2[bB]|\\u002[bB]|&#(?:43|x2[bB]);")
+"""A slash (the group) or a plus sign, as JSON, URLs and HTML escape them."""
 _ENDS = (_DASHES, *_STARTS)
 
 
@@ -38,7 +42,7 @@ class Base64:
         # JSON that begins with `{"`, as in every JWT; gzip; zlib at its three usual levels.
         Form(rb"eyJ[A-Za-z0-9+/_-]{13}", 16),
         Form(rb"ewog[A-Za-z0-9+/_-]{12}", 16),
-        Form(rb"H4sI[A-Za-z0-9+/_-]{16}", 20),
+        Form(rb"H4sI[A-Za-z0-9+/_-]{4}[A-Za-z0-9+/_%&#;\\-]{12}", 20),
         Form(rb"e(?:J[w-z]|A[EFG]|N[op])[A-Za-z0-9+/_-]{29}", 32),
         *(Form(start + rb"[A-Za-z0-9+/_-]{%d}" % (32 - size), 32) for start, size in BASE64_FORMS),
     )
@@ -80,7 +84,9 @@ class _Run:
         self._data, self.at = data, at
         pieces = _before(data, at)
         pieces[-1] = (pieces[-1][0], _RUN.match(data, pieces[-1][1], ceiling).end())  # type: ignore[union-attr]
-        _extend(data, pieces, ceiling)
+        self._escaped = _unescape(data, pieces, ceiling) if data.startswith(_PACKED, at) else {}
+        if not self._escaped:
+            _extend(data, pieces, ceiling)
         self._pieces = pieces
         self._starts = [start for start, _ in pieces]
         self._sizes = [0, *accumulate(end - start for start, end in pieces)]
@@ -103,7 +109,9 @@ class _Run:
 
     def decode(self, skip: int) -> Decoded | None:
         """Decode the run without its first `skip` characters. Returns None if it is too short."""
-        text = b"".join([self._data[start:end] for start, end in self._pieces])[skip:]
+        text = b"".join(
+            [self._escaped.get(start) or self._data[start:end] for start, end in self._pieces if start < end]
+        )[skip:]
         if len(text) < ENCODED_MIN_CHARS:
             return None
         name = "base64"
@@ -151,6 +159,21 @@ def _before(data: bytes, at: int) -> list[tuple[int, int]]:
         pieces.insert(0, (line, gap.start()))
         start = line
     return pieces
+
+
+def _unescape(data: bytes, pieces: list[tuple[int, int]], ceiling: int) -> dict[int, bytes]:
+    """Add the pieces that follow escaped characters, and return these characters by their offsets.
+
+    Other text is decoded piece by piece, but a packed file can only be read as a whole.
+    """
+    escaped = {}
+    while escape := _ESCAPE.match(data, pieces[-1][1], ceiling):
+        escaped[escape.start()] = b"/" if escape[1] else b"+"
+        following = _RUN.match(data, escape.end(), ceiling)
+        assert following is not None
+        pieces.append((escape.start(), escape.start() + 1))
+        pieces.append(following.span())
+    return escaped
 
 
 def _extend(data: bytes, pieces: list[tuple[int, int]], ceiling: int) -> None:

@@ -45,8 +45,8 @@ _ENCODED_START = lazy.regex(
     )
 )
 """The start of a packed file in base64 or hex. That of gzip is also known in all alignments of a second base64."""
-_ENCODED = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_ \t\r\n\\"
-"""The bytes of base64 and hex, and of the line breaks in them."""
+_ENCODED = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_ \t\r\n\\%"
+"""The bytes of base64 and hex, and of the line breaks and escapes in them."""
 _NOT_TEXT = bytes({*range(32)} - {*b"\t\n\r\x1b"})
 _HEAD_BYTES = 256
 _WINDOW_AUTO = 32 + zlib.MAX_WBITS

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import bz2
-import gzip
 import io
 import lzma
 import random
@@ -11,6 +10,7 @@ import zipfile
 import zlib
 from base64 import b64encode, encodebytes
 from collections.abc import Callable
+from urllib.parse import quote
 
 import pytest
 
@@ -18,6 +18,7 @@ from gossip.engine.decode.transforms.compressed import inflate
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import GENERIC_TAG, Component, Rule, RuleSet
+from tests.support.archives import gz
 from tests.unit.engine.detecting import TOKEN, token_rule
 
 RULES = RuleSet(
@@ -60,7 +61,7 @@ def test_a_token_hides_only_the_password_at_its_own_place(detector: Detector) ->
     text = b"password=first password=%s password=first1 %s" % (TOKEN, TOKEN)
     path = ("base64", "gzip")
     expected = [(b"first", path), (b"first1", path), (TOKEN, path)]
-    assert scanned(detector, b"data: " + b64encode(gzip.compress(text))) == (expected, {})
+    assert scanned(detector, b"data: " + b64encode(gz(text))) == (expected, {})
 
 
 @pytest.mark.parametrize("method", [zipfile.ZIP_DEFLATED, zipfile.ZIP_STORED])
@@ -76,7 +77,7 @@ def test_the_members_of_an_archive_do_not_hide_each_other(detector: Detector, me
 def test_a_part_is_joined_with_its_neighbour_in_compressed_text(detector: Detector) -> None:
     """The other account has the same place in the document."""
     text = b"account_0002 key_0001 " + b"." * 50 + b"account_0001 key_0002 password=first"
-    matches = detector.scan([b64encode(gzip.compress(text))]).matches
+    matches = detector.scan([b64encode(gz(text))]).matches
     assert [(match.secret, *(part.secret for part in match.parts)) for match in matches] == [
         (b"first",),
         (b"key_0001", b"account_0002"),
@@ -87,19 +88,35 @@ def test_a_part_is_joined_with_its_neighbour_in_compressed_text(detector: Detect
 @pytest.mark.parametrize(
     ("encode", "path"),
     [
-        (lambda text: b64encode(gzip.compress(text)), ("base64", "gzip")),
-        (lambda text: encodebytes(gzip.compress(text)), ("base64", "gzip")),
-        (lambda text: encodebytes(gzip.compress(text)).replace(b"\n", b"\\n"), ("base64", "gzip")),
-        (lambda text: b64encode(b64encode(gzip.compress(text))), ("base64", "base64", "gzip")),
-        (lambda text: b64encode(b'{"a": "%s"}' % b64encode(gzip.compress(text))), ("base64", "base64", "gzip")),
-        (lambda text: b64encode(gzip.compress(text[:9]) + gzip.compress(text[9:])), ("base64", "gzip")),
-        (lambda text: b"\\x" + gzip.compress(text).hex().encode(), ("hex", "gzip")),
+        (lambda text: b64encode(gz(text)), ("base64", "gzip")),
+        (lambda text: encodebytes(gz(text)), ("base64", "gzip")),
+        (lambda text: encodebytes(gz(text)).replace(b"\n", b"\\n"), ("base64", "gzip")),
+        (lambda text: b64encode(gz(text)).replace(b"/", b"\\/"), ("base64", "gzip")),
+        (lambda text: quote(b64encode(gz(text)), safe="").encode(), ("base64", "gzip")),
+        (lambda text: b64encode(b64encode(gz(text))), ("base64", "base64", "gzip")),
+        (lambda text: b64encode(b'{"a": "%s"}' % b64encode(gz(text))), ("base64", "base64", "gzip")),
+        (lambda text: b64encode(gz(text[:9]) + gz(text[9:])), ("base64", "gzip")),
+        (lambda text: b"\\x" + gz(text).hex().encode(), ("hex", "gzip")),
         (lambda text: b64encode(zlib.compress(text)), ("base64", "zlib")),
         (lambda text: b64encode(zipped(b"first", text)), ("base64", "zip")),
         (lambda text: b64encode(lzma.compress(text, preset=0)), ("base64", "xz")),
         (lambda text: b64encode(bz2.compress(text)), ("base64", "bzip2")),
     ],
-    ids=["gzip", "lines", "escaped lines", "Helm", "in JSON", "two members", "hex", "zlib", "zip", "xz", "bzip2"],
+    ids=[
+        "gzip",
+        "lines",
+        "escaped lines",
+        "slashes",
+        "URL",
+        "Helm",
+        "in JSON",
+        "two members",
+        "hex",
+        "zlib",
+        "zip",
+        "xz",
+        "bzip2",
+    ],
 )
 def test_a_long_span_is_read_to_its_end(
     detector: Detector, encode: Callable[[bytes], bytes], path: tuple[str, ...]
@@ -112,13 +129,13 @@ def test_a_long_span_is_read_to_its_end(
 def test_each_line_may_hold_a_compressed_record(detector: Detector) -> None:
     """Without padding, such lines look like one wrapped block."""
     tokens = [b"tok_0000000%d" % number for number in range(4)]
-    data = b"\n".join(b64encode(gzip.compress(token)).rstrip(b"=") for token in tokens)
+    data = b"\n".join(b64encode(gz(token)).rstrip(b"=") for token in tokens)
     assert scanned(detector, data) == ([(token, ("base64", "gzip")) for token in tokens], {})
 
 
 def test_what_cannot_be_unpacked_is_a_loss(detector: Detector) -> None:
     """A short fragment, as a manual shows one, is not."""
-    packed = gzip.compress(TOKEN + b" " + FILLER)
+    packed = gz(TOKEN + b" " + FILLER)
     found = [(TOKEN, ("base64", "gzip"))]
     assert scanned(detector, b64encode(packed[:100_000])) == (found, {"encoded-file": 1})
     assert scanned(detector, b64encode(packed[:300])) == (found, {})
@@ -128,5 +145,5 @@ def test_what_cannot_be_unpacked_is_a_loss(detector: Detector) -> None:
 
 def test_a_wrong_checksum_keeps_the_output() -> None:
     """The library discards the output of the call that finds the damage."""
-    packed = gzip.compress(FILLER)
+    packed = gz(FILLER)
     assert inflate(packed[:-8] + bytes(8), len(FILLER)) == (FILLER, False, False)
