@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.engine.decode.transforms.base import DECORATION
+from gossip.engine.decode.transforms.base import DECORATION_STEPS
 
 if TYPE_CHECKING:
     from gossip.engine.decode.transforms.base import Decoded, Origin
 
 _LINE_FEED = 0x0A
-_TOUCH_BYTES = 4
-"""Decoration this near to a match may have hidden it. Quotes and a separator can lie between the two."""
+_BEFORE_BYTES, _AFTER_BYTES = 128, 4
+"""Decoration this near to a match may have hidden it. A scored rule's match can lack the name or the command."""
 
 
 class Buffer(NamedTuple):
@@ -30,15 +30,15 @@ class Buffer(NamedTuple):
     @property
     def depth(self) -> int:
         """The number of decoding steps between the segment and this buffer. Removing decoration is not one."""
-        return len(self.steps) - self.steps.count(DECORATION)
+        return sum(step not in DECORATION_STEPS for step in self.steps)
 
     @property
     def undecorated(self) -> bool:
         """Whether this is a copy of a part of its parent without decoration."""
-        return self.steps[-1:] == (DECORATION,)
+        return not DECORATION_STEPS.isdisjoint(self.steps[-1:])
 
     def reveals(self, start: int, end: int) -> bool:
-        """Whether a match at this span counts. In a copy without decoration, it must touch some decoration and must not
+        """Whether a match at this span counts. In a copy without decoration, it must be near some decoration and must not
         be cut off. Any other match was already judged in the parent, where all of its context is known.
         """
         if self.parent is None or self.origin is None or not self.undecorated:
@@ -49,7 +49,7 @@ class Buffer(NamedTuple):
             last == high < len(stored) and stored[high - 1] != _LINE_FEED
         ):
             return False
-        start, end = max(0, start - _TOUCH_BYTES), min(len(self.data), end + _TOUCH_BYTES)
+        start, end = max(0, start - _BEFORE_BYTES), min(len(self.data), end + _AFTER_BYTES)
         first, last = self.origin(start, end)
         return self.data[start:end] != stored[first if start else low : last if end < len(self.data) else high]
 
@@ -64,7 +64,7 @@ class Buffer(NamedTuple):
     def child(self, decoded: Decoded) -> Buffer:
         """Return the buffer for a span decoded from this one."""
         escaped = decoded.escaped and (self.escaped or not self.depth)
-        if decoded.name == DECORATION:
+        if decoded.name in DECORATION_STEPS:
             escaped = self.escaped
         span = decoded.start, decoded.end
         return Buffer(decoded.data, self, decoded.origin, span, (*self.steps, decoded.name), escaped)

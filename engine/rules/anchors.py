@@ -47,6 +47,12 @@ def derive(node: Node, *, least: int = LITERAL_BYTES_MIN) -> Anchors | None:
     return found[0] if found else None
 
 
+def beginnings(node: Node) -> Anchors:
+    """Return literals of which every match begins with one. They may be empty, and one may contain another."""
+    head = _facts(node, LITERAL_BYTES_MIN).head
+    return Anchors(tuple(sorted(head.texts)), head.caseless)
+
+
 def mandatory(node: Node, *, least: int = LITERAL_BYTES_MIN) -> tuple[Anchors, ...]:
     """Return sets of anchors that a match must all satisfy, taken from disjoint parts of the pattern.
 

@@ -42,8 +42,13 @@ Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]
 _MAGIC = b"GOSSIPDB"
 _OTHERS_WRITE = stat.S_IWGRP | stat.S_IWOTH
 _PACKAGE = Path(__file__).parent
-_RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py")
+_RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py", "syntax/*.py")
 """The built-in rules and the code that interprets them."""
+_PROGRAM_SOURCES = (
+    *("anchors.py", "compiler.py", "decorated.py", "patterns.py", "probes.py", "syntax/*.py"),
+    *("../decode/transforms/*.py", "../limits.py", "../structure/readers.py"),
+)
+"""The code that decides what rules compile to."""
 
 
 def stored_rules(rule_set: RuleSet) -> bytes:
@@ -132,8 +137,12 @@ def _program(header: bytes, database: bytes) -> Program:
 
 def _builtin_key() -> bytes:
     # The package's location is part of the key because each rule records the full path of its file.
-    digest = blake3(var(os.fsencode(_PACKAGE)) + scorer_version().encode(), derive_key_context=TAG_CACHE)
-    for pattern in _RULE_SOURCES:
+    return derive(TAG_CACHE, var(os.fsencode(_PACKAGE)), var(scorer_version().encode()), _source_digest(_RULE_SOURCES))
+
+
+def _source_digest(patterns: tuple[str, ...]) -> bytes:
+    digest = blake3(derive_key_context=TAG_CACHE)
+    for pattern in patterns:
         for path in sorted(_PACKAGE.glob(pattern), key=str):
             digest.update(var(os.fsencode(path.name)) + var(path.read_bytes()))
     return digest.digest()
@@ -145,7 +154,7 @@ def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -
     others = b"" if beside is None else beside.digest
     shared = repr([allowlist.canonical() for allowlist in rule_set.allowlists]).encode()
     machine = f"{PROGRAM_FORMAT} {decode} {getattr(hyperscan, '__version__', '')} {platform.machine()}".encode()
-    return derive(TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others))
+    return derive(TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others), _source_digest(_PROGRAM_SOURCES))
 
 
 def _digest(key: bytes, header: bytes, database: bytes) -> bytes:

@@ -23,7 +23,7 @@ from gossip.engine.limits import (
     SCORED_BYTES_MAX,
 )
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
-from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, Probe, encoded_expressions
+from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, Probe, decoration_expressions, encoded_expressions
 from gossip.engine.rules.syntax.classes import fold
 from gossip.engine.rules.syntax.forms import (
     Trigger,
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from gossip.engine.rules.model import Allowlist, Rule, RuleSet
     from gossip.schemas.detection import DecodeMode
 
-PROGRAM_FORMAT = 12
+PROGRAM_FORMAT = 13
 """Part of the cache key: raise it when a program's fields change meaning, or the same rules compile differently."""
 _PREFIX_BYTES_MIN = 4
 """A shorter prefix of a pattern would be found everywhere."""
@@ -107,10 +107,11 @@ class Program:
         return cls(plans, every, database, near, bytes.fromhex(other))
 
 
-def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None) -> Program:
+def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None, *, decoration: bool = True) -> Program:
     """Compile every rule. Raises MisuseError that names source, rule and key of a bad pattern.
 
     `beside`: rules that are not compiled, but whose literals also trigger the decoding of encoded text.
+    `decoration`: whether text is also matched without its decoration, which does not depend on `decode`.
     """
     from gossip.engine.rules.anchors import derive  # a start that finds its program on disk does not need it
 
@@ -145,10 +146,13 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
     named = rule_set.rules + (() if beside is None else beside.rules)
     decode_anchors = [None if rule.scorer else one for rule, one in zip(named, [*anchors, *more], strict=True)]
     encoded = encoded_expressions(decode_anchors, decode)
-    databases = _databases(found + encoded)
+    trees = [(rule, node) for rule, node in zip(named, [*nodes, *others], strict=True) if node is not None]
+    decorated = decoration_expressions(trees) if decoration else []
+    databases = _databases(found + encoded + decorated)
     if databases is None:
         found = [part for one in found for part in _compilable(one, rule_set.rules[one.probe.rule])]
-        databases = _databases(found + encoded)
+        decorated = [one for one in decorated if _compile({0: one}) is not None]  # some are parts of rules
+        databases = _databases(found + encoded + decorated)
         if databases is None:
             msg = "Vectorscan refuses the rules together although it accepts each of them"
             raise MisuseError(f"{rule_set.source}: {msg}; give fewer rules")
@@ -157,7 +161,7 @@ def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: Rul
         replace(p, everywhere=bool(p.pattern) and i not in seen, worded=node is None or bool(own))
         for i, (p, node, own) in enumerate(zip(plans, nodes, decode_anchors, strict=False))
     ]
-    probes = tuple(one.probe for one in found + encoded)
+    probes = tuple(one.probe for one in found + encoded + decorated)
     return Program(tuple(plans), probes, databases[0], all(map(_is_near, found)), databases[1])
 
 

@@ -12,12 +12,14 @@ from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.engine.decode.transforms import TRANSFORMS
+from gossip.engine.decode.transforms import DECORATIONS, TRANSFORMS
 from gossip.engine.decode.transforms.base64_ import Base64
 from gossip.engine.decode.transforms.hex_ import Hex
 
 if TYPE_CHECKING:
     from gossip.engine.rules.anchors import Anchors
+    from gossip.engine.rules.model import Rule
+    from gossip.engine.rules.syntax.nodes import Node
     from gossip.schemas.detection import DecodeMode
 
 ByteSets = tuple[frozenset[int], ...]
@@ -207,6 +209,17 @@ def encoded_expressions(anchors: Iterable[Anchors | None], mode: DecodeMode) -> 
             _add_literal(forms, variant, 1 if variant != literal else _CASELESS_LAYERS if caseless else _CASED_LAYERS)
     for sets in _ALWAYS_SETS:
         forms.add_base64(tuple(map(frozenset, sets)), longest=_ALWAYS_BYTES_MAX)
+    return list(forms.found.values())
+
+
+def decoration_expressions(rules: Sequence[tuple[Rule, Node]]) -> list[Expression]:
+    """The probes for decoration that may hide a match of these rules, which are given with their patterns' trees."""
+    from gossip.engine.rules.decorated import decoration_forms, prefix_forms  # only needed to compile
+
+    forms = _Forms()
+    for number, found in zip(DECORATIONS, (decoration_forms(rules), prefix_forms(rules)), strict=True):
+        for form in found:
+            forms.add(number, form.expression, form.width, form.phase, form.breaks)
     return list(forms.found.values())
 
 

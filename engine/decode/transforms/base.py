@@ -8,10 +8,9 @@ from typing import NamedTuple, Protocol
 Origin = Callable[[int, int], tuple[int, int]]
 """Maps a half-open span of decoded bytes to the half-open span of the buffer that they were decoded from."""
 
-DECORATION = "decoration"
-"""The step that removes decoration, such as colour codes or a prefix on each line. It is not an encoding: it does not
-count towards the depth or the budget of decoding.
-"""
+DECORATION, LINE_PREFIX = "decoration", "line-prefix"
+DECORATION_STEPS = frozenset({DECORATION, LINE_PREFIX})
+"""The steps that remove decoration within lines, and a prefix on each line. They are not encodings."""
 
 
 class Form(NamedTuple):
@@ -60,11 +59,6 @@ class Transform(Protocol):
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterable[Decoded]:
         """Decode the spans around the hits, each once. Never raises: text in another encoding yields nothing."""
-
-
-def whole(start: int, end: int) -> Origin:
-    """Return an origin that maps every decoded span to the whole span [start, end)."""
-    return lambda _start, _end: (start, end)
 
 
 def run_start(data: bytes, start: int, alphabet: bytes, limit: int) -> int:

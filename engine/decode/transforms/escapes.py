@@ -7,12 +7,12 @@ and text without escapes is never copied.
 from __future__ import annotations
 
 import re
-from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from html.entities import name2codepoint
 
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin
+from gossip.engine.decode.transforms.rewriting import Edit, edited_origin
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
 
 _SIMPLE = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b'"': b'"', b"'": b"'", b"\\": b"\\", b"/": b"/"}
@@ -77,25 +77,17 @@ class _Escape:
 
         def origin(start: int, end: int) -> tuple[int, int]:
             if not marked:
-                marked.append(_moved(*self._marks(stored, low), low + len(stored)))
+                marked.append(edited_origin(self._edits(stored), low, len(stored)))
             return marked[0](start, end)
 
         return origin
 
-    def _marks(self, stored: bytes, low: int) -> tuple[list[int], list[int]]:
-        """Return the decoded and the stored offsets of the window's start and of every escape's start and end."""
-        here, there = [0], [low]
-        size = position = 0
+    def _edits(self, stored: bytes) -> Iterator[Edit]:
+        """Yield the span of every escape in a window, with the length of what it stands for."""
         for match in self._pattern.finditer(stored):
             text = type(self).value(match)
             if text is not None:
-                start, end = match.span()
-                size += start - position
-                here += (size, size + len(text))
-                there += (low + start, low + end)
-                size += len(text)
-                position = end
-        return here, there
+                yield match.start(), match.end(), len(text)
 
 
 def _clusters(hits: Sequence[Hit], size: int) -> list[tuple[int, int]]:
@@ -108,21 +100,6 @@ def _clusters(hits: Sequence[Hit], size: int) -> list[tuple[int, int]]:
         else:
             windows.append((low, high))
     return windows
-
-
-def _moved(here: list[int], there: list[int], last: int) -> Origin:
-    """Return an origin from decoded offsets (`here`) and the corresponding stored ones (`there`), interpolated."""
-
-    def outer(position: int, *, end: bool) -> int:
-        mark = bisect_right(here, position - 1 if end else position) - 1
-        moved = there[mark] + position - here[mark]
-        ceiling = there[mark + 1] if mark + 1 < len(there) else last
-        # An odd mark starts an escape. A position inside one maps to its start or, for a span's end, to its end.
-        if mark % 2 == 1:
-            return ceiling if end else there[mark]
-        return min(moved, ceiling)
-
-    return lambda start, end: (outer(start, end=False), outer(max(end, start), end=True))
 
 
 def _char(code: int) -> bytes | None:
@@ -211,18 +188,6 @@ class QuotedPrintable(_Escape):
     def replaced(self, stored: bytes) -> bytes:
         """Undo the escapes. Soft breaks alone are removed in one call, as lists of hashes end many lines with `=`."""
         return super().replaced(stored) if _QP_BYTE.search(stored) else self._pattern.sub(b"", stored)
-
-    def _marks(self, stored: bytes, low: int) -> tuple[list[int], list[int]]:
-        """Return the offsets of the escapes, with a fast path for text that has only soft line breaks."""
-        if _QP_BYTE.search(stored):
-            return super()._marks(stored, low)
-        here, there = [0], [low]
-        gone = 0
-        for start, end in [match.span() for match in self._pattern.finditer(stored)]:
-            here += (start - gone, start - gone)
-            there += (low + start, low + end)
-            gone += end - start
-        return here, there
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes:
