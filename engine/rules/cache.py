@@ -154,7 +154,9 @@ def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -
     others = b"" if beside is None else beside.digest
     shared = repr([allowlist.canonical() for allowlist in rule_set.allowlists]).encode()
     machine = f"{PROGRAM_FORMAT} {decode} {getattr(hyperscan, '__version__', '')} {platform.machine()}".encode()
-    return derive(TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others), _source_digest(_PROGRAM_SOURCES))
+    return derive(
+        TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others), _source_digest(_PROGRAM_SOURCES)
+    )
 
 
 def _digest(key: bytes, header: bytes, database: bytes) -> bytes:

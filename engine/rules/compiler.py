@@ -107,7 +107,9 @@ class Program:
         return cls(plans, every, database, near, bytes.fromhex(other))
 
 
-def compile_rules(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None, *, decoration: bool = True) -> Program:
+def compile_rules(
+    rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None, *, decoration: bool = True
+) -> Program:
     """Compile every rule. Raises MisuseError that names source, rule and key of a bad pattern.
 
     `beside`: rules that are not compiled, but whose literals also trigger the decoding of encoded text.

@@ -176,8 +176,12 @@ LINE_DECORATIONS: dict[str, DecorateLines] = {
     "JSON of .NET": _lines(lambda n, line: json.dumps({"t": _time(n), "msg": line}).replace("+", "\\u002B")),
     "logfmt": _lines(lambda number, line: f'time={_time(number)} level=info msg="{line}" pid={number}'),
     "cat -n": _lines(lambda number, line: f"{number + 8:6}\t{line}"),
-    "grep -n": _lines(lambda number, line: f"conf/tls.pem{'-' if number else ':'}{number + 8}{'-' if number else ':'}{line}"),
-    "git blame": _lines(lambda number, line: f"^3f2a1bc (Ada Lovelace 2026-03-02 10:00:01 +0100 {number + 8:2}) {line}"),
+    "grep -n": _lines(
+        lambda number, line: f"conf/tls.pem{'-' if number else ':'}{number + 8}{'-' if number else ':'}{line}"
+    ),
+    "git blame": _lines(
+        lambda number, line: f"^3f2a1bc (Ada Lovelace 2026-03-02 10:00:01 +0100 {number + 8:2}) {line}"
+    ),
     "Terraform's plan": _prefixed("          + "),
     "Java": _lines(lambda number, line: f'{"    + " if number else "String key = "}"{line}\\n"'),
     "JavaScript": _prefixed("  '", "\\n' +"),

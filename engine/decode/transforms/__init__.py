@@ -9,9 +9,9 @@ from __future__ import annotations
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Transform
 from gossip.engine.decode.transforms.base64_ import Base64
 from gossip.engine.decode.transforms.decoration import Decoration
-from gossip.engine.decode.transforms.prefixes import LinePrefix
 from gossip.engine.decode.transforms.escapes import BackslashEscape, HtmlEntity, Percent, QuotedPrintable
 from gossip.engine.decode.transforms.hex_ import Hex
+from gossip.engine.decode.transforms.prefixes import LinePrefix
 
 __all__ = ["DECORATIONS", "TRANSFORMS", "Decoded", "Form", "Hit", "Transform"]
 
