@@ -38,8 +38,8 @@ class Buffer(NamedTuple):
         return not DECORATION_STEPS.isdisjoint(self.steps[-1:])
 
     def reveals(self, start: int, end: int) -> bool:
-        """Whether a match at this span counts. In a copy without decoration, it must be near some decoration and must not
-        be cut off. Any other match was already judged in the parent, where all of its context is known.
+        """Whether a match at this span counts. In a copy without decoration, it must be near some decoration and must
+        not be cut off. Any other match was already judged in the parent, where all of its context is known.
         """
         if self.parent is None or self.origin is None or not self.undecorated:
             return True

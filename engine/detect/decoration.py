@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 _NEIGHBOURS_MAX = 16
 """The matches on each side with which one is compared. Only a few can overlap it."""
 _TERMINAL_CODE = lazy.regex(rb"\x1b(?:\[[0-9;]*[mK;]|\]8;)")
-_OWN_ESCAPE = lazy.regex(rb"(?:\\+[nrt])++.|&(?:lt|gt|amp);")
+_OWN_ESCAPE = lazy.regex(rb"(?:\\+[nrt])+(?!\\+[nrt]).|&(?:lt|gt|amp);")
 """An escape inside a value. A scored rule's reader knows the quotes around the value, and so where it really ends."""
 _REMOVED = lazy.regex(rb"[<*\[\xad]|\xe2\x80[\x8b-\x8f\xaa-\xae]|\xe2\x81|\xef\xbb\xbf|&(?!amp|lt|gt)|\\u[02]0[0a]")
 """A sign of decoration that is removed, as opposed to a character that is replaced by a plainer one."""

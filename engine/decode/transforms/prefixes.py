@@ -26,7 +26,7 @@ _SHAPES_KNOWN_MAX = 256
 _LINES_MAX = 128
 """The most lines of a secret that has no END line."""
 _BEGINNINGS_MAX = 3
-"""A secret ends before the third one after it begins. A diff can interleave two, and the bound keeps the work linear."""
+"""A secret ends before the third one after it begins. A diff can interleave two. The bound keeps the work linear."""
 _FULL_LINE_MIN = 32
 """A run of base64 of this length is a line of the block, wherever it stands."""
 _SHORT_LINE_MAX = 15
@@ -151,9 +151,11 @@ def _aligned(data: bytes, sample: bytes, low: int, high: int) -> Span | None:
     if not sample:
         return None
     runs = [run for run in _BODY.finditer(data, low, high) if data.endswith(sample[-1:], low, run.start())]
-    if runs and data.endswith(sample[-2:], low, runs[-1].start()) and not data[runs[-1].end() : high].strip():
-        if sample[-2:].strip() or runs[-1].start() - low == len(sample):
-            return runs[-1].span() if not sample[-2:-1].isalnum() or len(runs[-1][0]) > _SHORT_LINE_MAX else None
+    if runs:
+        start, end = runs[-1].span()
+        ends_alike = data.endswith(sample[-2:], low, start) and (sample[-2:].strip() or start - low == len(sample))
+        if ends_alike and not data[end:high].strip():
+            return (start, end) if not sample[-2:-1].isalnum() or end - start > _SHORT_LINE_MAX else None
     return next((run.span() for run in reversed(runs) if len(run[0]) >= 2 * _FULL_LINE_MIN), None)
 
 

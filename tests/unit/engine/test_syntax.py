@@ -200,7 +200,8 @@ def test_trigger_cuts_only_the_tail(pattern: str, text: str, back: int | None, a
 
 def test_unbounded_reach_is_capped_in_the_program() -> None:
     """No window is wider than the longest match that counts."""
-    program = compile_rules(RuleSet((Rule("r", regex="key[a-z]{20,}"), Rule("s", regex="a+b"))), "off")
+    rules = RuleSet((Rule("r", regex="key[a-z]{20,}"), Rule("s", regex="a+b")))
+    program = compile_rules(rules, "off", decoration=False)
     assert program.probes == (Probe(0, 23, MATCH_BYTES_MAX), Probe(1, MATCH_BYTES_MAX, 0))
     assert [plan.width for plan in program.plans] == [MATCH_BYTES_MAX, MATCH_BYTES_MAX]
 
