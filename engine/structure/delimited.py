@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
-from functools import cache
 from itertools import takewhile
 from typing import NamedTuple
 
 from gossip.engine.structure.entry import Placed, Span
 from gossip.engine.structure.grid import WIDE_CHARACTER, is_label, is_secret_name
-from gossip.engine.structure.rows import LINE, Table, filled, split_spans, stripped
+from gossip.engine.structure.rows import Table, filled, line_at, split_spans, stripped
 from gossip.engine.structure.walks import reach
 from gossip.schemas import lazy
 
 _MARKS = (b"\t", b";", b",")
 _RARE_MARKS = (b"|", b":", b"^", b"~")
 """Separators that usually mean something else. They make a table only with a heading, and rows of the same width."""
+_QUOTED = lazy.regex(rb' *+"((?:[^"]++|"")*)(?:"(?!") *+|\Z)')
 _MARGIN = lazy.regex(rb"(?:\xef\xbb\xbf)?([+-](?![ -])|(?:#|//|>) ?(?!define)|)")
 """The prefix that a diff, a comment or a quotation puts before each line."""
 _CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A(?:#define|(?:from|import) |r?'|/\*|<\w+>)""")
@@ -40,37 +39,28 @@ class _Record(NamedTuple):
     """The cells that are not in quotes."""
 
 
-@cache
-def _cell(mark: bytes) -> re.Pattern[bytes]:
-    """Return the pattern of a cell and what ends it. A quote that is not closed at the end of a cell is ordinary."""
-    pattern = rb' *+(?:"((?:[^"]++|"")*+)(?:" *+|\Z)|([^@\r\n]*+))(@|\r*+\n|\r|\Z)'
-    return re.compile(pattern.replace(b"@", re.escape(mark)))
-
-
 def _record(data: bytes, at: int, end: int, mark: bytes) -> _Record:
-    line = LINE.match(data, at, end)
-    assert line is not None, "it matches nothing, too"
+    line = line_at(data, at, end)
     if b'"' not in line[1]:
         texts = line[1].split(mark)
         return _Record(texts, split_spans(data, at, texts), line.end(), texts)
-    texts, bare, spans, pattern = [], [], [], _cell(mark)
-    while cell := pattern.match(data, at, end):
-        quoted = cell[1] is not None
-        if quoted and cell.end(1) == len(data):  # the quote is never closed, so it is part of the cell
-            rest = LINE.match(data, at, end)
-            text = rest[1].partition(mark)[0] if rest else b""
-            texts.append(text)
-            spans.append((at, at + len(text)))
-            more = data.startswith(mark, at + len(text))
-            at = at + len(text) + 1 if more or not rest else rest.end()
+    texts, bare, spans = [], [], []
+    while at <= line.end(1):
+        cell = _QUOTED.match(data, at, end)
+        # A quote that is not closed at the end of a cell is an ordinary character.
+        if cell and cell.end(1) < len(data) and (cell.end() == end or data[cell.end()] in b"\r\n" + mark):
+            texts.append(cell[1].replace(b'""', b'"'))
+            spans.append(cell.span(1))
+            stop = cell.end()
+            line = line if stop <= line.end(1) else line_at(data, stop, end)
         else:
-            texts.append(cell[1].replace(b'""', b'"') if quoted else cell[2])
-            bare += () if quoted else (cell[2],)
-            spans.append(cell.span(1 if quoted else 2))
-            at, more = cell.end(), cell[3] == mark
-        if not more:
-            break
-    return _Record(texts, lambda column: stripped(data, *spans[column]), at, bare)
+            stop = data.find(mark, at, line.end(1))
+            stop = line.end(1) if stop < 0 else stop
+            texts.append(data[at:stop])
+            bare.append(texts[-1])
+            spans.append((at, stop))
+        at = stop + 1
+    return _Record(texts, lambda column: stripped(data, *spans[column]), line.end(), bare)
 
 
 def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import pairwise
 
 from gossip.engine.structure.entry import Placed, Span
-from gossip.engine.structure.rows import LINE, Table, stripped
+from gossip.engine.structure.rows import Table, line_at, stripped
 from gossip.engine.structure.walks import line_start
 from gossip.schemas import lazy
 
@@ -14,8 +14,8 @@ _BAR = lazy.regex(rb"\|(?<!\\\|)|" + _BOX_BAR)
 _SPACED_BAR = lazy.regex(rb"\|(?<![^ ]\|)(?![^ ])|" + _BOX_BAR)
 _DOUBLE_BAR = lazy.regex(rb"\|\|?")
 _LEADING_BAR = lazy.regex(rb"[^\w|\xe2]{0,80}+(?:\||" + _BOX_BAR + rb")")
-_RULER = lazy.regex(rb"(?:\xef\xbb\xbf|[#/*>]*+)[+|: \t]*+(?:[-=]|\xe2[\x94\x95].)(?:[-+|:= \t]|\xe2[\x94\x95].)*+")
-_COLUMN_RULER = lazy.regex(rb" *+(?:-++(?: ++-++)++|=++(?: ++=++)++) *+")
+_RULER = lazy.regex(rb"(?:\xef\xbb\xbf|[#/*>]*+)[+|: \t]*+(?:[-=]|\xe2[\x94\x95].)(?:[-+|:= \t]|\xe2[\x94\x95].)*")
+_COLUMN_RULER = lazy.regex(rb" *+(?:-++(?: ++-++)+|=++(?: ++=++)+) *+")
 _DASHES = lazy.regex(rb"[-=]+")
 _EMPHASIS = lazy.regex(rb"(?s)(`{1,3}+) ?(.*[^ `]) ?\1|(\*\*|__|\"|\{\{)(.+)(?:\3|\}\})|<(code|b|strong|tt)>(.+)</\5>")
 _EMPHASISED_BYTES_MAX = 4096
@@ -47,8 +47,7 @@ class _Piped(Table):
         self._width = 0
 
     def row(self, data: bytes, end: int) -> list[Placed]:
-        line = LINE.match(data, self.at, end)
-        assert line is not None, "it matches nothing, too"
+        line = line_at(data, self.at, end)
         self.at, first = line.end(), not self._width
         if not first and _RULER.fullmatch(line[1]):
             return []
@@ -60,8 +59,8 @@ class _Piped(Table):
         cells = {at: data[low:high].replace(b"\\|", b"|") for at, (low, high) in enumerate(spans) if low < high}
         if _LEADING_BAR.match(line[1].removeprefix(b"\xef\xbb\xbf")):
             cells.pop(0, None)
-        following = LINE.match(data, self.at, end)
-        ruled = following is not None and _RULER.fullmatch(following[1]) is not None
+        following = line_at(data, self.at, end)
+        ruled = _RULER.fullmatch(following[1]) is not None
         found = self.entries(cells, spans.__getitem__, may_head=self._headed if first else ruled)
         self.open = bool(self.grid.columns)
         return found
@@ -96,8 +95,7 @@ class _Aligned(Table):
         self._starts = starts[1:]
 
     def row(self, data: bytes, end: int) -> list[Placed]:
-        line = LINE.match(data, self.at, end)
-        assert line is not None, "it matches nothing, too"
+        line = line_at(data, self.at, end)
         self.at = line.end()
         if _COLUMN_RULER.fullmatch(line[1]):
             return []

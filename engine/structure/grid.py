@@ -19,7 +19,7 @@ Named = list[tuple[int, bytes]]
 
 _NAME_BYTES_MAX, _NAME_SPACES_MAX = 96, 5
 _NAME = lazy.regex(
-    rb"""((?:[\x80-\xff][@-~]?|[^\x00-\x09\x0b\x0c\x0e-\x1f!"$%;<=>?@\[\]^{|}(),])++)"""
+    rb"""((?:[\x80-\xff][@-~]?+|[^\x00-\x09\x0b\x0c\x0e-\x1f!"$%;<=>?@\[\]^{|}(),\x80-\xff])+)"""
     rb"""(?:\([^()]*\)|\[[^\[\]]*\])?[ *:]*"""
 )
 """A name, which may be followed by a remark in brackets."""
@@ -27,13 +27,13 @@ WIDE_CHARACTER = lazy.regex(rb"[\x80-\xff][@-~]?")
 """In Shift JIS, GBK and Big5, the second byte of a character can be ASCII."""
 _ENGLISH = lazy.regex(rb"(?i)pass(?!wort)|pw|secret\b|token|key")
 _SENTENCE = lazy.regex(rb"://|: +[^ *]|(?:\.|\xe3\x80\x82)\s*\Z")
-_PHRASE = lazy.regex(rb"[A-Za-z0-9]++(?: [a-z0-9]++){2,}+[!0-9]?|[A-Za-z0-9]{4,6}+(?: [A-Za-z0-9]{4,6}+){3,}+")
+_PHRASE = lazy.regex(rb"[A-Za-z0-9]++(?: [a-z0-9]++){2,}[!0-9]?|[A-Za-z0-9]{4,6}+(?: [A-Za-z0-9]{4,6}+){3,}")
 """The passwords that have spaces: a pass phrase, and groups of generated characters."""
 _SPACE = lazy.regex(rb"\s|\xc2\xa0")
 _DIGITS = b"0123456789"
 _LABEL = lazy.regex(
-    rb"(?:(?:(?:[A-Z]?[a-z]++(?:[A-Z][a-z]{2,}+)*+[A-Z]*+|[A-Z]++[a-z]*+)[0-9]{0,2}|[0-9]{1,4})"
-    rb"(?![A-Za-z0-9])|[\s_./()\[\]#%:?*&+,'-])*+"
+    rb"(?:(?:(?:[A-Z]?[a-z]++(?:[A-Z][a-z]{2,}+)*[A-Z]*+|[A-Z]{2,}+[a-z]*+|[A-Z])[0-9]{0,2}|[0-9]{1,4})"
+    rb"(?![A-Za-z0-9])|[\s_./()\[\]#%:?*&+,'-]++)*"
 )
 """Words and short numbers, as in most headings."""
 _ADDRESS = lazy.regex(rb"[a-z]+://|[^\s@]+@[\w-]+\.[a-z]")

@@ -12,7 +12,7 @@ _TAG = lazy.regex(rb"(?i)<(/?)(table|tr|t[dh])(?![\w-])([^<>]*+)>")
 _ROW = lazy.regex(rb"(?is).*(<tr[\s>])")
 _SPANNING = lazy.regex(rb"""(?i)\b(col|row)span=["']?([0-9]{1,3})""")
 _MARKUP = lazy.regex(rb"<[A-Za-z/!?][^<>]*+>")
-_BLANK = lazy.regex(rb"(?:\s|&nbsp;|&#160;|\xc2\xa0|<[A-Za-z/!?][^<>]*+>)*+")
+_BLANK = lazy.regex(rb"(?:\s++|&nbsp;|&#160;|\xc2\xa0|<[A-Za-z/!?][^<>]*+>)*")
 _DEPTH_MAX = 4
 """A row ends at a table that is nested more deeply in it."""
 

@@ -17,11 +17,11 @@ from gossip.schemas import lazy
 
 _Item = tuple[bytes, Span]
 """A key of the data, and the span of its value."""
-_STRING = rb'"(?:[^"\\]++|\\.)*+"'
+_STRING = rb'"(?:[^"\\]++|\\.)*"'
 _JSON_TOKEN = lazy.regex(_STRING + rb'(\s*+:)?|[{}"]')
-_REVERSED_JSON_TOKEN = lazy.regex(rb'(:\s*+)?"(?:[^"]++|"\\)*+"|[{}"]')
+_REVERSED_JSON_TOKEN = lazy.regex(rb'(:\s*+)?"(?:[^"]++|"\\)*"(?!\\)|[{}"]')
 _JSON_DATA = lazy.regex(rb'"(?:stringD|d)ata"\s*+:\s*+\{')
-_JSON_ITEM = lazy.regex(rb'[\s,+]*+"([^"]*+)"\s*+:\s*+(?:"((?:[^"\\]++|\\.)*+)"|null)')
+_JSON_ITEM = lazy.regex(rb'[\s,+]*+"([^"]*+)"\s*+:\s*+(?:"((?:[^"\\]++|\\.)*)"|null)')
 _DEPTH_MAX = 32
 _COLUMN_MAX = 256
 _YAML_LINE = lazy.regex(rb"""[\s#]|\{[{%]|- |[\w"'./<-]++ *+:|\Z""")

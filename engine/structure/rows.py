@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from itertools import accumulate
 
@@ -9,11 +11,11 @@ from gossip.engine.structure.entry import Entry, Placed, Span
 from gossip.engine.structure.grid import Cells, Grid
 from gossip.schemas import lazy
 
-LINE = lazy.regex(rb"([^\r\n]*+)(?:\r*+\n|\r)?")
-"""A line and its end. Python's CSV writer ends lines with CR CR LF if its file is in text mode on Windows."""
+_LINE = lazy.regex(rb"([^\r\n]*+)(?:\r*+\n|\r)?")
+"""Python's CSV writer ends lines with CR CR LF if its file is in text mode on Windows."""
 
 
-class Table:
+class Table(ABC):
     """A table that is being read."""
 
     def __init__(self, form: bytes, at: int) -> None:
@@ -24,16 +26,23 @@ class Table:
         self.open = True
         self.grid = Grid()
 
+    @abstractmethod
     def row(self, data: bytes, end: int) -> list[Placed]:
         """Read the next row from the bytes before `end`, and return its entries. Either moves `at` or closes the table.
 
         A row that does not end before `end` moves `at` there.
         """
-        raise NotImplementedError
 
     def entries(self, cells: Cells, span: Callable[[int], Span], *, may_head: bool = True) -> list[Placed]:
         """Return the entries of a row. `span` returns where the cell of a column is."""
         return [(Entry(name, cells[at]), span(at)) for at, name in self.grid.named(cells, may_head=may_head)]
+
+
+def line_at(data: bytes, at: int, end: int) -> re.Match[bytes]:
+    """Match the rest of the line from `at` on. Group 1 is without the line's end."""
+    line = _LINE.match(data, at, end)
+    assert line is not None, "it matches nothing, too"
+    return line
 
 
 def filled(texts: list[bytes]) -> dict[int, bytes]:

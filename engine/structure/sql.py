@@ -10,14 +10,14 @@ from functools import lru_cache
 
 from gossip.engine.structure.entry import Placed, Span
 from gossip.engine.structure.grid import is_secret_name
-from gossip.engine.structure.rows import LINE, Table, filled, split_spans
+from gossip.engine.structure.rows import Table, filled, line_at, split_spans
 from gossip.engine.structure.walks import reach
 from gossip.schemas import lazy
 
 FORM = b"sql"
 KEYWORD = lazy.regex(rb"(?i)(?:insert|replace|upsert|create)\s|(?-i:COPY )")
 _QUOTED_NAME = rb'"[^"\n]{1,128}+"|`[^`\n]{1,128}+`|\[[^\]\n]{1,128}+\]'
-_TABLE = rb"(?:(?:[\w$-]++|" + _QUOTED_NAME + rb")\.)*+(?P<table>" + _QUOTED_NAME + rb"|[^\s(]{1,256}+)"
+_TABLE = rb"(?:(?:[\w$-]++|" + _QUOTED_NAME + rb")\.){0,3}(?P<table>" + _QUOTED_NAME + rb"|[^\s(]{1,256}+)"
 _NAMES = rb"\s*+(?:\((?P<names>[^()]*+)\))?"
 _INSERT = lazy.regex(
     rb"(?i)(?:insert|replace|upsert)\s++(?:(?:ignore|delayed|low_priority|or\s++\w++|into)\s++){0,3}"
@@ -29,20 +29,20 @@ _CREATE = lazy.regex(rb"(?i)create\s++(?:\w++\s++){0,2}?table\s++(?:if not exist
 _COPY = lazy.regex(rb"(?i)copy " + _TABLE + _NAMES + rb"\s*+from stdin(?P<options>[^\r\n]{0,256}+)\r?\n")
 _HEAD_BYTES_MAX = 256 * 1024
 """More than the names of a table's columns can take: no database has over 4,096 columns."""
-_COMMENT = rb"(?:--|#)[ \t][^\n]*+|/\*(?:[^*/]++|\*(?!/)|/(?!\*))*+\*/"
+_COMMENT = rb"(?:--|#)[ \t][^\n]*+|/\*(?:[^*/]++|\*(?!/)|/(?!\*))*\*/"
 _DEFINITION_TOKEN = lazy.regex(
     _COMMENT + rb"""|'[^'\n]*+'|"[^"\n]*+"|`[^`\n]*+`|\[[^\[\]\n]*+\]|[\w\x80-\xff$]++|[(),;]"""
 )
 _TOKEN = lazy.regex(_COMMENT + rb"""|\\(["'])([^\\\n]*+)\\\1|[(),;'"]""")
-_STANDARD = {b"'": lazy.regex(rb"((?:[^']++|'')*+)'"), b'"': lazy.regex(rb'((?:[^"]++|"")*+)"')}
+_STANDARD = {b"'": lazy.regex(rb"((?:[^']++|'')*)'(?!')"), b'"': lazy.regex(rb'((?:[^"]++|"")*)"(?!")')}
 _BACKSLASHED = {
-    b"'": lazy.regex(rb"(?s)((?:[^'\\]++|\\.|'')*+)'"),
-    b'"': lazy.regex(rb'(?s)((?:[^"\\]++|\\.|"")*+)"'),
+    b"'": lazy.regex(rb"(?s)((?:[^'\\]++|\\.|'')*)'(?!')"),
+    b'"': lazy.regex(rb'(?s)((?:[^"\\]++|\\.|"")*)"(?!")'),
 }
 _ITEM_END = lazy.regex(rb"\s*+(?:[,)]|::)")
-_BEFORE_LITERAL = lazy.regex(rb"(?s)(?:[\s+]|" + _COMMENT + rb")*+(?:[\w.]++\s*+\(\s*+)?(?:[NnEe]|_\w++ ?)?")
+_BEFORE_LITERAL = lazy.regex(rb"(?s)(?:[\s+]++|" + _COMMENT + rb")*(?:[\w.]++\s*+\(\s*+)?(?:[NnEe]|_\w++ ?)?")
 """The text that may precede the quote of a value: a function such as `crypt(`, and a prefix for its character set."""
-_NEXT_ROW = lazy.regex(rb"(?:\s|" + _COMMENT + rb")*+(?:,(?:[\s+]|" + _COMMENT + rb")*+(?:ROW)?(\()?)?")
+_NEXT_ROW = lazy.regex(rb"(?:\s++|" + _COMMENT + rb")*(?:,(?:[\s+]++|" + _COMMENT + rb")*(?:ROW)?(\()?)?")
 _END_OF_COPY = lazy.regex(rb"[-+\s]*+(?:\\\.\s*\Z|```|COPY .* (?i:from stdin))")
 _ESCAPE = lazy.regex(rb"(?s)\\(.)")
 _CONTROLS = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"0": b"\0", b"b": b"\b", b"Z": b"\x1a"}
@@ -174,8 +174,7 @@ class _Inserted(Table):
 
 class _Copied(Table):
     def row(self, data: bytes, end: int) -> list[Placed]:
-        line = LINE.match(data, self.at, end)
-        assert line is not None, "it matches nothing, too"
+        line = line_at(data, self.at, end)
         self.at = line.end()
         if _END_OF_COPY.match(line[1]):
             self.open = False

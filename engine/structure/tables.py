@@ -8,7 +8,7 @@ from gossip.engine.structure import html_tables, sql
 from gossip.engine.structure.delimited import delimited_at
 from gossip.engine.structure.drawn import drawn_at
 from gossip.engine.structure.entry import Placed, Span, placed
-from gossip.engine.structure.rows import LINE, Table
+from gossip.engine.structure.rows import Table, line_at
 from gossip.engine.structure.walks import Walk, line_start, reach
 from gossip.schemas import lazy
 
@@ -99,11 +99,10 @@ class Tables(Walk):
     def _lines_at(self, data: bytes, at: int) -> Table | None:
         """Return the table that has the line at `at` as a row, unless that row was read already."""
         start, end = line_start(data, at), reach(data, at)
-        rest = LINE.match(data, at, end)
-        assert rest is not None, "it matches nothing, too"
+        rest = line_at(data, at, end)
         self._read[_LINES] = rest.end()
-        following = LINE.match(data, rest.end(), end)
-        if start < 0 or following is None:
+        following = line_at(data, rest.end(), end)
+        if start < 0:
             return None
         line = data[start : rest.end(1)]
         if at < self._read.get(sql.FORM, 0):

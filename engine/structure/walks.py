@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator
 
 from gossip.engine.structure.entry import Placed, Span
@@ -12,7 +13,7 @@ Two steps fit into a segment, so only one earlier segment has to be kept.
 """
 
 
-class Walk:
+class Walk(ABC):
     """Reads the structures at the matches of one rule in one text, in steps, and remembers what later steps need.
 
     A step at an offset depends only on the bytes within STEP_BYTES_MAX of it. So the text can arrive in pieces.
@@ -29,9 +30,9 @@ class Walk:
             yield from self.read(data, match)
         yield from self.advance(data, limit)
 
+    @abstractmethod
     def read(self, data: bytes, match: Span) -> Iterator[Placed]:
         """Take the steps up to the next match, and begin to read the structure there."""
-        raise NotImplementedError
 
     @property
     def unfinished(self) -> bool:
@@ -42,7 +43,7 @@ class Walk:
         """Take the remaining steps at offsets up to `limit`."""
         return iter(())
 
-    def shift(self, dropped: int) -> None:
+    def shift(self, dropped: int) -> None:  # noqa: B027 a walk of single steps keeps no offsets
         """Record that the text of later calls lacks the first `dropped` bytes."""
 
 

@@ -6,6 +6,7 @@ from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.content import Policy, Text, contents
+from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.rules.examples import expand
 from tests.support.scanning import builtin_detector
 
@@ -57,10 +58,8 @@ def document(ones: Iterable[Planted]) -> tuple[bytes, list[tuple[str, int, int]]
 
 def scanned(data: bytes) -> list[Match]:
     """All matches in a document, read as a scan reads it, at their places in its bytes."""
-    found = []
+    found = DocumentMatches(builtin_detector())
     for item in contents("a.txt", (data,), Policy(), lambda: 0.0):
         if isinstance(item, Text):
-            for match in builtin_detector().scan(item.chunks).matches:
-                start, end = item.origin(match.start, match.end) if item.origin else (match.start, match.end)
-                found.append(match._replace(start=start, end=end))
-    return found
+            found.add(item, builtin_detector().scan(item.chunks).matches)
+    return [match for match, _ in found.chosen()]
