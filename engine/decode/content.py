@@ -30,7 +30,7 @@ from gossip.engine.decode.documents.limits import (
 )
 from gossip.engine.decode.documents.recognise import binary_kind, text_kind
 from gossip.engine.decode.encodings import Converter, needs_no_conversion, text_reader, wide_strings
-from gossip.engine.decode.extracted import Original, gaps_of, in_utf8
+from gossip.engine.decode.extracted import Original, gaps_of, in_utf8, without_encoded
 from gossip.engine.decode.items import Container, Content, Gap, Left, Span, Text
 from gossip.schemas.summary import MEDIA
 
@@ -242,11 +242,12 @@ class _Reader:
             yield Gap("document-too-large", file.container, f"a {kind} document of more than {INPUT_BYTES_MAX} bytes")
             yield raw._replace(chunks=data) if readable else Left("binary", file.container)
             return
-        if readable:
-            yield raw._replace(chunks=(data,), alone=False)
         if not file.depth:
             self._room += EMBEDDED_RATIO_MAX * len(data)
         extracted = extract(kind, file.name, in_utf8(data) if raw.steps else data)
+        if readable:
+            files = [part for part in extracted.parts if part.file and _has_format(part.file, part.text)]
+            yield raw._replace(chunks=(without_encoded(data, files),), alone=False)
         yield from self._parts(extracted, file, Original(raw, data if readable else None))
 
     def _parts(self, extracted: Extracted, file: _File, original: Original) -> Iterator[Content]:

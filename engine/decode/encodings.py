@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from gossip.engine.decode.offsets import NARROW, Offsets
 from gossip.engine.decode.stretches import AHEAD_BYTES, BEHIND_BYTES, MARKS, NULS, PIECE_BYTES, Splitter, oddities
 from gossip.engine.limits import BINARY_SNIFF_BYTES
+from gossip.schemas import lazy
 
 _MARKS = tuple(MARKS)
 _BYTES_PER_ODDITY = 200
@@ -20,6 +21,9 @@ _HOLES_MAX = 4
 """Most runs of several NULs at the start of a text. Binary formats pad many fields with them."""
 _STRING_BYTES_MAX = 64 * 1024
 """A longer string of a binary file is passed on in parts."""
+_CHAR = rb"[\t\n\r -~\xc0-\xfc]"
+_STRING = lazy.regex(rb"\0(?<=%s\0)(?:%s\0){5,%d}(%s)?" % (_CHAR, _CHAR, _STRING_BYTES_MAX // 2, _CHAR))
+"""A UTF-16 string from the NUL after its first character on, because a search for a literal is much faster."""
 
 
 class Converter:
@@ -93,16 +97,13 @@ class _WideStrings(Converter):
 
     def chunks(self, stored: Iterable[bytes]) -> Iterator[bytes]:
         """Yield the strings as UTF-8: once for each chunk that is taken, possibly nothing, and once at the end."""
-        # The pattern begins with the NUL after the first character, because a search for a literal is much faster.
-        char = rb"[\t\n\r -~\xc0-\xfc]"
-        strings = re.compile(rb"\0(?<=%s\0)(?:%s\0){5,%d}(%s)?" % (char, char, _STRING_BYTES_MAX // 2, char))
         data, base, at = b"", 0, 0
         for chunk, last in itertools.chain(zip(stored, itertools.repeat(False)), ((b"", True),)):
             cut = max(0, at - BEHIND_BYTES)
             data, base, at = data[cut:] + chunk, base + cut, at - cut
             limit = len(data) - (0 if last else _STRING_BYTES_MAX + 4)
             texts: list[bytes] = []
-            while (found := strings.search(data, at)) and found.start() < limit:
+            while (found := _STRING.search(data, at)) and found.start() < limit:
                 texts.extend(self._string(data, base, found))
                 at = found.end()
             at = max(at, limit)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from base64 import b64encode
+from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
@@ -18,6 +19,10 @@ _SEARCHED_BYTES_MAX = 1 << 20
 _SEARCHED_TOTAL_BYTES_MAX = 1 << 30
 """Most bytes searched for all matches of a document. Further matches get the span of their whole part."""
 _DECLARATION = lazy.regex(rb"""(?i)<\?xml[^>]*?(encoding\s*=\s*["'][\w-]+["'])""")
+_START_BYTES = 24
+"""The beginning of a file by which its base64 is found. Every program puts this much on the first line."""
+_BASE64 = lazy.regex(rb"[A-Za-z0-9+/\\ \t\r\n]*+")
+_BLANKS = bytes(byte if byte in b"\r\n" else ord(" ") for byte in range(256))
 
 
 class Original:
@@ -76,6 +81,26 @@ def gaps_of(extracted: Extracted, container: Container) -> Iterator[Gap]:
         yield Gap(f"document-{extracted.cause}", container, extracted.problem)
     if extracted.truncated:
         yield Gap("document-truncated", container, f"a {extracted.kind} document holds more than is read of one")
+
+
+def without_encoded(data: bytes, files: Sequence[Part]) -> bytes:
+    """Return the raw text of a document with blanks in place of the base64 of these embedded files.
+
+    They are read as files. Decoding them from the raw text too would take twice the time, and exceed its budgets.
+    """
+    pieces, at, searched = [], 0, 0
+    for part in sorted(files, key=lambda part: part.start):
+        low = max(at, part.start)
+        if len(part.text) < _START_BYTES or low >= part.end or searched > _SEARCHED_TOTAL_BYTES_MAX:
+            continue
+        start = data.find(b64encode(part.text[:_START_BYTES]), low, part.end)
+        searched += (part.end if start < 0 else start) - low
+        run = _BASE64.match(data, start, part.end) if start >= 0 else None
+        # A run that holds more than the file stays, so that nothing goes unread.
+        if run and len(run[0].replace(b"\\n", b"").translate(None, b"\\ \t\r\n")) * 3 // 4 <= len(part.text):
+            pieces += (data[at:start], run[0].translate(_BLANKS))
+            at = run.end()
+    return b"".join([*pieces, data[at:]]) if pieces else data
 
 
 def in_utf8(data: bytes) -> bytes:

@@ -8,11 +8,10 @@ has one in every ASCII character. A NUL therefore starts a search for wide text,
 from __future__ import annotations
 
 import codecs
-import re
-from functools import cache
 from typing import NamedTuple
 
 from gossip.engine.decode.offsets import NARROW, UNIT_BYTES
+from gossip.schemas import lazy
 
 PIECE_BYTES = 2048
 """Most bytes of wide text that are converted at once."""
@@ -54,37 +53,31 @@ class Stretch(NamedTuple):
     encoding: str
 
 
-class _Patterns:
-    """The regular expressions. They are compiled at the first NUL, because most scans meet none."""
-
-    def __init__(self) -> None:
-        char = rb"[\t\n\r\x1b -~]"
-        self.nuls = re.compile(rb"\0+")
-        self.pair = re.compile(rb"\0(?:\0\0)?%s\0" % char)
-        self.string = re.compile(rb"\0(?:%s\0){7}" % char)
-        self.ascii = {
-            "utf-32le": re.compile(rb"(?:%s\0\0\0){3}" % char),
-            "utf-32be": re.compile(rb"(?:\0\0\0%s){3}" % char),
-            "utf-16le": re.compile(rb"[\xc0-\xfc]\0(?:%s\0){2}|(?:%s\0){3}|\r\0\n\0" % (char, char)),
-            "utf-16be": re.compile(rb"\0[\xc0-\xfc](?:\0%s){2}|(?:\0%s){3}|\0\r\0\n" % (char, char)),
-        }
-        # The bytes of Chinese and Japanese characters are often printable, so a few such bytes prove nothing. Every
-        # second byte of kana is the digit 0.
-        utf8 = rb"(?:[\t -~]|[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2,3})"
-        line = rb"(?:[^\0-\x08\n-\x1f]{0,1024}+\r\n|(?!.{0,8}0.0.0)%s{6,512}+(?:\n(?!\0)|(?<=[^\0]{16})\n|\Z))" % utf8
-        run = rb"(?=[\t -~]{%d})(?!.{0,15}0.0.0)|(?=[\t -~]{256})(?!.{0,200}(?:0.){8})" % _RUN_BYTES
-        ends = rb"(?s)\0\0|\xff\xfe|\xfe\xff|(?:%s){4}|(?<=%s)%s|%s"
-        self.ends = {
-            "utf-16le": re.compile(ends % (rb"\0" + char, rb"\n\0", line, run)),
-            "utf-16be": re.compile(ends % (char + rb"\0", rb"\0\n", line, run)),
-        }
-        self.characters = {
-            "utf-32le": re.compile(rb"(?s)(?:(?!\0\0\0)..[\0-\x10]\0)*"),
-            "utf-32be": re.compile(rb"(?s)(?:\0(?!\0\0\0)[\0-\x10]..)*"),
-        }
-
-
-_patterns = cache(_Patterns)
+# Patterns are compiled at the first NUL, because most scans meet none.
+_CHAR = rb"[\t\n\r\x1b -~]"
+_NULS = lazy.regex(rb"\0+")
+_PAIR = lazy.regex(rb"\0(?:\0\0)?%s\0" % _CHAR)
+_STRING = lazy.regex(rb"\0(?:%s\0){7}" % _CHAR)
+_ASCII = {
+    "utf-32le": lazy.regex(rb"(?:%s\0\0\0){3}" % _CHAR),
+    "utf-32be": lazy.regex(rb"(?:\0\0\0%s){3}" % _CHAR),
+    "utf-16le": lazy.regex(rb"[\xc0-\xfc]\0(?:%s\0){2}|(?:%s\0){3}|\r\0\n\0" % (_CHAR, _CHAR)),
+    "utf-16be": lazy.regex(rb"\0[\xc0-\xfc](?:\0%s){2}|(?:\0%s){3}|\0\r\0\n" % (_CHAR, _CHAR)),
+}
+# The bytes of Chinese and Japanese characters are often printable, so a few such bytes prove nothing. Every second byte
+# of kana is the digit 0.
+_UTF8 = rb"(?:[\t -~]|[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2,3})"
+_LINE = rb"(?:[^\0-\x08\n-\x1f]{0,1024}+\r\n|(?!.{0,8}0.0.0)%s{6,512}(?:\n(?!\0)|(?<=[^\0]{16})\n|\Z))" % _UTF8
+_RUN = rb"(?=[\t -~]{%d})(?!.{0,15}0.0.0)|(?=[\t -~]{256})(?!.{0,200}(?:0.){8})" % _RUN_BYTES
+_END = rb"(?s)\0\0|\xff\xfe|\xfe\xff|(?:%s){4}|(?<=%s)%s|%s"
+_ENDS = {
+    "utf-16le": lazy.regex(_END % (rb"\0" + _CHAR, rb"\n\0", _LINE, _RUN)),
+    "utf-16be": lazy.regex(_END % (_CHAR + rb"\0", rb"\0\n", _LINE, _RUN)),
+}
+_CHARACTERS = {
+    "utf-32le": lazy.regex(rb"(?s)(?:(?!\0\0\0)..[\0-\x10]\0)*"),
+    "utf-32be": lazy.regex(rb"(?s)(?:\0(?!\0\0\0)[\0-\x10]..)*"),
+}
 
 
 def oddities(stored: bytes, encoding: str) -> int:
@@ -130,7 +123,7 @@ class Splitter:
     def _wide_start(self, data: bytes, at: int, nul: int) -> Stretch | None:
         """Return the span of the mark, possibly empty, that begins the wide text to which the NUL belongs."""
         plain = 0 not in data[max(at, nul - 8) : nul].translate(_PRINTABLE)
-        if not _patterns().pair.search(data, nul, nul + (8 if plain and nul - at > 3 else _LINE_BYTES)):
+        if not _PAIR.search(data, nul, nul + (8 if plain and nul - at > 3 else _LINE_BYTES)):
             return None
         for mark, encoding in MARKS.items():
             start = data.find(mark, at, nul + 4)
@@ -144,9 +137,9 @@ class Splitter:
                     return Stretch(start, start, encoding)
         # Without a mark, ASCII reads the same in both byte orders, one byte apart. Lines begin after a line break.
         big_first = nul - at > 1 and data[nul - 1] == _LINE_FEED
-        for encoding in sorted(_patterns().ascii, key=lambda name: name.endswith("be") != big_first):
+        for encoding in sorted(_ASCII, key=lambda name: name.endswith("be") != big_first):
             start = nul if encoding.endswith("be") else nul - 1
-            if start >= at and _patterns().ascii[encoding].match(data, start):
+            if start >= at and _ASCII[encoding].match(data, start):
                 return Stretch(start, start, encoding)
         return None
 
@@ -155,7 +148,7 @@ class Splitter:
         encoding = self._encoding
         end = min(len(data), start + PIECE_BYTES)
         if UNIT_BYTES[encoding] == 4:
-            characters = _patterns().characters[encoding].match(data, min(checked, end), end)
+            characters = _CHARACTERS[encoding].match(data, min(checked, end), end)
             stop = characters.end() if characters else end
         else:
             stop = _utf16_end(data, checked, end, encoding)
@@ -171,9 +164,9 @@ def _without_wide(data: bytes, at: int, nul: int) -> Stretch:
     if oddities(data[max(at, nul - _PROBE_BYTES) : nul + _PROBE_BYTES], NARROW) > _ODDITIES_MAX:
         # Binary data, such as the payload of an installer script, has too many NULs to look at each.
         end = min(len(data), nul + PIECE_BYTES)
-        string = _patterns().string.search(data, nul, end + _PROBE_BYTES)
+        string = _STRING.search(data, nul, end + _PROBE_BYTES)
         return Stretch(at, end if string is None else max(nul + 1, string.start() - 1), NARROW)
-    nuls = _patterns().nuls.match(data, at, at + PIECE_BYTES)
+    nuls = _NULS.match(data, at, at + PIECE_BYTES)
     return Stretch(at, nul, NARROW) if nuls is None else Stretch(at, nuls.end(), NULS)
 
 
@@ -186,7 +179,7 @@ def _utf16_end(data: bytes, start: int, end: int, encoding: str) -> int:
     if not _may_end(data[start : end + _LINE_BYTES], low, encoding) and end + _LINE_BYTES < len(data):
         return end
     at = start
-    while (found := _patterns().ends[encoding].search(data, at, end + _LINE_BYTES)) and found.start() < end:
+    while (found := _ENDS[encoding].search(data, at, end + _LINE_BYTES)) and found.start() < end:
         if (found.start() - start) % 2 == 0:
             return found.start()
         at = found.start() + 1
@@ -235,7 +228,7 @@ def _is_wide(data: bytes, start: int, encoding: str) -> bool:
 
 def _has_ascii(data: bytes, start: int, encoding: str) -> bool:
     """Whether UTF-16 at `start` soon has ASCII characters. Almost any bytes would pass for Chinese without these."""
-    found = _patterns().ascii[encoding].search(data, start, start + 2 * _LINE_BYTES)
+    found = _ASCII[encoding].search(data, start, start + 2 * _LINE_BYTES)
     if found is not None and (found.start() - start) % 2:
-        found = _patterns().ascii[encoding].match(data, found.start() + 1)
+        found = _ASCII[encoding].match(data, found.start() + 1)
     return found is not None and not oddities(data[start : found.start()], encoding)

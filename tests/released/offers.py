@@ -245,6 +245,7 @@ def _texts(root: Path) -> Iterator[str]:
     from gossip.engine.detect.gates.table import GATES
 
     yield from (f"reason {gate.name}" for gate in GATES)
+    yield from _document_problems(root)
     folders = ("connectors", "engine", "flows", "operators")
     for file in (file for name in folders for file in (root / name).rglob("*.py")):
         text = file.read_text("utf-8")
@@ -252,6 +253,13 @@ def _texts(root: Path) -> Iterator[str]:
         yield from (f"reason {name}" for name in _REASON.findall(text))
         if file.name in {"endpoint.py", "http.py", "server.py"}:
             yield from (f"route {name}" for name in _ROUTE.findall(text))
+
+
+def _document_problems(root: Path) -> Iterator[str]:
+    """The kinds of losses that are named after the cause of an extractor's problem."""
+    parts = root / "engine/decode/documents/parts.py"
+    causes = re.findall(r'self\._problem\("([a-z]+)"', parts.read_text("utf-8")) if parts.exists() else []
+    yield from (f"reason document-{cause}" for cause in causes)
 
 
 def _deployed(root: Path) -> Iterator[str]:

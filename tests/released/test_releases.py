@@ -101,9 +101,11 @@ def test_what_was_written_is_read(release: Path, tmp_path: Path) -> None:
 def test_a_scan_goes_on(release: Path, tmp_path: Path) -> None:
     """Nothing is news, under the same rules and under better ones; the lake is sound, and old ids name their findings."""
     disk = Disk(release, tmp_path)
-    again = disk.scan()
-    assert (again.code, again.findings, again.summary["documents"]) == (0, [], 0), again.err
-    disk.same()
+    # The releases passed over some content, so the first scan reads everything again.
+    for reads in (True, False):
+        again = disk.scan()
+        assert (again.code, again.findings, bool(again.summary["documents"])) == (0, [], reads), again.err
+        disk.same()
     rules = disk.folder / "rules.toml"
     rules.write_text(rules.read_text().replace("[0-9]{6}", "[0-9]{1,6}"))
     assert disk.scan().findings == []

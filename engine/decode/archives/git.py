@@ -6,7 +6,6 @@ A blob is named `ID/PATH`, because a path can have many versions, or by its id a
 from __future__ import annotations
 
 import itertools
-import re
 from collections.abc import Iterator
 
 from gossip.engine.decode.archives import codecs
@@ -14,10 +13,14 @@ from gossip.engine.decode.archives.budget import Fault, Layer
 from gossip.engine.decode.archives.compressed import trailing
 from gossip.engine.decode.archives.model import Entry, Trouble, display
 from gossip.engine.decode.archives.source import Source, Window
+from gossip.schemas import lazy
 
 _ID_DIGITS = 12
 """The length of the abbreviated id in the name of a member."""
 _ZLIB_HEADER_BYTES, _ZLIB_CHECKSUM_BYTES = 2, 4
+_ENTRY = rb"(?s)[0-7]{1,7} ([^\0]*)\0(.{%d})|.+"
+_TREE_ENTRY = {20: lazy.regex(_ENTRY % 20), 32: lazy.regex(_ENTRY % 32)}
+"""The name and id in an entry of a tree, by the size of ids. The rest of a damaged tree is one match."""
 
 
 def read_bundle(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
@@ -98,7 +101,7 @@ class _Paths:
     """The first tree that lists each object, and the name that the object has there."""
 
     def __init__(self, id_bytes: int, layer: Layer) -> None:
-        self._entry = re.compile(rb"(?s)[0-7]{1,7} ([^\0]*)\0(.{%d})|.+" % id_bytes)
+        self._entry = _TREE_ENTRY[id_bytes]
         self._limits = layer.limits
         self._places: dict[bytes, tuple[bytes, bytes]] = {}
         self._size = 0

@@ -40,10 +40,10 @@ _LATE_PDF_BYTES = 1024
 """Readers of PDFs accept this much before the header, such as the headers of an HTTP response."""
 
 _OPENING = re.compile(
-    rb"(?:\xef\xbb\xbf)?+(?:\s++|[#;][^\n]*+)*+(?:"
+    rb"(?:\xef\xbb\xbf)?\s*+(?:[#;][^\n]*+\s*+)*(?:"
     rb'(?P<json>\{\s*+")|(?P<rtf>\{\\rtf)|(?P<xml><)|(?P<section>\[[\w .-]++\][ \t\r]*+\n)'
     rb"|(?P<netrc>(?:machine|default)\s)|(?P<mbox>From \S)|(?P<header>[A-Z][\w-]++:[ \t])"
-    rb"|(?P<setting>(?:export[ \t]++)?+[\w@/][\w@/:.~%+-]*+(?:\[\])?+[ \t]*+=))"
+    rb"|(?P<setting>(?:export[ \t]++)?[\w@/][\w@/:.~%+-]*+(?:\[\])?[ \t]*+=))"
 )
 """The form of the first line that is not a comment. Most source files have none of these, and cost nothing more."""
 

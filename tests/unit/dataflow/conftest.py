@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -28,11 +29,12 @@ def _targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def read_units(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """The ids of the units whose content this process reads."""
-    read, scan_unit = [], units.scan_unit
+    read = []
 
-    def noted(tools: Any, unit: Any) -> Any:
+    def noted(scan: Any, tools: Any, unit: Any) -> Any:
         read.append(unit.id)
-        return scan_unit(tools, unit)
+        return scan(tools, unit)
 
-    monkeypatch.setattr(units, "scan_unit", noted)
+    for name in ("scan_unit", "scan_messages"):
+        monkeypatch.setattr(units, name, partial(noted, getattr(units, name)))
     return read

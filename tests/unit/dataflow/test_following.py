@@ -74,7 +74,7 @@ def test_changes_while_the_flow_is_down(*, same_object: bool) -> None:
     Path(FOLDER, "0.txt").write_bytes(body(plain_token(200)))
     own = own if same_object else OwnFlow(interval=HOUR)
     own.run(own.next_round(0, 1))
-    assert (ordered(before + own.found), len(own.units)) == (scanned_by_command(*TARGETS), 2)
+    assert (ordered(before + own.found), len(own.units)) == (scanned_by_command(*TARGETS), 3)
 
 
 @pytest.mark.parametrize("workers", [1, pytest.param(WORKERS_MAX, marks=pytest.mark.slow)])
@@ -94,7 +94,7 @@ def test_a_target_that_is_unreadable_for_a_while(workers: int) -> None:
 
     own.run(script(), workers)
     assert sorted(own.losses) == [(name, "unreadable", name) for name in TARGETS]
-    assert (own.found, len(own.units)) == (scanned_by_command(*TARGETS), 7)
+    assert (own.found, len(own.units)) == (scanned_by_command(*TARGETS), 9)
 
 
 def test_a_target_that_is_missing_at_the_start() -> None:

@@ -82,7 +82,7 @@ def test_a_series_of_aborts_with_changing_numbers_of_workers(seed: int) -> None:
         own = (own if rng.random() < 0.5 else OwnFlow()).run(script, rng.randint(1, WORKERS_MAX))
         found, units = found + own.found, units + own.units
     assert ordered(found) == scanned_by_command(*TARGETS)
-    assert len(units) == len(set(units)) == 6
+    assert len(units) == len(set(units)) == 7
 
 
 def test_a_later_run_emits_only_what_is_new() -> None:
@@ -93,7 +93,7 @@ def test_a_later_run_emits_only_what_is_new() -> None:
     commit(3)
     Path(FOLDER, "0.txt").write_bytes(body(plain_token(200)))
     later = OwnFlow().run(workers=2)
-    assert (len(later.found), len(later.units)) == (2, 2)
+    assert (len(later.found), len(later.units)) == (2, 3)
     assert ordered(before + later.found) == scanned_by_command(*TARGETS)
 
 
@@ -101,7 +101,7 @@ def test_targets_can_be_added_removed_and_reordered() -> None:
     """The others are not scanned again, and neither is a target that comes back."""
     assert OwnFlow([FOLDER]).run().found == scanned_by_command(FOLDER)
     added = OwnFlow([HISTORY, FOLDER]).run()
-    assert (added.found, len(added.units)) == (scanned_by_command(HISTORY), 3)
+    assert (added.found, len(added.units)) == (scanned_by_command(HISTORY), 4)
     for names in ([HISTORY], [FOLDER, HISTORY]):
         own = OwnFlow(names).run()
         assert (own.found, own.units) == ([], [])
@@ -185,5 +185,9 @@ def test_the_stored_form_of_the_snapshots() -> None:
         assert (sorted(progress[planner]), progress[planner]["format"]) == (["checksum", "format", "state"], 1)
         [(name, done)] = json.loads(progress[planner]["state"]).items()
         tips = [Path(HISTORY, "refs/heads/main").read_text().strip()] if target == HISTORY else []
-        assert (name, len(done.pop("item")), len(set(done.pop("units")) & set(own.units))) == (target, 64, 3)
+        assert (name, len(done.pop("item")), len(set(done.pop("units")) & set(own.units))) == (
+            target,
+            64,
+            3 + len(tips),
+        )
         assert done == {"covered": tips, "missing": []}

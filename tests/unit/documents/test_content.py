@@ -3,6 +3,7 @@
 import base64
 import json
 import plistlib
+from random import Random
 
 import pytest
 
@@ -11,7 +12,7 @@ from gossip.engine.decode import content
 from gossip.engine.detect import readings
 from gossip.engine.detect.match import Match
 from gossip.schemas.summary import MEDIA, SKIPPED_NAMED_MAX, Summary, Totals
-from tests.support import documents
+from tests.support import carriers, documents
 from tests.support.archives import gz, tar, zipped
 from tests.support.documents import TOKEN
 
@@ -87,9 +88,14 @@ def test_documents_nested_too_deeply_are_a_loss(scan):
     data = T
     for _ in range(9):
         data = har(zipped([("a", data)]))
-    found, losses = scan(data, "a.har")
-    assert [where for kind, where in losses if kind == "document-too-deep"] == ["a.har" + "!body!a" * 8 + "!body"]
-    assert not [one for one in found if one[0]]
+    assert scan(data, "a.har") == ([], [("document-too-deep", "a.har" + "!body!a" * 8 + "!body")])
+
+
+@pytest.mark.parametrize("carrier", [har, lambda data: carriers.mail_with({"body": data})], ids=["har", "mail"])
+def test_an_embedded_file_is_not_also_decoded_from_the_raw_text(scan, carrier):
+    """There it would be a second loss if it is damaged, or exceed the budgets of decoding if it is large."""
+    cut = gz(Random(1).randbytes(40_000).hex().encode())[:-99]
+    assert scan(carrier(cut), "a") == ([], [("archive-damaged", "a!body!body")])
 
 
 def test_embedded_files_share_one_limit(scan, monkeypatch):

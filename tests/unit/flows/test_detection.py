@@ -20,10 +20,10 @@ def other(one: Option) -> object:
 
 
 def test_states_keep_their_policy() -> None:
-    """The texts whose hashes earlier versions have stored."""
-    assert Detection().policy_text() == b"('anchors', None, True, False, False)"
+    """States store the hashes of these texts, so any change makes them scan everything again."""
+    assert Detection().policy_text() == b"('anchors', None, True, False, False, 'reading=2')"
     changed = Detection(decode="off", decode_depth=2, archives=False, scan_binary=True, allow_comments=False)
-    assert changed.policy_text() == b"('off', 2, False, True, False, 'no-allow-comments')"
+    assert changed.policy_text() == b"('off', 2, False, True, False, 'reading=2', 'no-allow-comments')"
 
 
 @pytest.mark.parametrize("name", DETECTION_OPTIONS)
