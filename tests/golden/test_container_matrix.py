@@ -126,7 +126,7 @@ def document_files() -> list[Held]:
     word, strings = "word/document.xml", "xl/sharedStrings.xml"
     return [
         Held("a.docx", _office(word, docx), (coded(word, start=0, end=len(docx), path=("xml-text",)),)),
-        Held("a.xlsx", _office(strings, sheet), (at(strings, start=18),)),
+        Held("a.xlsx", _office(strings, sheet), (at(strings, start=18, path=("xml-text",)),)),
         Held("a.db", database, (coded(start=4096, end=8192, path=("sqlite",)),)),
         # In the bytes it looks like a password with quotes and a comma: that is the same leak.
         Held("a.ipynb", notebook, (coded(start=source[0], end=source[1], path=("ipynb",)),)),

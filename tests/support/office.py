@@ -190,13 +190,16 @@ FORMATS: dict[str, Callable[[Sequence[str], Rows], bytes]] = {
 
 
 def labelled(found: Extracted) -> list[tuple[str, str]]:
-    """The label and the text of each line of a document that was read whole. Embedded files are left out."""
+    """The label and the text of each line of a document that was read whole. Embedded files are left out.
+
+    A cell that its table names is shown as `name = "value"`.
+    """
     assert (found.problem, found.truncated) == ("", False)
     return [
-        (part.label_at(line.start()), line[0].decode())
+        (part.label_at(line.start()), (b'%b = "%b"' % line.groups() if line[1] else line[0]).decode())
         for part in found.parts
         if not part.file
-        for line in re.finditer(rb"[^\r\n]+", part.text)
+        for line in re.finditer(rb"\x1e(.*)\x1f\n(.*)\n\x1e|[^\r\n]+", part.text)
     ]
 
 

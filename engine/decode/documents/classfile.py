@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import struct
 
-from gossip.engine.decode.documents.limits import OUTPUT_BYTES_MAX
 from gossip.engine.decode.documents.parts import Output
 
 _SIZES = {3: 4, 4: 4, 5: 8, 6: 8, 7: 2, 8: 2, 9: 4, 10: 4, 11: 4, 12: 4, 15: 3, 16: 2, 17: 4, 18: 4, 19: 2, 20: 2}
@@ -60,8 +59,7 @@ def _pool(data: bytes, out: Output) -> tuple[dict[int, bytes], dict[int, int], i
 
 def _fields(data: bytes, start: int, out: Output, texts: dict[int, bytes], strings: dict[int, int]) -> None:
     """Add a line for each constant string field. A truncated file yields the fields before the cut."""
-    lines: list[bytes] = []
-    size = 0
+    found: list[tuple[bytes, bytes]] = []
     position = start
     try:
         (interfaces,) = struct.unpack_from(">6xH", data, position)
@@ -75,10 +73,9 @@ def _fields(data: bytes, start: int, out: Output, texts: dict[int, bytes], strin
                 kind, length, value = struct.unpack_from(">HIH", data, position)
                 position += 6 + length
                 text = texts.get(strings.get(value, 0))
-                # Many fields can share one constant, so the lines can be many times the size of the file.
-                if texts.get(kind) == b"ConstantValue" and text is not None and size < OUTPUT_BYTES_MAX:
-                    lines.append(texts.get(name, b"") + b' = "' + text + b'"\n')
-                    size += len(lines[-1])
+                if texts.get(kind) == b"ConstantValue" and text is not None:
+                    found.append((texts.get(name, b""), text))
     except struct.error:
         pass
-    out.add(b"".join(lines), "fields", start, min(position, len(data)))
+    # Many fields can share one constant, so the lines can be many times the size of the file.
+    out.add_lines((b'%b = "%b"\n' % field for field in found), "fields", start, min(position, len(data)))

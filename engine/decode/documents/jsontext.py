@@ -100,5 +100,5 @@ def batches(group: Iterator[Leaf]) -> Iterator[list[Leaf]]:
 
 def dotted(path: tuple[str | int, ...]) -> str:
     """Format a path for display: `auths.registry.auth`, `users[3].name`."""
-    text = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path[-NAMES_MAX:])
+    text = "".join([f"[{step}]" if isinstance(step, int) else f".{step}" for step in path[-NAMES_MAX:]])
     return text.removeprefix(".")

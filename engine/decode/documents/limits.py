@@ -19,6 +19,9 @@ EMBEDDED_BYTES_FLOOR, EMBEDDED_RATIO_MAX = 256 * MIB, 128
 WORKBOOK_BYTES_MAX, WORKBOOK_MEMBERS_MAX = 256 * MIB, 4096
 """The sheets and shared strings of one workbook, which are held together."""
 
+PART_BYTES = MIB
+"""A long list or table is added in parts of about this size, so that reading it stops soon after the output is full."""
+
 PARTS_MAX = 50_000
 """Parts of one document; each costs a scan of its own."""
 

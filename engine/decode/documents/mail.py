@@ -33,7 +33,8 @@ _FOLD = re.compile(rb"\r?\n[ \t]+")
 _PARAMETER = re.compile(
     r';\s*+([\w-]+)(?:\*(\d{1,3}))?(\*?)\s*+=\s*+(?:"([^"\\]*+(?:\\.[^"\\]*+)*)"|([^;]*+))',
 )
-_UUENCODED = re.compile(rb"^begin [0-7]{3,4} ([^\r\n]{1,255}+)\r?\n((?:[ -`]{1,90}+\r?\n)++)", re.MULTILINE)
+_UUENCODED = re.compile(rb"^begin [0-7]{3,4} ([^\r\n]{1,255}+)\r?\n([ -`][ -`\r\n]*\n)", re.MULTILINE)
+_LINE = re.compile(rb"[^\r\n]+")
 _SOFT_BREAK = re.compile(rb" \r?\n")
 _FROM_LINE = re.compile(rb"^From [^\n]*\n", re.MULTILINE)
 
@@ -314,7 +315,13 @@ def _text(text: bytes, body: _Body, out: Output) -> None:
 
 def _uudecode(lines: bytes) -> bytes:
     """Decode uuencoded lines. The first character of a line gives its length, and some programs write beyond that."""
-    return b"".join(binascii.a2b_uu(line[: 1 + (((line[0] - 32) & 63) * 4 + 2) // 3]) for line in lines.splitlines())
+    data = bytearray()
+    for line in _LINE.finditer(lines):
+        length = (line[0][0] - 32) & 63
+        if not length:
+            break
+        data += binascii.a2b_uu(line[0][: 1 + (length * 4 + 2) // 3])
+    return bytes(data)
 
 
 def _base64(text: bytes, out: Output) -> bytes:

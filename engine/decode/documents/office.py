@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from abc import ABC, abstractmethod
 from contextlib import closing
 
 from gossip.engine.decode.documents.body import Body, Paragraph
@@ -65,7 +66,7 @@ def _place(stem: str) -> str:
     return "comments" if "comment" in word else _PLACES.get(word, f"{word} {stem[len(word) :]}".strip())
 
 
-class _Reader:
+class _Reader(ABC):
     """What the readers of all dialects share."""
 
     def __init__(self, body: Body, out: Output) -> None:
@@ -73,13 +74,13 @@ class _Reader:
         self._out = out
         self._paragraphs: list[Paragraph] = []
 
+    @abstractmethod
     def start(self, name: str, attributes: dict[str, str]) -> None:
         """Handle the beginning of an element."""
-        raise NotImplementedError
 
+    @abstractmethod
     def end(self, name: str) -> None:
         """Handle the end of an element."""
-        raise NotImplementedError
 
     def text(self, data: str) -> None:
         """Add characters to the innermost open paragraph."""

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 
 from gossip.engine.decode.documents.limits import (
     LABEL_CHARS_MAX,
     OUTPUT_BYTES_MAX,
+    PART_BYTES,
     PARTS_MAX,
     PROBLEM_CHARS_MAX,
     SWEEP_RUN_BYTES_MIN,
@@ -88,6 +89,16 @@ class Output:
         # Lone surrogates come from escapes in JSON; they have no bytes.
         data = text if isinstance(text, bytes) else text.encode("utf-8", "replace")
         self._keep(Part(data, _printable(label), start, self.size if end is None else end, locate=locate))
+
+    def add_lines(self, lines: Iterable[bytes], label: str = "", start: int = 0, end: int | None = None) -> None:
+        """Add independent lines as `add` does, in as many parts as their size requires."""
+        text = bytearray()
+        for line in lines:
+            text += line
+            if len(text) >= PART_BYTES:
+                self.add(bytes(text), label, start, end)
+                text.clear()
+        self.add(bytes(text), label, start, end)
 
     def attach(self, data: bytes, name: str, label: str = "", start: int = 0, end: int | None = None) -> None:
         """Add an embedded file, as `add` adds text. Findings in it are shown as `document!name`."""

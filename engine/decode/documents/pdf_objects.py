@@ -16,7 +16,7 @@ from gossip.engine.decode.documents.pdf_records import DATA_BYTES_MAX
 
 _TOKEN = re.compile(
     rb"\s*+(?:/(?P<name>[^\s/<>\[\]()]*+)|(?P<reference>\d++) \d++ R|(?P<open><<|\[)|(?P<close>>>|\])"
-    rb"|\((?P<string>(?:[^\\)]++|\\.)*+)\)|<(?P<hex>[0-9A-Fa-f]*+)>|(?P<word>[^\s/<>\[\]()]++))",
+    rb"|\((?P<string>[^\\)]*+(?:\\.[^\\)]*+)*)\)|<(?P<hex>[0-9A-Fa-f]*+)>|(?P<word>[^\s/<>\[\]()]++))",
     re.DOTALL,
 )
 _SECTION = re.compile(rb"(\d++) (\d++)\r\n")

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import base64
 from collections import defaultdict
+from collections.abc import Iterable, Iterator
 
-from gossip.engine.decode.documents.limits import NAME_CHARS_MAX, NAMES_MAX, OUTPUT_BYTES_MAX, PLIST_OBJECTS_MAX
+from gossip.engine.decode.documents.limits import NAME_CHARS_MAX, NAMES_MAX, PLIST_OBJECTS_MAX
 from gossip.engine.decode.documents.parts import Output, assignment
 from gossip.engine.decode.documents.xmlsafe import read_xml
 
@@ -14,6 +15,8 @@ _TRAILER_BYTES = 32
 _Place = tuple[int, int | None]
 """The object numbers of a container and, for a dictionary, of the key under which it holds a value."""
 _NOWHERE: _Place = (-1, None)
+_Value = tuple[str, str | bytes]
+"""The path of a string or data value, and the value."""
 
 
 def extract_plist(data: bytes, out: Output, _name: str) -> None:
@@ -25,35 +28,30 @@ def extract_plist(data: bytes, out: Output, _name: str) -> None:
     try:
         read_xml(data, reader, out)
     finally:
-        reader.emit(out)
+        _emit(reader.values(), out)
 
 
-class _Lines:
-    """Lines of strings, and data values, with their paths."""
+def _emit(values: Iterable[_Value], out: Output) -> None:
+    """Add the strings as lines, and then attach the data values."""
+    blobs: list[tuple[str, bytes]] = []
 
-    def __init__(self) -> None:
-        self._lines: list[str] = []
-        self._blobs: list[tuple[str, bytes]] = []
+    def lines() -> Iterator[bytes]:
+        for path, value in values:
+            if isinstance(value, bytes):
+                blobs.append(((path or "data")[-NAME_CHARS_MAX:], value))
+            else:
+                yield (assignment(path, value) if path else value + "\n").encode("utf-8", "replace")
 
-    def put(self, path: str, value: str | bytes) -> None:
-        """Keep one value."""
-        if isinstance(value, bytes):
-            self._blobs.append((path, value))
-        else:
-            self._lines.append(assignment(path, value) if path else value + "\n")
-
-    def emit(self, out: Output) -> None:
-        """Add the collected values to `out`."""
-        out.add("".join(self._lines))
-        for path, blob in self._blobs:
-            out.attach(blob, path or "data", path or "data")
+    out.add_lines(lines())
+    for path, blob in blobs:
+        out.attach(blob, path, path)
 
 
-class _Reader(_Lines):
+class _Reader:
     """Collects values from the elements of an XML property list."""
 
     def __init__(self) -> None:
-        super().__init__()
+        self._values: list[tuple[list[str], str | bytes]] = []
         self._keys: list[str] = []
         self._text: list[str] = []
 
@@ -71,13 +69,16 @@ class _Reader(_Lines):
         elif name == "key" and self._keys:
             self._keys[-1] = text[:NAME_CHARS_MAX]
         elif name in {"string", "data"} and text:
-            path = ".".join(key for key in self._keys[-NAMES_MAX:] if key)
-            self.put(path, text if name == "string" else _decoded(text))
+            self._values.append((self._keys[-NAMES_MAX:], text if name == "string" else _decoded(text)))
         self._text = []
 
     def text(self, data: str) -> None:
         """Collect characters of the innermost element."""
         self._text.append(data)
+
+    def values(self) -> Iterator[_Value]:
+        """Yield the values. Their paths are joined only now, because together they can be many times the file."""
+        return ((".".join(filter(None, keys)), value) for keys, value in self._values)
 
 
 def _decoded(text: str) -> bytes:
@@ -110,10 +111,9 @@ def _binary(data: bytes, out: Output) -> None:
         objects.read(number, int.from_bytes(data[entry : entry + offset_bytes], "big"))
     if objects.wrong:
         out.damaged("an object is cut short")
-    lines = objects.lines()
     if objects.cut:
         out.cut()
-    lines.emit(out)
+    _emit(objects.values(), out)
 
 
 class _Objects:
@@ -129,8 +129,8 @@ class _Objects:
         self._holders: defaultdict[int, list[_Place]] = defaultdict(list, {root: [_NOWHERE]})
         self._keys: set[int] = set()
         self._references = 0
-        # Objects may overlap: together they can be many times the file.
-        self._room = 2 * OUTPUT_BYTES_MAX
+        # Objects that overlap, as no writer makes them, could together be many times the file.
+        self._room = len(data)
         self.cut = False
 
     def read(self, number: int, offset: int) -> None:
@@ -156,18 +156,12 @@ class _Objects:
             for key, held in zip(keys, self._refs(offset + size * self._width, size), strict=False):
                 self._holders[held].append((number, key))
 
-    def lines(self) -> _Lines:
-        """Return all values, once for each reference to them, except strings that are only used as keys."""
-        lines = _Lines()
-        room = 2 * OUTPUT_BYTES_MAX
+    def values(self) -> Iterator[_Value]:
+        """Yield all values, once for each reference to them, except strings that are only used as keys."""
         for number, value in self._values.items():
             for place in self._holders.get(number) or [_NOWHERE] * (number not in self._keys):
-                path = self._path(place)
-                room -= len(path) + len(value)
-                if value and room >= 0:
-                    lines.put(path, value)
-        self.cut |= room < 0
-        return lines
+                if value:
+                    yield self._path(place), value
 
     def _size(self, offset: int) -> tuple[int, int]:
         """Return the length of an object and the offset of its content."""
@@ -194,4 +188,6 @@ class _Objects:
             if isinstance(name, str):
                 names.append(name[:NAME_CHARS_MAX])
             place = next(iter(self._holders.get(holder, ())), _NOWHERE)
+            if place is _NOWHERE:
+                break
         return ".".join(reversed(names))

@@ -97,7 +97,7 @@ class _Reader:
         self._default_font = -1
         # Characters are decoded in runs, because one can take two bytes or two UTF-16 code units.
         self._bytes, self._units, self._object = bytearray(), bytearray(), bytearray()
-        self._skip = self._part_start = self._paragraph_start = 0
+        self._skip = self._part_start = self._paragraph_start = self._text_start = 0
         self._edges: list[int] = []
         self._optional = self._in_row = False
 
@@ -188,6 +188,8 @@ class _Reader:
                 self._add(" ")
         elif word in _SKIPPED or (optional and word not in _TRANSPARENT):
             self._skip_group()
+            if not self._paragraph.current:
+                self._text_start = self._at
         elif word == b"bin":
             start, self._at = self._at, self._at + max(number, 0)
             if self._group.destination == b"objdata":
@@ -247,9 +249,10 @@ class _Reader:
 
     def _end_paragraph(self, word: bytes) -> None:
         body, paragraph, self._paragraph = self._body, self._paragraph, Paragraph()
-        body.span, self._paragraph_start = (self._paragraph_start, self._at), self._at
+        body.span = (self._text_start, self._at)
         # A key may span several paragraphs, but neither a blank one nor a large picture.
-        between = not paragraph.current or self._at - body.span[0] > _PART_BYTES
+        between = not paragraph.current or self._at - self._paragraph_start > _PART_BYTES
+        self._paragraph_start = self._text_start = self._at
         if between and self._at - self._part_start > _PART_BYTES:
             self._part_start = self._at
             body.split()
@@ -278,7 +281,7 @@ class _Reader:
 
     def close(self) -> None:
         """Add the text that nothing has ended, as if all open groups were closed."""
-        self._body.span = (self._paragraph_start, None)
+        self._body.span = (self._text_start, None)
         with closing(self._body):
             while self._outer:
                 self._brace(opening=False)

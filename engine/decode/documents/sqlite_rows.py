@@ -32,7 +32,7 @@ _NAME = re.compile(rb"[A-Za-z_\x80-\xff][\w.:/ \x80-\xff-]{0,79}")
 _FILE_COLUMN = re.compile(r"(?i)(?:\Aname|file_?name|file|path)\Z")
 _FILE_NAME = re.compile(rb"(?:[^\n]{0,400}[/\\])?([^\n/\\@]{0,100}\.[A-Za-z]\w{0,15})")
 _MARKS = (b"\xff\xfe", b"\xfe\xff")
-_WIDE = re.compile(rb"(?:\xff\xfe)?(?:[\t-~]\0)++|(?:\xfe\xff)?(?:\0[\t-~])++")
+_WIDE = re.compile(rb"(?:\xff\xfe)?(?:[\t-~]\0)+|(?:\xfe\xff)?(?:\0[\t-~])+")
 """ASCII text in UTF-16, as browsers keep their local storage."""
 _CONTROL = re.compile(rb"[\0-\x08\x0e-\x1a]")
 _ZLIB = re.compile(rb"(?:\0...)??(?=\x78[\x01\x5e\x9c\xda])", re.DOTALL)

@@ -6,15 +6,13 @@ from array import array
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Mapping
 
-from gossip.engine.decode.documents.limits import MIB
+from gossip.engine.decode.documents.limits import PART_BYTES
 from gossip.engine.decode.documents.parts import Output
 from gossip.engine.structure.grid import Grid
 from gossip.engine.structure.tables import named_cell
 
 Row = tuple[int, Mapping[int, str]]
 """The number of a row, and the text of its cells by the number of their column. Empty cells may be missing."""
-_PART_BYTES = MIB
-"""A table is added in parts of about this size, so that reading it stops soon after the output is full."""
 
 
 def add_table(
@@ -32,7 +30,7 @@ def add_table(
             names = dict(grid.named(cells))
             for column, cell in cells.items():
                 part.add(named_cell(names[column], cell) if column in names else cell + b"\n", number, column)
-            if len(part.text) >= _PART_BYTES:
+            if len(part.text) >= PART_BYTES:
                 full, part = part, _Part(locate)
                 out.add(bytes(full.text), "", start, end, locate=full.finished())
     finally:

@@ -32,7 +32,7 @@ _ESCAPE = re.compile(r"_x([0-9A-Fa-f]{4})_")
 _REFERENCE = re.compile(r"([A-Za-z]{1,3})([0-9]{1,9})")
 _CELL_WITHOUT_REFERENCE = re.compile(rb'<(?:\w{1,16}:)?c(?:[>/]|\s(?!r="))')
 _NUMBER_CELL = re.compile(
-    rb'<c r="([A-Z]{1,3})([0-9]{1,9})"(?: s="[0-9]++"| t="n")*+ ?'
+    rb'<c r="([A-Z]{1,3})([0-9]{1,9})"(?: s="[0-9]++"| t="n"){0,2} ?'
     rb'(?:/>|>(?:<f(?: [^<>/]*+)?(?:/>|>[^<"&]*+</f>))?(?:<v>([-+.0-9Ee]*+)</v>|<v ?/>)?</c>)'
 )
 

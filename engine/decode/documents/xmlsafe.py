@@ -10,7 +10,7 @@ from gossip.engine.decode.documents.limits import DEPTH_MAX, XML_EVENTS_MAX, XML
 from gossip.engine.decode.documents.parts import Output
 
 _LONG_RUN = re.compile(rb"<[^<]{%d}" % XML_TAG_BYTES_MAX)
-_TAG = re.compile(rb"""<(?:[^"'>]++|"[^"]*+"|'[^']*+')*+>""")
+_TAG = re.compile(rb"""<[^"'>]*+(?:(?:"[^"]*+"|'[^']*+')[^"'>]*+){0,1000}>""")
 _MULTIBYTE = re.compile(
     rb"""<\?xml[^>]{0,40}encoding=["'](gbk|gb2312|gb18030|big5|shift_jis|euc-jp|euc-kr)["']""", re.IGNORECASE
 )

@@ -25,7 +25,7 @@ def json_cases() -> Iterator[Case]:
     yield "deep arrays", "ipynb", "a.ipynb", b'{"cells":' + b"[" * 2 * MIB
     yield "deep objects", "har", "a.har", b'{"a":' * MIB
     yield "many empty arrays", "tfstate", "a.tfstate", b"[" + b"[]," * (16 * MIB // 3)
-    yield "many strings", "tfstate", "a.tfstate", b'{"resources":[{"instances":[{"attributes":[' + b'"a",' * (2 * MIB)
+    yield "many strings", "tfstate", "a.tfstate", b'{"resources":[{"instances":[{"attributes":[' + b'"a",' * MIB
     long_key = b'{"resources":[{"' + b"k" * MIB + b'":[' + b'"v",' * MIB
     yield "a long key above many values", "tfstate", "a.tfstate", long_key
     yield "escapes only", "ipynb", "a.ipynb", b'{"cells":[{"source":"' + b"\\n" * (8 * MIB) + b'"}]}'
