@@ -74,6 +74,11 @@ def _has_format(name: str, data: bytes) -> bool:
     return may_precede_zip(data) and ends_like_zip(data)
 
 
+def _needs_conversion(data: bytes) -> bool:
+    """Whether `data` is text with wide characters or stray NULs, at its start or later."""
+    return text_reader(data) is not None or not (needs_no_conversion(data) or is_binary(data))
+
+
 class _File(NamedTuple):
     """The name and position of a file within the stored document."""
 
@@ -258,7 +263,7 @@ class _Reader:
             if self._room < 0:
                 yield _too_much(file)
                 break
-            if part.file and (_has_format(part.file, part.text) or text_reader(part.text) is not None):
+            if part.file and (_has_format(part.file, part.text) or _needs_conversion(part.text)):
                 # Findings are told apart by their container, so files of one name are numbered.
                 names[part.file] += 1
                 name = part.file if names[part.file] == 1 else f"{part.file}~{names[part.file]}"

@@ -185,6 +185,6 @@ def test_a_lake_follows_too() -> None:
         Path(FOLDER, "0.txt").write_bytes(body(plain_token(200)))
         yield from own.next_round(0, 1)
 
-    assert len(own.run(script(), WORKERS_MAX).units) == 8
+    assert len(own.run(script(), WORKERS_MAX).units) == 10
     assert lake_ids() == sorted(record["occurrence_id"] for record in scanned_by_command(*TARGETS))
     assert units_left_for_the_command() == 0

@@ -98,7 +98,7 @@ def test_a_lake_of_findings_has_each_once_and_marks_nothing_as_done() -> None:
     assert (lake_ids(), run_statuses()) == (expected, [])
     OwnFlow(sinks=findings_to_lake, state="state").run(recovery=False)
     assert lake_ids() == expected
-    assert (units_left_for_the_command(), lake_ids()) == (6, expected)
+    assert (units_left_for_the_command(), lake_ids()) == (7, expected)
     assert verify(location("state/lake")).violations == ()
 
 
@@ -122,7 +122,7 @@ def test_the_ledger_says_what_is_done_without_recovery() -> None:
     assert own.run(recovery=False).units == []
     commit(3)
     Path(FOLDER, FILES[0]).write_text("The secret was removed.")
-    assert len(own.run(workers=2, recovery=False).units) == 2
+    assert len(own.run(workers=2, recovery=False).units) == 3
     scanned_by_command("--state", "reference", *TARGETS)
     assert tables(Path("state/lake")) == tables(Path("reference/lake"))
 
