@@ -27,6 +27,7 @@ from gossip.engine.decode.documents.limits import (
     OUTPUT_BYTES_MAX,
     WORKBOOK_BYTES_MAX,
     WORKBOOK_MEMBERS_MAX,
+    input_bytes_max,
 )
 from gossip.engine.decode.documents.recognise import binary_kind, text_kind
 from gossip.engine.decode.encodings import Converter, needs_no_conversion, text_reader, wide_strings
@@ -181,7 +182,10 @@ class _Reader:
             if isinstance(data, bytes):
                 members[file.name] = data
                 return
-            yield Gap("document-too-large", file.container, "the workbook is too large to be read as tables")
+            if file.name in members:
+                yield Gap("document-damaged", file.container, "the workbook has two members of this name")
+            else:
+                yield Gap("document-too-large", file.container, "the workbook is too large to be read as tables")
             chunks = data
         yield from self._unpacked(file, *peek(chunks))
 
@@ -242,9 +246,10 @@ class _Reader:
 
     def _document(self, kind: str, file: _File, raw: Text, *, readable: bool) -> Iterator[Content]:
         """Yield the raw bytes of a structured document, if they are to be scanned, and what is extracted from it."""
-        data = gather(iter(raw.chunks), INPUT_BYTES_MAX)
+        limit = input_bytes_max(kind)
+        data = gather(iter(raw.chunks), limit)
         if not isinstance(data, bytes):
-            yield Gap("document-too-large", file.container, f"a {kind} document of more than {INPUT_BYTES_MAX} bytes")
+            yield Gap("document-too-large", file.container, f"a {kind} document of more than {limit} bytes")
             yield raw._replace(chunks=data) if readable else Left("binary", file.container)
             return
         if not file.depth:

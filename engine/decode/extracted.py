@@ -80,7 +80,9 @@ def gaps_of(extracted: Extracted, container: Container) -> Iterator[Gap]:
     if extracted.problem:
         yield Gap(f"document-{extracted.cause}", container, extracted.problem)
     if extracted.truncated:
-        yield Gap("document-truncated", container, f"a {extracted.kind} document holds more than is read of one")
+        yield Gap(
+            "document-truncated", container, f"the {extracted.kind} document exceeds a limit; the rest was not read"
+        )
 
 
 def without_encoded(data: bytes, files: Sequence[Part]) -> bytes:

@@ -9,10 +9,16 @@ from itertools import islice
 
 from gossip.engine.decode.documents import EXTRACTORS
 from gossip.engine.detect.match import Match
+from gossip.schemas import lazy
 from gossip.schemas.finding import LOCATION
 
 _PUNCTUATION = re.compile(rb'[\s",\\]+')
 """The characters that JSON puts between and inside the pieces of a text."""
+_ESCAPE = lazy.regex(rb"&#?\w{1,8};|\\u([0-9A-Fa-f]{4})|(?:=|\\')([0-9A-Fa-f]{2})")
+"""A character as XML, JSON, quoted-printable or RTF writes it."""
+_INTERRUPTION = lazy.regex(rb"[<{}\\]|=\Z")
+"""The beginning of a tag, of an RTF group or control word, or of a soft line break."""
+_PIECE_BYTES_MIN, _COMPARED_MAX = 3, 16
 _COMPRESSED = frozenset({"gzip", "zlib"})
 _LOCATIONS_MAX = 5
 """Most locations that one finding lists."""
@@ -24,7 +30,8 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
     A raw match and an extracted match are one leak if their secrets differ only in punctuation, or if the extracted one
     lies inside the raw one. A specific rule's match is preferred to a generic one. Of two generic matches, the raw one
     is kept if the secrets are equal, and otherwise the extracted one, which was properly decoded. A match that is kept
-    takes over the locations of its duplicates.
+    takes over the locations of its duplicates. A generic raw match is also dropped if it is an extracted secret that
+    is still escaped, or that markup has cut short.
     """
     found = list(matches)
     read = sorted(filter(_is_extracted, found), key=lambda match: match.start)
@@ -35,7 +42,8 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
     seen: set[tuple[int, bytes, int]] = set()
     kept = []
     for match in found:
-        place = (match.rule, match.secret, match.start)
+        # The text of a PDF's table is read twice, as lines and as cells, and each has its own generic rule.
+        place = (-1 if match.rule in generic else match.rule, match.secret, match.start)
         if id(match) not in dropped and not (_is_extracted(match) and place in seen):
             seen.add(place)
             kept.append(locations.added_to(match))
@@ -68,7 +76,34 @@ def _duplicates(raw: list[Match], read: list[Match], generic: frozenset[int]) ->
         for match in _inside(plain, read, starts):
             if (worse := _worse(plain, match, generic)) is not None:
                 dropped.add(id(worse))
+    dropped.update(map(id, _garbled([match for match in raw if match.rule in generic], read)))
     return dropped
+
+
+def _garbled(raw: list[Match], read: list[Match]) -> Iterator[Match]:
+    """Yield the raw matches that are the beginning of an extracted secret which comes from the same bytes."""
+    spans: dict[bytes, tuple[int, int]] = {}
+    for match in read if raw else ():
+        start, end = spans.get(match.secret, (match.start, match.end))
+        spans[match.secret] = (start, max(end, match.end))
+    secrets = sorted(spans)
+    for match in raw:
+        if match.secret in spans:
+            continue
+        cut = _INTERRUPTION.split(match.secret, 1)[0]
+        for piece in {match.secret, _ESCAPE.sub(_unescaped, match.secret), _ESCAPE.sub(_unescaped, cut)}:
+            at = bisect_left(secrets, piece)
+            longer = (spans[secret] for secret in secrets[at : at + _COMPARED_MAX] if secret.startswith(piece))
+            if len(piece) >= _PIECE_BYTES_MIN and any(start <= match.start < end for start, end in longer):
+                yield match
+
+
+def _unescaped(escape: re.Match[bytes]) -> bytes:
+    import html
+
+    if escape[2]:
+        return bytes([int(escape[2], 16)])
+    return (chr(int(escape[1], 16)) if escape[1] else html.unescape(escape[0].decode())).encode("utf-8", "replace")
 
 
 def _grouped(matches: Iterable[Match]) -> Iterable[list[Match]]:
@@ -114,9 +149,9 @@ class _Locations:
         self._by_place: dict[tuple[bytes, int], dict[str, None]] = {}
         self._by_secret: dict[bytes, dict[str, None]] = {}
         for match in read:
-            if location := dict(match.facts).get(LOCATION):
-                self._by_place.setdefault((match.secret, match.start), {})[location] = None
-                self._by_secret.setdefault(match.secret, {})[location] = None
+            location = dict(match.facts).get(LOCATION, "")
+            self._by_place.setdefault((match.secret, match.start), {})[location] = None
+            self._by_secret.setdefault(match.secret, {})[location] = None
 
     def added_to(self, match: Match) -> Match:
         """Return the match with all locations at its position. In a binary document, all pages have one position."""
@@ -125,9 +160,9 @@ class _Locations:
             locations = self._by_secret.get(match.secret, {})
             if len(locations) != 1:
                 return match
-        named = list(islice(locations, _LOCATIONS_MAX))
-        more = f" and {len(locations) - len(named):,} more" if len(locations) > len(named) else ""
-        return located(match, "; ".join(named) + more)
+        named = list(islice(filter(None, locations), _LOCATIONS_MAX))
+        more = len(locations) - ("" in locations) - len(named)
+        return located(match, "; ".join(named) + (f" and {more:,} more" if more else "")) if named else match
 
 
 def located(match: Match, location: str) -> Match:

@@ -96,9 +96,11 @@ class Table:
             cells[column] = kept
 
     def put_number(self, row: int, column: int, number: str | float) -> None:
-        """Keep a number if the name of a secret refers to its cell."""
+        """Keep a number if the name of a secret refers to its cell, and it could be a password that was typed there."""
         if self.is_named(row, column):
-            self.put(row, column, number if isinstance(number, str) else f"{number:.16g}")
+            text = number if isinstance(number, str) else f"{number:.16g}"
+            if text.strip().isdecimal():
+                self.put(row, column, text)
 
     def flush(self, start: int = 0, end: int | None = None) -> None:
         """Add the table to the output, and empty it. It came from the document's bytes [start, end)."""

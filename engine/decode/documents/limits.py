@@ -7,6 +7,9 @@ MIB = 1024 * 1024
 INPUT_BYTES_MAX = 64 * MIB
 """A larger document is not opened at all: most formats must be held whole, and cost several times their size."""
 
+OFFICE_XML_BYTES_MAX = 256 * MIB
+"""The same for the XML of an office file, which is mostly markup: a cell of OpenDocument takes some 130 bytes."""
+
 OUTPUT_BYTES_MAX = 64 * MIB
 """Text and embedded files of one document together."""
 
@@ -72,3 +75,8 @@ PLIST_OBJECTS_MAX = 400_000
 
 SWEEP_RUN_BYTES_MIN = 6
 """Shorter runs of printable bytes in damaged or deleted content are noise."""
+
+
+def input_bytes_max(kind: str) -> int:
+    """Return the size of the largest document of a kind that is opened."""
+    return OFFICE_XML_BYTES_MAX if kind == "xml-text" else INPUT_BYTES_MAX

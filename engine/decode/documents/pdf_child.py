@@ -5,10 +5,13 @@ from __future__ import annotations
 import ctypes
 import json
 import math
+import os
 import re
 import resource
+import select
 import signal
 import struct
+import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
@@ -23,6 +26,9 @@ _PAGE_WORK = 100
 """The cost of an empty page, in characters."""
 _WALL_FACTOR = 60
 """A child that hangs without using the processor is ended after this many times its CPU time."""
+
+_WATCHER_STACK_BYTES = 256 * 1024
+"""A thread's stack counts against the limit on memory."""
 
 _RECT = struct.Struct("4f")
 _HYPHEN = "\ufffe"
@@ -39,6 +45,8 @@ def serve() -> None:
         signal.signal(number, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    threading.stack_size(_WATCHER_STACK_BYTES)
+    threading.Thread(target=_exit_with_parent, daemon=True).start()
     # Without the system's fonts, the positions of text are the same on every machine.
     no_folders = (ctypes.POINTER(ctypes.c_char) * 1)()
     pdfium.FPDF_InitLibraryWithConfig(pdfium.FPDF_LIBRARY_CONFIG(version=2, m_pUserFontPaths=no_folders))
@@ -55,6 +63,14 @@ def serve() -> None:
             _set_timers(0)
             del request
             send(answers, Record(Kind.END))
+
+
+def _exit_with_parent() -> None:
+    """End this process when its input is closed, even while PDFium is busy. The parent may have been killed."""
+    watched = select.poll()
+    watched.register(0, select.POLLHUP)
+    watched.poll()
+    os._exit(0)
 
 
 def _set_timers(seconds: float) -> None:

@@ -80,9 +80,14 @@ class _Cell:
     """One or more lines below each other."""
 
     def __init__(self, lines: list[Fragment]) -> None:
-        self.lines = lines
+        self.lines: list[Fragment] = []
         self.box = lines[0].box
-        for line in lines[1:]:
+        self.extend(lines)
+
+    def extend(self, lines: list[Fragment]) -> None:
+        """Add lines below the others."""
+        self.lines += lines
+        for line in lines:
             self.box = self.box.joined(line.box)
 
     def text(self) -> str:
@@ -134,8 +139,7 @@ def _rows(fragments: list[Fragment]) -> list[list[_Cell]]:
                 rows[-1:] = [[_Cell(cell.lines[:-1])], [_Cell(cell.lines[-1:])]]
             rows[-1].append(_Cell([fragment]))
         elif last.above(box) and last.overlap(box) > 0 and (len(row) == 1 or box.left > row[-2].box.right):
-            cell.lines.append(fragment)
-            cell.box = cell.box.joined(box)
+            cell.extend([fragment])
         else:
             rows.append([_Cell([fragment])])
     rows = _with_late_cells([piece for row in rows for piece in _split(row)])
@@ -184,6 +188,8 @@ class _Table:
         self.bottom = max(cell.box.bottom for cell in row)
         self._spacing: float | None = None
         self._heading = [cell.text() for cell in row]
+        self._widths: dict[int, float] = {}
+        """The width of each column in which the text of a cell has wrapped."""
 
     def take(self, page: int, row: list[_Cell]) -> bool:
         """Add a row if it continues the table, directly below it or on the next page. Returns whether it does."""
@@ -195,16 +201,32 @@ class _Table:
             return False
         if not same_page and [cell.text() for cell in row] == self._heading:
             self.rows.append((page, dict(enumerate(row))))
-        elif (places := self._places(row)) is not None and self._fits(places, same_page=same_page):
+        elif (places := self._places(row)) is None or not self._fits(places, same_page=same_page):
+            return False
+        elif not same_page and self._is_rest(places):
+            for at, cell in places.items():
+                self.rows[-1][1][at].extend(cell.lines)
+            self.rows.append((page, {}))
+        elif not same_page and len(row) == 1:
+            return False
+        else:
             for at, cell in places.items():
                 self.columns[at : at + 1] = [cell.box]
+                if len(cell.lines) > 1:
+                    self._widths[at] = cell.box.right - cell.box.left
             self.rows.append((page, places))
-        else:
-            return False
         self.bottom = max(cell.box.bottom for cell in row)
         if same_page:
             self._spacing = max(gap, self._spacing or 0)
         return True
+
+    def _is_rest(self, places: dict[int, _Cell]) -> bool:
+        """Whether the first cells on a page are the remaining lines of the last row on the page before."""
+        last = self.rows[-1][1]
+        if not places.keys() < last.keys() or not places.keys() <= self._widths.keys():
+            return False
+        ends = ((last[at].lines[-1].box, self._widths[at]) for at in places)
+        return any(box.right - box.left > width - (box.bottom - box.top) for box, width in ends)
 
     def _fits(self, places: dict[int, _Cell], *, same_page: bool) -> bool:
         """Whether enough cells line up with their columns. A heading is often centred above cells that are not."""
@@ -248,7 +270,7 @@ class Tables:
         for index, row in enumerate(rows):
             if len(row) > COLUMNS_MAX:
                 continue
-            earlier = self._open if len(row) > 1 and index < _MARGIN_ROWS else []
+            earlier = self._open if index < _MARGIN_ROWS else []
             candidates = [table for table in earlier if table.rows[-1][0] < page] + recent
             owner = next((table for table in candidates if table.take(page, row)), None)
             if owner is None and len(row) > 1:
@@ -265,8 +287,9 @@ class Tables:
         for table in self._all:
             order = sorted((box.left, at) for at, box in enumerate(table.columns))
             ranks = {at: rank for rank, (_, at) in enumerate(order)}
-            rows = [sorted((ranks[at], cell.text()) for at, cell in cells.items()) for _, cells in table.rows]
-            yield [page for page, _ in table.rows], rows
+            filled = [(page, cells) for page, cells in table.rows if cells]
+            rows = [sorted((ranks[at], cell.text()) for at, cell in cells.items()) for _, cells in filled]
+            yield [page for page, _ in filled], rows
 
 
 def unwrapped(fragments: list[Fragment]) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from importlib import import_module
 
-from gossip.engine.decode.documents.limits import INPUT_BYTES_MAX
+from gossip.engine.decode.documents.limits import input_bytes_max
 from gossip.engine.decode.documents.parts import Extracted, FullError, Output
 
 Extractor = Callable[[bytes, Output, str], None]
@@ -73,9 +73,9 @@ def guarded(kind: str, size: int, read: Callable[[Output], None]) -> Extracted:
 def _run(kind: str, name: str, data: bytes, out: Output) -> None:
     if kind not in EXTRACTORS:
         out.damaged(f"no extractor of this kind, there are {', '.join(EXTRACTORS)}")
-    elif len(data) > INPUT_BYTES_MAX:
+    elif len(data) > input_bytes_max(kind):
         out.cut()
-        out.damaged(f"document of {len(data)} bytes, at most {INPUT_BYTES_MAX} are opened")
+        out.damaged(f"document of {len(data)} bytes, at most {input_bytes_max(kind)} are opened")
     elif data:
         _extractor(kind)(data, out, name)
 

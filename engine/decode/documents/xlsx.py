@@ -112,7 +112,7 @@ def _put_numbers(data: bytes, table: Table) -> None:
     for cell in _NUMBER_CELL.finditer(data):
         letters, row, value = cell.groups()
         if value and (letters in columns or row in rows):
-            table.put(int(row), _column(letters.decode()), value.decode())
+            table.put_number(int(row), _column(letters.decode()), value.decode())
 
 
 def _without_numbers(data: bytes) -> bytes:
@@ -213,6 +213,10 @@ class _SheetReader(_StringsReader):
             self._row, self._column = number(attributes.get("r", ""), self._row + 1), 0
         elif name in {"v", "f"} or name in self._MARGINS:
             self._wanted = True
+        elif name == "dataValidation":
+            cells = attributes.get("sqref", "")[:20]
+            for key in ("prompt", "error"):
+                self._lines.add(unescape(attributes.get(key, "")), f"sheet {self._title[:60]}, message of {cells}")
         else:
             super().start(name, attributes)
 

@@ -179,12 +179,13 @@ def workbook(members: Mapping[str, bytes]) -> list[tuple[str, str]]:
 
 @pytest.mark.parametrize("prefix", ["", "x:"])
 def test_the_kinds_of_cells_in_a_workbook(prefix: str) -> None:
-    """Rich text is joined, a number counts only under a name, and a string that no cell uses is still read."""
+    """Rich text is joined, only a whole number counts, under a name, and a string that no cell uses is still read."""
     strings = "<si><r><t>Pass</t></r><r><t>word</t></r><rPh><t>no</t></rPh></si><si><t>un_x000A_used</t></si>"
     sheet = (
         '<row r="1"><c r="A1" t="inlineStr"><is><t>Port</t></is></c><c r="B1" t="s"><v>0</v></c></row>'
         '<row r="2"><c r="A2"><v>22</v></c><c r="B2" s="1"><v>83920174</v></c></row>'
         f'<row r="3"><c r="A3" t="b"><v>1</v></c><c r="B3" t="str"><f>T("a")</f><v>{VALUE}</v></c></row>'
+        '<row r="4"><c r="B4"><v>136651.39</v></c></row><dataValidation sqref="A9" prompt="Ask first"/>'
         "<oddFooter>&amp;C&amp;12R&amp;&amp;D</oddFooter>"
     )
     sheet = sheet.replace("<", f"<{prefix}").replace(f"<{prefix}/", f"</{prefix}")
@@ -194,6 +195,7 @@ def test_the_kinds_of_cells_in_a_workbook(prefix: str) -> None:
         ("sheet Servers, cell B2", 'Password = "83920174"'),
         ("sheet Servers, cell B3", NAMED),
         ("sheet Servers, cell B3", 'T("a")'),
+        ("sheet Servers, message of A9", "Ask first"),
         ("sheet Servers, footer", "R&D"),
         ("shared strings", "un"),
         ("shared strings", "used"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import subprocess
@@ -11,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from gossip.engine.decode.documents import extract, pdf
+from gossip.engine.decode.documents.pdf_records import Kind, Record, send
 from tests.support.carriers import ROWS_PER_PAGE, pdf_content, pdf_document, pdf_of, pdf_string
 from tests.support.documents import TOKEN, pdf_pages, pdf_stream
 
@@ -96,6 +98,20 @@ def test_cells_of_several_lines(turn, monkeypatch):
     assert tables(data, monkeypatch) == [[("page 1", cells) for cells in expected]]
 
 
+def test_a_row_that_is_split_between_pages(monkeypatch):
+    """Its cells are joined, and the next row is one of its own."""
+    first = [(40, 58, "a"), (140, 58, "Xk29dLq0Pz"), (140, 70, "7Tw"), (40, 88, "b"), (140, 88, "Ym38cKp1Qa")]
+    second = [(140, 40, "8Uv"), (40, 58, "c"), (140, 58, "short")]
+    assert tables(pdf_of([pdf_content(HEADING[:2] + first), pdf_content(second)]), monkeypatch) == [
+        [
+            ("page 1", {0: "Host", 1: "Password"}),
+            ("page 1", {0: "a", 1: "Xk29dLq0Pz7Tw"}),
+            ("page 1", {0: "b", 1: "Ym38cKp1Qa8Uv"}),
+            ("page 2", {0: "c", 1: "short"}),
+        ]
+    ]
+
+
 def test_a_later_table_has_headings_of_its_own(monkeypatch):
     """Even if its columns are the same."""
     texts = [*HEADING, (40, 58, "a"), (140, 58, "b"), (40, 120, "Host"), (140, 120, "Room")]
@@ -170,6 +186,15 @@ def test_a_child_that_died_while_idle_is_replaced():
     os.kill(process.pid, signal.SIGKILL)
     process.wait()
     assert parts(ONE_PAGE) == [("page 1", "", "text")]
+
+
+def test_a_busy_child_exits_with_its_parent():
+    """A parent that is killed only closes the pipe. The child would otherwise work until it reaches a limit."""
+    child = pdf._take()
+    send(child._input, Record(Kind.DOCUMENT, json.dumps([1000, 60, pdf.MEMORY_BYTES]), _drawings(12)))
+    child._input.close()
+    assert child._process.wait() == 0
+    child.release()
 
 
 def test_no_interpreter(monkeypatch):
