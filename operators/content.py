@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from gossip.engine.decode.content import Left, Text, contents, is_plain
+from gossip.engine.decode.content import Gap, Left, Text, contents, is_plain
 from gossip.engine.decode.documents.recognise import needs_name
 from gossip.engine.decode.standins import stand_in
 from gossip.engine.detect.delta import DeltaDetector
@@ -123,6 +123,7 @@ def _scan_contents(
     """Scan all texts of a document, and account for everything else in it as a loss or as left out."""
     counted, found = _Counted(document.chunks), DocumentMatches(tools.detector)
     members: dict[tuple[str, ...], None] = {}
+    unread: list[Gap | Left] = []
     scanned = 0
     try:
         for item in contents(name, counted, tools.policy, time.monotonic, document.seekable):
@@ -133,13 +134,11 @@ def _scan_contents(
                 # reading.
                 scan = tools.observer.timed(CONFIRM, (detector if item.alone else tools.detector).scan)
                 found.add(item, _matches(document, item.container, scan(item.chunks), result))
-            elif isinstance(item, Left):
-                result.totals.skipped[item.reason] += 1
-                result.totals.name_skipped(item.reason, inside(document.name, item.container), item.detail)
             else:
-                result.losses.append(Loss(item.reason, inside(document.name, item.container), item.detail))
+                unread.append(item)
     except (GossipError, OSError) as err:
-        result.losses.append(Loss(_kind(err), document.name, str(err)))
+        unread.append(Gap(_kind(err), (), str(err)))
+    _account(document, unread, counted.first, result)
     result.totals.bytes += counted.size
     result.totals.documents += bool(scanned)
     chosen = [
@@ -150,6 +149,17 @@ def _scan_contents(
     _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
         _by_path(tools, unit.target, document, result)
+
+
+def _account(document: Document, unread: list[Gap | Left], head: bytes, result: UnitResult) -> None:
+    """Record what was not read of a document. A file that is a loss or a placeholder is not also called left out."""
+    lost = {item.container for item in unread if isinstance(item, Gap)}
+    for item in unread:
+        where = inside(document.name, item.container)
+        if isinstance(item, Gap):
+            result.losses.append(Loss(item.reason, where, item.detail))
+        elif item.container not in lost and not stand_in(head):
+            result.totals.skip(item.reason, where, item.detail)
 
 
 def _is_placeholder(document: Document, data: bytes, result: UnitResult) -> bool:

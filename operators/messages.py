@@ -9,13 +9,16 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.engine.decode.archives.kinds import archive_kind
 from gossip.engine.decode.content import Policy, Text, contents
+from gossip.engine.decode.documents.recognise import binary_kind
 from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.identity import unit_id
 from gossip.engine.stream.fields import field_text, places, text_span
 from gossip.engine.stream.redact import Span, redacted
 from gossip.engine.stream.window import PAIR_SECONDS, MessageText, PairWindow
 from gossip.operators.content import times
+from gossip.schemas import lazy
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.results import UnitResult
 from gossip.schemas.stream import JudgedMessages, Message, Outgoing, Polled, Position, date_text, dead_letter
@@ -31,11 +34,8 @@ if TYPE_CHECKING:
 KIND_MESSAGES = "messages"
 """The `kind` of ledger rows for messages. A row's version says which messages it covers."""
 
-_ARCHIVES = (
-    *(b"\x1f\x8b\x08", b"PK\x03\x04", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ\x00", b"7z\xbc\xaf\x27\x1c"),
-    *(b"%PDF-", b"SQLite format 3\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"),
-)
-"""The first bytes of messages that are opened like a file: archives, and documents in a binary format."""
+_WIDE = lazy.regex(rb"\xff\xfe.\0|\xfe\xff\0.|(?:[\t-~]\0){6}|(?:\0[\t-~]){6}")
+"""The start of UTF-16 text. Other NULs do not count, because Avro and Protobuf have them."""
 _QUIET_KEYS_MAX = 10_000
 """Most message keys cached as free of secrets, so that they are not scanned again. Most topics have few keys."""
 
@@ -149,7 +149,7 @@ class PartitionJudge:
             texts.extend((f"#header.{name}", data) for name, data in message.headers if data and not quiet(data))
         if value:
             if not self._judging.field_path:
-                if not quiet(value) or value.startswith(_ARCHIVES):
+                if not quiet(value) or _is_file(value):
                     texts.append(("", value))
             else:
                 poison = self._field(value, texts, result)
@@ -178,7 +178,7 @@ class PartitionJudge:
     def _scan(self, message: Message, texts: list[tuple[str, bytes]], outcome: _Outcome, result: UnitResult) -> None:
         for part, data in texts:
             seen = MessageText(message.offset, message.timestamp, message.key, _Place(message, part))
-            if data.startswith(_ARCHIVES):
+            if _is_file(data):
                 self._scan_archive(seen, data, outcome, result)
                 continue
             matches, dropped = self._detector.candidates([data])
@@ -266,6 +266,13 @@ class PartitionJudge:
             losses=list(result.losses),
             started_at=started,
         )
+
+
+def _is_file(data: bytes) -> bool:
+    """Whether a message is opened like a file: an archive, a document in a binary format, or UTF-16 text."""
+    if data.isascii() and 0 not in data and not data.startswith(b"%PDF-"):  # most messages
+        return False
+    return bool(archive_kind("", data) or binary_kind("", data) or _WIDE.match(data))
 
 
 def _outer(value: bytes, path: tuple[str, ...], spans: Iterable[Span]) -> Iterator[Span]:

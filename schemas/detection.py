@@ -69,7 +69,10 @@ class Detection:
         also="baseline library stream watch",
     )
     scan_binary: bool = option(
-        False, "--scan-binary", "Scan binary content of no known format too.", also="library watch"
+        False,
+        "--scan-binary",
+        "Scan other binary content too, with its UTF-16 strings.",
+        also="library watch",
     )
     messages: bool = option(
         True,

@@ -45,6 +45,8 @@ class PlanResult(Result):
     def of(cls, plan: PlanReport) -> PlanResult:
         """Build the result from a planner's report: its losses, skips, notes and number of units."""
         totals = Totals(skipped=Counter(dict(plan.skipped)), notes=Counter(dict(plan.notes)))
+        for reason, where in plan.skipped_named:
+            totals.name_skipped(reason, where)
         return cls(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units, round=plan.round)
 
 

@@ -79,6 +79,11 @@ class Totals:
     skipped_named: dict[str, list[Skipped]] = field(default_factory=dict)
     """The files behind the counts of `skipped` and `notes`, by the key of the count, in no order."""
 
+    def skip(self, reason: str, where: str, detail: str = "") -> None:
+        """Count and name a file that is left out by policy."""
+        self.skipped[reason] += 1
+        self.name_skipped(reason, where, detail)
+
     def name_skipped(self, reason: str, where: str, detail: str = "") -> None:
         """Name a file that is counted under `reason` in `skipped` or `notes`."""
         self._name(reason, [Skipped(where, detail)])

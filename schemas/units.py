@@ -114,6 +114,8 @@ class PlanReport:
     """See `ScanUnit.round`."""
     item: builtins.bytes = field(default=b"", compare=False)
     """See `ScanUnit.item`."""
+    skipped_named: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """The reason and the path of files that `skipped` counts."""
 
 
 class Place(NamedTuple):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from collections import Counter
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
@@ -15,7 +14,7 @@ from gossip.connectors.disk.units import batched, read_ahead
 from gossip.connectors.files.ignore import EveryFile, IgnoreRules, Rules, worktree_rules
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.summary import Loss
+from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:
@@ -65,18 +64,20 @@ class FileSource:
         return self._plan(incremental=False)
 
     def _plan(self, *, incremental: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        skipped: Counter[str] = Counter()
+        left = Totals()
         losses: list[Loss] = []
         units = total = 0
-        for payload, size in batched(self._files(skipped, losses), incremental=incremental):
+        for payload, size in batched(self._files(left, losses), incremental=incremental):
             yield ScanUnit(self._index, "files", payload, size)
             units += 1
             total += size
         unread = () if self._no_git else ((NOTE, int(self._in_worktree)), (INNER, self._inner))
         notes = tuple((kind, count) for kind, count in unread if count)
-        yield PlanReport(self._index, units, 0, total, tuple(losses), tuple(sorted(skipped.items())), notes=notes)
+        skipped = tuple(sorted(left.skipped.items()))
+        named = tuple((reason, one.where) for reason, _ in skipped for one in left.named(reason))
+        yield PlanReport(self._index, units, 0, total, tuple(losses), skipped, notes=notes, skipped_named=named)
 
-    def _files(self, skipped: Counter[str], losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
+    def _files(self, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
         if not self._is_folder:
             yield b"", _size(self._root)
             return
@@ -84,9 +85,9 @@ class FileSource:
             paths = map(os.fsencode, self._only.split("\0"))
             yield from ((path, _size(os.path.join(self._root, path))) for path in paths)
             return
-        yield from self._below(skipped, losses)
+        yield from self._below(left, losses)
 
-    def _below(self, skipped: Counter[str], losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
+    def _below(self, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
         stack: list[tuple[bytes, Rules]] = [(b"", self._rules())]
         while stack:
             prefix, rules = stack.pop()
@@ -98,19 +99,19 @@ class FileSource:
                     is_file = entry.is_file(follow_symlinks=False)
                     is_folder = not is_file and entry.is_dir(follow_symlinks=False)
                     if not is_file and entry.is_symlink():
-                        skipped["symlink"] += 1
+                        left.skip("symlink", display_path(path))
                     elif rules.ignored(path, is_folder=is_folder):
-                        skipped["ignored"] += 1
+                        left.skip("ignored", display_path(path))
                     elif is_folder:
                         if entry.name in GIT_OBJECTS and _is_repository(prefix, entries):
-                            skipped["git-objects"] += 1
+                            left.skip("git-objects", display_path(path))
                             self._inner += entry.name == b"objects"
                         else:
                             folders.append(path + b"/")
                     elif is_file:
                         yield path, entry.stat(follow_symlinks=False).st_size
                     else:
-                        skipped["special"] += 1
+                        left.skip("special", display_path(path))
                 except OSError as err:
                     losses.append(Loss("unreadable", display_path(path), err.strerror or str(err)))
             stack.extend((path, rules.within(os.path.join(self._root, path), path)) for path in reversed(folders))

@@ -183,7 +183,9 @@ def contents():
 
 def test_every_extractor_takes_part():
     """A new format has to be added here. A key store has no text to hold a secret."""
-    items = (item for path, data in contents() for item in content.contents(path, [data], content.Policy(), lambda: 0.0))
+    items = (
+        item for path, data in contents() for item in content.contents(path, [data], content.Policy(), lambda: 0.0)
+    )
     kinds = {step for item in items if isinstance(item, content.Text) for step in item.steps}
     assert EXTRACTORS.keys() - kinds == {"keystore"}
 

@@ -22,7 +22,7 @@ import yaml
 _IMPORT = re.compile(r"^(?:>>> )?from (gossip[\w.]*) import ([\w, ]+)$", re.MULTILINE)
 _VARIABLE = re.compile(r"(?<![A-Z_])GOSSIP_[A-Z_]+[A-Z]")
 _REASON = re.compile(
-    r'(?:\b(?:Loss|Skip|Left|Gap|Fault|lose|stop)\(|loss_kind = |skipped\[|suppressed\[)\s*"([a-z-]+)"'
+    r'(?:\b(?:Loss|Skip|Left|Gap|Fault|lose|skip|stop)\(|loss_kind = |skipped\[|suppressed\[)\s*"([a-z-]+)"'
 )
 _ROUTE = re.compile(r'"(/[a-z]*)"')
 _VIEWS = frozenset(

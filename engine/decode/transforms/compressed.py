@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import zlib
+from binascii import hexlify
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -39,11 +40,17 @@ BASE64_FORMS = (
 )
 """Expressions for the beginnings of these files in base64, with their lengths. Those of gzip and zlib are Base64's."""
 
-_ENCODED_START = lazy.regex(
-    b"|".join(
-        (rb"H4sI|SDRzS|g0c0|INHNJ|eJ[w-z]|eN[op]|1[fF]8[bB]08|504[bB]0304", *(start for start, _ in BASE64_FORMS))
-    )
+HEX_FORMS = tuple(
+    (b"".join(b"[%c%c]" % (digit, digit - 32) if digit > ord("9") else b"%c" % digit for digit in digits), len(digits))
+    for digits in (hexlify(magic[:8]) for magic, kind in _KINDS.items() if kind not in ("gzip", "zlib", "zip"))
 )
+"""The same in hex. The magic numbers of gzip and zip are too short to be used alone, so Hex has their expressions."""
+
+_STARTS = (
+    rb"H4sI|SDRzS|g0c0|INHNJ|eJ[w-z]|eN[op]|1[fF]8[bB]08|504[bB]0304",
+    *(start for start, _ in BASE64_FORMS + HEX_FORMS),
+)
+_ENCODED_START = lazy.regex(b"|".join(_STARTS))
 """The start of a packed file in base64 or hex. That of gzip is also known in all alignments of a second base64."""
 _ENCODED = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_ \t\r\n\\%"
 """The bytes of base64 and hex, and of the line breaks and escapes in them."""

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin, run_start
-from gossip.engine.decode.transforms.compressed import is_read_whole
+from gossip.engine.decode.transforms.compressed import HEX_FORMS, is_read_whole
 from gossip.engine.limits import DECODE_REACH_BYTES, ENCODED_MIN_CHARS
 
 _DIGITS = b"0123456789abcdefABCDEF"
@@ -20,6 +20,7 @@ class Hex:
         # gzip and zip, as a dump of a database writes them.
         Form(rb"1[fF]8[bB]08[01][0-9a-fA-F]{9}0[024][0fF][0-9a-fA-F]{13}", 32),
         Form(rb"504[bB]0304[0-3][0-9a-fA-F]00[0-9a-fA-F]{20}", 32),
+        *(Form(start + rb"[0-9a-fA-F]{%d}" % (32 - size), 32) for start, size in HEX_FORMS),
     )
     thorough: tuple[Form, ...] = (
         Form(rb"[^0-9a-fA-F](?:[2-7][0-9a-fA-F]){12}", 24, breaks=1),

@@ -12,7 +12,7 @@ from gossip.engine.decode import content
 from gossip.engine.detect import readings
 from gossip.engine.detect.match import Match
 from gossip.schemas.summary import MEDIA, SKIPPED_NAMED_MAX, Summary, Totals
-from tests.support import carriers, documents
+from tests.support import carriers, cli, documents
 from tests.support.archives import gz, tar, zipped
 from tests.support.documents import TOKEN
 
@@ -175,3 +175,20 @@ def test_one_token_in_many_places_is_compared_in_linear_time(monkeypatch):
     monkeypatch.setattr(readings, "_worse", lambda *arguments: calls.append(1) or worse(*arguments))
     assert readings.without_repeats([*raw, *(one._replace(decode_path=("har",)) for one in raw)], frozenset()) == raw
     assert len(calls) == len(raw) + 1
+
+
+def test_a_folder_names_each_file_that_it_leaves_out_once(rules, tmp_path):
+    """A file of git-crypt is named by its note, and an archive that cannot be read by its loss."""
+    (tmp_path / "link").symlink_to("nowhere")
+    (tmp_path / "a.bin").write_bytes(NOISE)
+    (tmp_path / "locked").write_bytes(b"\0GITCRYPT\0" + NOISE)
+    (tmp_path / "a.rar").write_bytes(b"Rar!\x1a\x07\0" + NOISE)
+    (tmp_path / "backup.pack").write_bytes(b"PACK\0\0\0\2" + NOISE[:24] + b"\x78\x9c" + NOISE)
+    summary = cli.scan(str(tmp_path), "--rules", str(rules)).summary
+    assert sorted((one["reason"], one["where"]) for one in summary["skipped_named"]) == [
+        ("binary", "a.bin"),
+        ("binary", "backup.pack"),
+        ("encrypted", "locked"),
+        ("symlink", "link"),
+    ]
+    assert (summary["skipped"], summary["losses"]) == ({"binary": 2, "symlink": 1}, {"archive-unsupported": 1})

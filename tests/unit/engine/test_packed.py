@@ -126,6 +126,14 @@ def test_a_long_span_is_read_to_its_end(
     assert scanned(detector, data) == ([(TOKEN, path)], {})
 
 
+@pytest.mark.parametrize(("compress", "kind"), [(lzma.compress, "xz"), (bz2.compress, "bzip2")])
+def test_packed_files_in_hex(detector: Detector, compress, kind) -> None:
+    """Databases dump them in either case."""
+    digits = compress(b"filler " * 99 + b"tok_ = %s " % TOKEN).hex()
+    for text in (digits, digits.upper()):
+        assert scanned(detector, b"VALUES (0x%s);" % text.encode()) == ([(TOKEN, ("hex", kind))], {})
+
+
 def test_each_line_may_hold_a_compressed_record(detector: Detector) -> None:
     """Without padding, such lines look like one wrapped block."""
     tokens = [b"tok_0000000%d" % number for number in range(4)]

@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip.schemas.stream import Outgoing, Position
+from tests.support.archives import tar
 from tests.unit.stream.messages import TOKEN, Sent, judge, places, polled
 
 
@@ -69,6 +70,17 @@ def test_compressed_messages_are_looked_into() -> None:
     judged = judge(forward=True).judge(polled(Sent(0, gzip.compress(b"a " + TOKEN)), Sent(1, clean)))
     assert places(judged) == [("token", "0/0")]
     assert [sent.value for sent in judged.forwards] == [mark(judged.findings[0]), clean]
+
+
+@pytest.mark.parametrize(
+    "stored", [lambda text: tar([("a", gzip.compress(text))]), lambda text: text.decode().encode("utf-16")]
+)
+def test_messages_are_recognised_like_files(stored) -> None:
+    """A record of Avro has NULs too, but is redacted in place."""
+    judged = judge(forward=True).judge(polled(Sent(0, stored(b"a " + TOKEN)), Sent(1, b"\0\0\0\0\7 " + TOKEN)))
+    assert places(judged) == [("token", "0/0"), ("token", "0/1")]
+    marks = [mark(finding) for finding in judged.findings]
+    assert [sent.value for sent in judged.forwards] == [marks[0], b"\0\0\0\0\7 " + marks[1]]
 
 
 def test_confidence_decides_what_is_reported_not_what_is_redacted() -> None:
