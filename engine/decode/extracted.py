@@ -90,7 +90,8 @@ def without_encoded(data: bytes, files: Sequence[Part]) -> bytes:
 
     They are read as files. Decoding them from the raw text too would take twice the time, and exceed its budgets.
     """
-    pieces, at, searched = [], 0, 0
+    pieces: list[bytes] = []
+    at = searched = 0
     for part in sorted(files, key=lambda part: part.start):
         low = max(at, part.start)
         if len(part.text) < _START_BYTES or low >= part.end or searched > _SEARCHED_TOTAL_BYTES_MAX:

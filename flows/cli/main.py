@@ -63,7 +63,7 @@ def _no_login_in_usage_errors() -> Iterator[None]:
     try:
         yield
     except click.ClickException as err:
-        err.message = without_credentials(err.message, message=True)
+        err.message = without_credentials(err.message, message=True)  # type: ignore[misc]  # only typed as final
         raise
 
 

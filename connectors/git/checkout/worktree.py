@@ -78,10 +78,13 @@ class Worktree:
 
     def _fast(self, *, ignored: bool) -> list[Changed] | None:
         """The changed files according to libgit2, or None if it fails or would miss files."""
-        if hasattr(self._git, "changed") and self.index.plain and not (self._other_index or self._sparse):
+        git = self._git
+        if hasattr(git, "changed") and hasattr(git, "ignores") and self.index.plain:
+            if self._other_index or self._sparse:
+                return None
             with suppress(PermanentError):
-                found = self._git.changed(ignored=ignored)
-                self._ignores_folder = self._git.ignores
+                found = git.changed(ignored=ignored)
+                self._ignores_folder = git.ignores
                 return [*found, *self._hidden_edits()]
         return None
 

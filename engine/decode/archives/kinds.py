@@ -40,7 +40,7 @@ _BZIP2 = lazy.regex(rb"BZh[1-9](?:1AY&SY|\x17rE8P\x90)")
 _SKIPPABLE = lazy.regex(rb"[\x50-\x5f]\x2a\x4d\x18")
 _COMPRESS = lazy.regex(rb"\x1f\x9d[\x80\x89-\x90]")
 _LZMA = lazy.regex(rb"[\x00-\xe0]\x00\x00..(?:\xff{8}|.{5}\x00\x00\x00)", re.DOTALL)
-_OFFICE_BACKUP = lazy.regex(rb"(?s)PACK\0\0\0(?:\2(?!.{5,9}\x78).{24}|\3(?!.{5,9}\x78).{36})\x78[\x01\x9c\xda]")
+_OFFICE_BACKUP = lazy.regex(rb"(?s)PACK\0\0\0(?:\x02(?!.{5,9}\x78).{24}|\x03(?!.{5,9}\x78).{36})\x78[\x01\x9c\xda]")
 """LibreOffice's backups begin like a Git pack. Their zlib data follows a table, where a pack has it at once."""
 _PATTERNS = {
     0x42: (_BZIP2, "bzip2"),
