@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from itertools import islice
 
@@ -16,8 +16,8 @@ _PUNCTUATION = re.compile(rb'[\s",\\]+')
 """The characters that JSON puts between and inside the pieces of a text."""
 _ESCAPE = lazy.regex(rb"&#?\w{1,8};|\\u([0-9A-Fa-f]{4})|(?:=|\\')([0-9A-Fa-f]{2})")
 """A character as XML, JSON, quoted-printable or RTF writes it."""
-_INTERRUPTION = lazy.regex(rb"[<{}\\]|=\Z")
-"""The beginning of a tag, of an RTF group or control word, or of a soft line break."""
+_INTERRUPTION = lazy.regex(rb'[<{}\\"]|=\Z')
+"""The beginning of a tag, of an RTF group or control word, or of a soft line break; the end of a JSON string."""
 _PIECE_BYTES_MIN, _COMPARED_MAX = 3, 16
 _COMPRESSED = frozenset({"gzip", "zlib"})
 _LOCATIONS_MAX = 5
@@ -143,20 +143,25 @@ def _bare(secret: bytes) -> bytes:
 
 
 class _Locations:
-    """The locations of extracted matches, by secret and position."""
+    """The locations of extracted matches, by secret and position. They are given in order of position."""
 
     def __init__(self, read: Iterable[Match]) -> None:
         self._by_place: dict[tuple[bytes, int], dict[str, None]] = {}
         self._by_secret: dict[bytes, dict[str, None]] = {}
+        self._matches: dict[bytes, list[Match]] = {}
         for match in read:
+            self._matches.setdefault(match.secret, []).append(match)
             location = dict(match.facts).get(LOCATION, "")
             self._by_place.setdefault((match.secret, match.start), {})[location] = None
             self._by_secret.setdefault(match.secret, {})[location] = None
 
     def added_to(self, match: Match) -> Match:
         """Return the match with all locations at its position. In a binary document, all pages have one position."""
-        locations = self._by_place.get((match.secret, match.start))
-        if locations is None:
+        same = self._matches.get(match.secret, [])
+        at = bisect_right(same, match.start, key=lambda other: other.start) - 1
+        if at >= 0 and (match.start == same[at].start or match.start < same[at].end):
+            locations = self._by_place[match.secret, same[at].start]
+        else:
             locations = self._by_secret.get(match.secret, {})
             if len(locations) != 1:
                 return match

@@ -106,7 +106,7 @@ class Table:
         """Add the table to the output, and empty it. It came from the document's bytes [start, end)."""
         rows, self.rows = self.rows, {}
         if rows:
-            add_table(self._out, sorted(rows.items()), self.locate, start, end)
+            add_table(self._out, sorted(rows.items()), self.locate, start, end, has_names=bool(self.named_rows))
 
 
 class Lines:

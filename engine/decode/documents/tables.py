@@ -16,9 +16,18 @@ Row = tuple[int, Mapping[int, str]]
 
 
 def add_table(
-    out: Output, rows: Iterable[Row], locate: Callable[[int, int], str], start: int = 0, end: int | None = None
+    out: Output,
+    rows: Iterable[Row],
+    locate: Callable[[int, int], str],
+    start: int = 0,
+    end: int | None = None,
+    *,
+    has_names: bool = True,
 ) -> None:
-    """Add the text of all cells of a table. `locate` returns the label of a cell, given its row and column."""
+    """Add the text of all cells of a table. `locate` returns the label of a cell, given its row and column.
+
+    A caller that knows that no cell is the name of a secret saves half of the time with `has_names=False`.
+    """
     grid, part = Grid(), _Part(locate)
     previous = None
     try:
@@ -27,7 +36,7 @@ def add_table(
                 grid.gap()
             previous = number
             cells = {at: cell for at in sorted(texts) if (cell := texts[at].encode("utf-8", "replace").strip())}
-            names = dict(grid.named(cells))
+            names = dict(grid.named(cells)) if has_names else {}
             for column, cell in cells.items():
                 part.add(named_cell(names[column], cell) if column in names else cell + b"\n", number, column)
             if len(part.text) >= PART_BYTES:

@@ -44,3 +44,10 @@ def test_a_place_without_a_label_gets_no_other() -> None:
     output, resource = match(SECRET, 10, 23), match(SECRET, 50, 63)
     read = [output._replace(decode_path=("tfstate",)), located(resource._replace(decode_path=("tfstate",)), "db.main")]
     assert without_repeats([output, resource, *read], GENERIC) == [output, located(resource, "db.main")]
+
+
+def test_an_encoded_secret_gets_the_location_of_the_part_around_it() -> None:
+    """Each body of a recording is in base64, so its matches have the span of the whole body."""
+    first, second = match(SECRET, 11, 29, "base64"), match(SECRET, 51, 69, "base64")
+    read = [located(match(SECRET, 10, 30, "har"), "entry 1"), located(match(SECRET, 50, 70, "har"), "entry 2")]
+    assert without_repeats([first, second, *read], GENERIC) == [located(first, "entry 1"), located(second, "entry 2")]
