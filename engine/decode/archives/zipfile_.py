@@ -29,6 +29,7 @@ from gossip.engine.decode.archives.zipmember import (
 
 _END = b"PK\x05\x06"
 _END_BYTES = 22
+_LOCAL_BYTES = 30
 _TAIL_BYTES = 66 * 1024
 _CANDIDATES_MAX = 16
 
@@ -143,7 +144,7 @@ def _by_directory(window: Window, layer: Layer, directory: _Directory | None) ->
         return
     else:
         first_member, overlap = _survey(window, layer, directory)
-        if 0 < first_member <= directory.start:
+        if 0 < first_member <= directory.start and not _is_padding(window, first_member):
             # If archives were concatenated, the directory lists only the last one. The first is then a nested archive.
             layer.entry()
             yield Entry("<prepended>", window.chunks(0, first_member))
@@ -159,6 +160,19 @@ def _by_directory(window: Window, layer: Layer, directory: _Directory | None) ->
             progress.lost = True
     if progress.lost:
         yield from _leftovers(window, layer, progress)
+
+
+def _is_padding(window: Window, end: int) -> bool:
+    """Whether the first `end` bytes are only the nameless, empty members with which Android's tools fill free space."""
+    at = 0
+    while at < end:
+        header = window.read_at(at, _LOCAL_BYTES)
+        size = int.from_bytes(header[28:], "little")
+        # The checksum, both sizes and the length of the name are zero, and so is the extra field.
+        if not header.startswith(LOCAL) or (header[14:28] + window.read_at(at + _LOCAL_BYTES, size)).strip(b"\0"):
+            return False
+        at += _LOCAL_BYTES + size
+    return at == end
 
 
 def _forward_only(source: Source, layer: Layer) -> Iterator[Entry | Trouble]:

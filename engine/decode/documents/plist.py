@@ -26,7 +26,8 @@ def extract_plist(data: bytes, out: Output, _name: str) -> None:
         return
     reader = _Reader()
     try:
-        read_xml(data, reader, out)
+        # A list that is not well-formed is mostly a template in source code. It is still scanned as text.
+        read_xml(data.lstrip(), reader, out, tolerant=True)
     finally:
         _emit(reader.values(), out)
 

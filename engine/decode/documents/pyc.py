@@ -38,27 +38,30 @@ def _layout(numbers: int, after_code: tuple[_Todo, ...]) -> tuple[_Todo, ...]:
 
 # Constants, names, variables (three tuples), file, name, first line, table of lines.
 _CLASSIC = (_Todo(7), _Todo(0, 4), _CODE_TABLE)
-_PYTHON2 = _layout(4, _CLASSIC)
+# Up to Python 2.2, numbers have 16 bits. Before 2.1, there is only one tuple of variables.
+_PYTHON15 = _layout(2, (_Todo(5), _Todo(0, 2), _CODE_TABLE))
+_PYTHON21 = _layout(2, (_Todo(7), _Todo(0, 2), _CODE_TABLE))
+_PYTHON23 = _layout(4, _CLASSIC)
 _PYTHON30 = _layout(5, _CLASSIC)
 _PYTHON38 = _layout(6, _CLASSIC)
 # Constants, names, variables, their kinds, file, name, full name, first line, tables of lines and of exceptions.
 _PYTHON311 = _layout(5, (_Todo(3), _CODE_TABLE, _Todo(3), _Todo(0, 4), _CODE_TABLE, _CODE_TABLE))
 
-
-def _form(magic: int) -> tuple[int, tuple[_Todo, ...]]:
-    """Length of the header in bytes and layout of code objects, from the magic number.
-
-    Numbers below 3000 are PyPy's, whose current versions follow 3.8 to 3.10.
-    """
-    if magic >= 20_000:
-        return 8, _PYTHON2
-    if magic >= 3450:
-        return 16, _PYTHON311
-    if magic >= 3400 or magic < 3000:
-        return 16, _PYTHON38
-    if magic >= 3390:
-        return 16, _PYTHON30
-    return (12 if magic >= 3190 else 8), _PYTHON30
+_FORMS = (
+    (62_000, 8, _PYTHON23),
+    (60_000, 8, _PYTHON21),
+    (20_000, 8, _PYTHON15),
+    (3450, 16, _PYTHON311),
+    (3410, 16, _PYTHON38),
+    (3390, 16, _PYTHON30),
+    (3190, 12, _PYTHON30),
+    (3000, 8, _PYTHON30),
+    (256, 16, _PYTHON38),
+    (224, 16, _PYTHON30),
+    (64, 12, _PYTHON30),
+    (0, 8, _PYTHON30),
+)
+"""The lowest magic number of each form, the length of its header, and its code objects. Below 3000 they are PyPy's."""
 
 
 def extract_pyc(data: bytes, out: Output, _name: str) -> None:
@@ -68,7 +71,8 @@ def extract_pyc(data: bytes, out: Output, _name: str) -> None:
     if data[2:4] != b"\r\n":
         out.damaged("not compiled Python")
         return
-    header, layout = _form(int.from_bytes(data[:2], "little"))
+    magic = int.from_bytes(data[:2], "little")
+    _, header, layout = next(form for form in _FORMS if magic >= form[0])
     walk = _Walk(data, header, layout)
     problem = walk.run()
     out.add(b"".join(walk.lines), "", header, walk.position)
@@ -133,7 +137,7 @@ class _Walk:
             if count:
                 self._todo.append(_Todo(count, 0, quiet))
             return at + width
-        if code == ord("{"):
+        if code in b"{}":  # a dict or a frozen dict
             self._todo.append(_Todo(_FOREVER, 0, quiet))
             return at
         if code == ord("0"):

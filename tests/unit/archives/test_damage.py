@@ -195,3 +195,10 @@ def test_unread_members() -> None:
 def test_concatenated_zips_are_both_read():
     """The directory at the end lists only the members of the second."""
     assert expanded(zipped([("first", b"1")]) + zipped(FILES)) == ([(("<prepended>", "first"), b"1"), *WHOLE], [])
+
+
+def test_the_padding_of_an_android_package_is_no_archive():
+    """It has the form of a member, but the directory does not list it. Anything written there is still read."""
+    padding = b"PK\x03\x04" + bytes(6) + b"\x21\x08\x21\x02" + bytes(14) + b"\x66\0" + bytes(0x66)
+    assert expanded(padding * 2 + zipped(FILES)) == (WHOLE, [])
+    assert expanded(padding[:-1] + b"x" + zipped(FILES)) != (WHOLE, [])

@@ -155,7 +155,7 @@ def string(text: bytes, code: bytes = b"\xda") -> bytes:
 
 
 @pytest.mark.parametrize(
-    ("magic", "header", "numbers"), [(62211, 8, 4), (3151, 8, 5), (3230, 12, 5), (3379, 12, 5), (3394, 16, 5), (3413, 16, 6), (3439, 16, 6)]
+    ("magic", "header", "numbers"), [(112, 12, 5), (240, 16, 5), (336, 16, 6), (3401, 16, 5), (62211, 8, 4), (3151, 8, 5), (3230, 12, 5), (3379, 12, 5), (3394, 16, 5), (3413, 16, 6), (3439, 16, 6)]
 )  # fmt: skip
 def test_pyc_of_older_pythons(magic: int, header: int, numbers: int) -> None:
     """Headers and code objects of each generation are followed to the end."""
@@ -239,6 +239,13 @@ def test_binary_plist_keeps_equal_strings_once() -> None:
     data = plistlib.dumps(value, fmt=plistlib.FMT_BINARY, sort_keys=False)
     lines = extract("plist", "a.plist", data).parts[0].text.decode().splitlines()
     assert sorted(lines) == ['all = "one-two"', 'id = "one-two"', 'password = "one-two"']
+
+
+def test_a_plist_that_is_not_well_formed_is_no_damage() -> None:
+    """A blank line before the declaration is ignored, and a template is read up to its first directive."""
+    data = b"\n" + plistlib.dumps({"a": "b"}).replace(b"</dict>", b"<%= more %></dict>")
+    found = extract("plist", "", data)
+    assert ([part.text for part in found.parts], found.problem) == ([b'a = "b"\n'], "")
 
 
 def test_pdf_properties_that_hold_others() -> None:
