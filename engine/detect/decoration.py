@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from gossip.engine.decode.transforms import DECORATIONS, TRANSFORMS
 from gossip.engine.decode.transforms.base import DECORATION, DECORATION_STEPS, LINE_PREFIX
-from gossip.engine.decode.transforms.decoration import undecorated
+from gossip.engine.decode.transforms.decoration import WRITTEN_ESCAPE, undecorated
 from gossip.engine.detect import nested
 from gossip.engine.rules.model import GENERIC_TAG
 from gossip.schemas import lazy
@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 _NEIGHBOURS_MAX = 16
 """The matches on each side with which one is compared. Only a few can overlap it."""
-_TERMINAL_CODE = lazy.regex(rb"\x1b(?:\[[0-9;]*[mK;]|\]8;)")
+_TERMINAL_CODE = lazy.regex(rb"\x1b(?:\[[0-9;]*[mK;]|\]8;)|\A" + WRITTEN_ESCAPE + rb"\[[0-9]*\Z")
+"""A code in a value, or the start of one that was taken for a value because a semicolon follows."""
 _OWN_ESCAPE = lazy.regex(rb"(?:\\+[nrt])+(?!\\+[nrt]).|&(?:lt|gt|amp);")
 """An escape inside a value. A scored rule's reader knows the quotes around the value, and so where it really ends."""
 _REMOVED = lazy.regex(rb"[<*\[\xad]|\xe2\x80[\x8b-\x8f\xaa-\xae]|\xe2\x81|\xef\xbb\xbf|&(?!amp|lt|gt)|\\u[02]0[0a]")

@@ -1,7 +1,9 @@
 """Ways in which terminals, loggers, browsers, word processors and diffs decorate a text.
 
-`DECORATIONS` take a text and a secret in it, and return the text decorated. `LINE_DECORATIONS` put something around
-each line of a text. A scan must find the same secrets with and without any of them.
+`DECORATIONS` take a text and a secret in it, and return the text decorated. So do `STORED_DECORATIONS`, which are
+undone before the detector sees the text. `LINE_DECORATIONS` put something around each line of a text.
+
+A scan must find the same secrets with and without any of them.
 """
 
 from __future__ import annotations
@@ -125,6 +127,24 @@ DECORATIONS: dict[str, Decorate] = {
     "full-width colon": _separator(":", "\uff1a"),
     "full-width equals sign": _separator("=", "\uff1d"),
     "ideographic full stop": _whole("", "\u3002\u8bf7\u4fdd\u5b58"),
+}
+
+
+def _mixed(*parts: tuple[str, str]) -> Decorate:
+    """Join texts, each in its encoding. The example stands in for `{}`."""
+    return lambda text, _secret: b"".join(part.format(text.decode()).encode(encoding) for part, encoding in parts)
+
+
+_LOG = "the service has started\nit listens on port 8080\n"
+STORED_DECORATIONS: dict[str, Decorate] = {
+    "a NUL in an earlier line": _whole("started\0 again\n" + _LOG, "\n"),
+    "a NUL before the line": _whole(_LOG + "\0", "\n"),
+    "a NUL after the secret": _whole(_LOG, "\0\n" + _LOG),
+    "a truncated log": _whole("\0" * 9000, "\n" + _LOG),
+    "UTF-16 after UTF-8": _mixed((_LOG, "utf-8"), ("{}\n", "utf-16le")),
+    "UTF-16 with a mark after UTF-8": _mixed((_LOG, "utf-8"), ("\ufeff{}\n", "utf-16le")),
+    "UTF-8 before UTF-16": _mixed(("{}\n", "utf-8"), (_LOG, "utf-16le")),
+    "UTF-8 after UTF-16": _mixed(("\ufeff" + _LOG, "utf-16le"), ("{}\n", "utf-8")),
 }
 
 

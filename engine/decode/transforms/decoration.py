@@ -57,6 +57,8 @@ _ATTRIBUTES = rb"(?:\s[^<>]{0,1000}+)?/?>"
 _BLOCK = BLOCK_TAGS + _ATTRIBUTES
 _BLOCKS = rb"<(?:/%s(?:\s{0,80}+</%s){0,8}|%s)(?:\s{0,80}+<%s){0,8}" % ((_BLOCK,) * 4)
 """The tags between two paragraphs, which a browser shows as one line break."""
+_BOLD = rb"\*(?<![\w*]\*)\*{1,2}([^\s*](?:\*?[^\n*]){0,1000}?)(?<![\s*])\*{2,3}(?!\*)"
+_FRENCH_SPACE = rb"(?: |\xc2\xa0|\xe2\x80\xaf)"
 _LINK = lazy.regex(rb"\x1b\]8;[^;\x07\x1b\n]{0,256};([^\x07\x1b\n]{1,4096})")
 
 
@@ -97,7 +99,7 @@ _TERMINAL = (
     Rewrite(
         (b"\x1b]",), lazy.regex(rb"\x1b\][^\x07\x1b\n]{0,4096}?(?:\x07|\x1b\\\\?(?![nrt]\b)|\\(?:a|007|x07)|\^G|#007)")
     ),
-    Rewrite((b"[",), lazy.regex(BARE_CODE + rb"(?![\]:])(?:\[K)?")),
+    Rewrite((b"[",), lazy.regex(BARE_CODE + rb"(?!(?::[0-9a-z]{0,8})?\])(?:\[K)?")),  # not a range of PromQL
 )
 _MARKUP = (
     # Neighbouring links and code are separate words, such as a token and the button that copies it.
@@ -106,7 +108,7 @@ _MARKUP = (
     Rewrite((b"<",), lazy.regex(rb"<br" + _ATTRIBUTES + rb"(?:\r?\n)?", re.IGNORECASE), b"\n"),
     Rewrite((b"<",), lazy.regex(rb"<(?<=:<)/dt>\s{0,80}<dd" + _ATTRIBUTES, re.IGNORECASE), b" "),
     Rewrite((b"<",), lazy.regex(_BLOCKS + rb"(?:\r?\n)?", re.IGNORECASE), b"\n"),
-    Rewrite((b"**",), lazy.regex(rb"\*(?<![\w*]\*)\*{1,2}([^\s*][^\n]{0,1000}?)(?<![\s*])\*{2,3}(?!\*)"), None),
+    Rewrite((b"**",), lazy.regex(_BOLD), None),
     Rewrite((b":*", b":_"), lazy.regex(rb"([*_])(?<![\w*].)\1?([A-Za-z][\w .-]{0,60}:)\1{1,2}(?=\s)"), None),
 )
 _HIGH = (b"\xc2", b"\xe2", b"\xe3", b"\xef")
@@ -117,8 +119,8 @@ _TYPOGRAPHY = (
         _from_windows_1252,
     ),
     # French has a space inside each quote.
-    Rewrite((b"\xc2\xab",), lazy.regex(rb"\xc2\xab(?: |\xc2\xa0|\xe2\x80\xaf)(?=[^\n]{1,1000}?\xc2\xbb)"), b'"'),
-    Rewrite((b"\xc2\xbb",), lazy.regex(rb"(?: |\xc2\xa0|\xe2\x80\xaf)\xc2\xbb(?!\w)"), b'"'),
+    Rewrite((b"\xc2\xab",), lazy.regex(rb"\xc2\xab%s(?=(?:(?!\xc2\xab).){1,1000}?\xc2\xbb)" % _FRENCH_SPACE), b'"'),
+    Rewrite((b"\xc2\xbb",), lazy.regex(_FRENCH_SPACE + rb"\xc2\xbb(?!\w)"), b'"'),
     Rewrite(_HIGH, lazy.regex(b"|".join(_PLAIN)), _PLAIN.__getitem__),
 )
 VISIBLE = (*_REFERENCES, *_TERMINAL, *_MARKUP, *_TYPOGRAPHY)

@@ -1,0 +1,100 @@
+"""The example of every built-in rule under every decoration: each secret is found once, with its exact value.
+
+The slow tier tries every cell. The quick tier tries every rule and every decoration in a few cells.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from random import Random
+
+import pytest
+
+from gossip.engine.detect.match import Match
+from tests.support import key_files
+from tests.support.decorations import DECORATIONS, LINE_DECORATIONS, STORED_DECORATIONS
+from tests.support.planted import Planted, planted, scanned
+from tests.support.scanning import builtin_detector
+
+WITHIN_LINES = DECORATIONS | STORED_DECORATIONS
+QUICK_STEP = 37
+"""The quick tier tries one in this many cells. Each decoration begins with another rule, so that all are tried."""
+CHANGED_SYNTAX = {
+    ("escaped tabs", "pgpass-entry"),
+    ("escaped tabs", "kubernetes-secret"),
+}
+"""The cells whose text is no longer in the rule's format when the decoration is undone."""
+KEYS = (("EC", "pkcs8"), ("EC", "traditional"), ("RSA", "traditional"), ("Ed25519", "pkcs8"), ("Ed25519", "openssh"))
+
+
+def secrets(matches: list[Match]) -> list[tuple[str, bytes]]:
+    """Return each secret with its rule. The generic rules overlap, so it does not matter which of them reports."""
+    detector = builtin_detector()
+    rules = detector.rule_set.rules
+    return sorted(("" if match.rule in detector.generic else rules[match.rule].id, match.secret) for match in matches)
+
+
+@cache
+def undecorated(text: bytes) -> list[tuple[str, bytes]]:
+    """Return the secrets of a text without decoration."""
+    return secrets(scanned(text))
+
+
+def wrong_cells(name: str, examples: list[Planted]) -> list[tuple[str, bytes, list[tuple[str, bytes]]]]:
+    """Return the examples in which a decoration changes the result, with their text and what was found in it."""
+    wrong = []
+    for one in examples:
+        text = WITHIN_LINES[name](one.text, one.match.secret)
+        if text != one.text and (name, one.rule_id) not in CHANGED_SYNTAX:
+            found = secrets(scanned(text))
+            if found != undecorated(one.text):
+                wrong.append((one.rule_id, text, found))
+    return wrong
+
+
+def single_lines() -> list[Planted]:
+    """Return the examples whose secret has one line."""
+    return [one for one in planted(1) if b"\n" not in one.match.secret]
+
+
+@cache
+def several_lines() -> list[bytes]:
+    """Return the examples whose secret has several lines, and real keys."""
+    keys = [key_files.pem(*key) for key in KEYS]
+    keys += (key_files.pem("RSA", "traditional", encrypted=True), key_files.pgp(Random(1)))
+    return [one.text for one in planted(1) if b"\n" in one.match.secret] + keys
+
+
+def test_every_rule_has_an_example_in_the_matrix() -> None:
+    """Only rules for paths and for the parts of other rules have none."""
+    rules = builtin_detector().rule_set.rules
+    assert {one.rule_id for one in planted(1)} == {rule.id for rule in rules if rule.regex and not rule.skip_report}
+
+
+@pytest.mark.parametrize("name", WITHIN_LINES)
+def test_a_sample_of_rules_under_a_decoration(name: str) -> None:
+    """A decoration changes no secret, and adds none."""
+    first = list(WITHIN_LINES).index(name) % QUICK_STEP
+    assert wrong_cells(name, single_lines()[first::QUICK_STEP]) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", WITHIN_LINES)
+def test_every_rule_under_a_decoration(name: str) -> None:
+    """A decoration changes no secret, and adds none."""
+    assert wrong_cells(name, single_lines()) == []
+
+
+@pytest.mark.parametrize("step", [7, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", LINE_DECORATIONS)
+def test_secrets_of_several_lines_with_something_around_each_line(name: str, step: int) -> None:
+    """The secret is reported without what stands around its lines."""
+    texts = several_lines()[list(LINE_DECORATIONS).index(name) % step :: step]
+    assert [secrets(scanned(LINE_DECORATIONS[name](text))) for text in texts] == list(map(undecorated, texts))
+
+
+@pytest.mark.parametrize("name", STORED_DECORATIONS)
+def test_secrets_of_several_lines_beside_nuls_and_wide_text(name: str) -> None:
+    """The lines of a secret stay together when the text is converted."""
+    texts = several_lines()
+    assert [secrets(scanned(STORED_DECORATIONS[name](text, b""))) for text in texts] == list(map(undecorated, texts))
