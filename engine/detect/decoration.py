@@ -30,7 +30,9 @@ _TERMINAL_CODE = lazy.regex(rb"\x1b(?:\[[0-9;]*[mK;]|\]8;)|\A" + WRITTEN_ESCAPE 
 """A code in a value, or the start of one that was taken for a value because a semicolon follows."""
 _OWN_ESCAPE = lazy.regex(rb"(?:\\+[nrt])+(?!\\+[nrt]).|&(?:lt|gt|amp);")
 """An escape inside a value. A scored rule's reader knows the quotes around the value, and so where it really ends."""
-_REMOVED = lazy.regex(rb"[<*\[\xad]|\xe2\x80[\x8b-\x8f\xaa-\xae]|\xe2\x81|\xef\xbb\xbf|&(?!amp|lt|gt)|\\u[02]0[0a]")
+_REMOVED = lazy.regex(
+    rb"[<*\[\xad]|\xe2\x80[\x8b-\x8f\xaa-\xae]|\xe2\x81|\xef\xbb\xbf|&(?!amp|lt|gt|#9;|#1[03];)|\\u[02]0[0a]"
+)
 """A sign of decoration that is removed, as opposed to a character that is replaced by a plainer one."""
 
 

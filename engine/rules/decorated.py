@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from gossip.engine.decode.transforms import Form, decoration
-from gossip.engine.limits import NEAR_BYTES_MAX
+from gossip.engine.limits import LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.rules.anchors import beginnings, derive
 from gossip.engine.rules.syntax.forms import breaks, render, widths, within
 from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Group, Look, Node, concat
@@ -25,8 +25,8 @@ _BEGINNING_BYTES = (8, 20)
 _BREAKS_MIN = 2
 _HEAD_BYTES = (8, 32, 128)
 """The lengths to which the beginning of a rule is cut, until it holds a literal."""
-_HEAD_BYTES_MIN = 6
-"""A beginning without a literal must be this long."""
+_HEAD_BYTES_MIN, _HEAD_LITERAL_BYTES_MIN = 6, 2
+"""A beginning must be this long, or hold a literal of this length. Otherwise it would be found after most escapes."""
 _ENDINGS = ((0, b"9,28"), (4, b"5,8"), (9, b"0,4"))
 """The characters before and after the sign of randomness, such that the run has at least ten."""
 _LINE_FEED = 1 << 0x0A
@@ -61,13 +61,17 @@ finds no literal, and runs an automaton over every byte.
 """
 _WINDOWS_1252 = b"[" + _literal(decoration.WINDOWS_1252) + b"]"
 _TAG_NAME = rb"(?:span|b|i|u|em|strong|code|tt|kbd|samp|var|font|label|B|STRONG|FONT|SPAN|CODE)"
-_CLOSING = _either(b"</" + _TAG_NAME + b">", rb"\\u003[cC]/" + _TAG_NAME + rb"\\u", b"&lt;/" + _TAG_NAME + b"&gt;")
+_CLOSING = _either(rb"<\\?/" + _TAG_NAME + b">", rb"\\u003[cC]/" + _TAG_NAME + rb"\\u", b"&lt;/" + _TAG_NAME + b"&gt;")
 _BREAKING = rb"<(?:br|BR|/p>|/div>|/pre>|/li>|/d[dt]>)"
 _OPENING = b"<" + _TAG_NAME + b"[ >]"
 _ESCAPE = rb"\\[nrt]"
-_TOKEN = rb"[A-Za-z0-9_+/=.:~!@#$%^*-]"
+_BOLD_END = rb"\*\*(?:[^*]|\z)"
+"""Two asterisks, which are not part of a longer row that masks a secret."""
+_TOKEN = rb"[A-Za-z0-9_+/=.:~!@#$%^-]"
 _RANDOM = rb"(?:[0-9]|[a-z][A-Z][a-z][A-Z]|[A-Z][A-Z][a-z][A-Z])"
 """What a random value nearly always has, and a word or an identifier seldom."""
+_QUOTED_WORD = _characters("\u201c\u201e\u00ab\u300c") + rb"[!-~]{12,64}" + _characters("\u201d\u201c\u00bb\u300d")
+"""A long word in typographic quotes, such as the argument of a command that was copied from a document."""
 
 _ALWAYS = (
     Form(rb"\x1b\[[0-9;:?]{0,40}[A-Za-z]", 43),
@@ -77,6 +81,7 @@ _ALWAYS = (
     Form(rb"(?:\[0m|\[1m|\[00m|\[[39][0-79]m|\[0?[01];[39][0-7]m)[!-9;-\\^-~]", 8),
     Form(rb"(?:%0A|%0D|%09|%250A|%0a)[^\s\"d]", 6),
     Form(rb"&#(?:0?9|0?1[03]|x0?[9aAdD]);", 6),
+    Form(_QUOTED_WORD, 72),
     *(Form(rb"[!-~]" + _either(invisible), 17) for invisible in _INVISIBLE),
 )
 
@@ -84,7 +89,8 @@ _ALWAYS = (
 def _beside_values() -> Iterator[Form]:
     """Yield the expressions for decoration directly before or after a run of characters that looks random."""
     ending = _either(*(b"%s%s%s{%s}" % (_TOKEN * n, _RANDOM, _TOKEN, more) for n, more in _ENDINGS))
-    for after in (_either(_CLOSING, _BREAKING, _OPENING), *_TYPOGRAPHY, rb"\\\\?[nrt]", rb"\*\*"):
+    tag = rb"[\"';,]?" + _either(_CLOSING, _BREAKING, _OPENING)
+    for after in (tag, *_TYPOGRAPHY, rb"\\\\?[nrt]", _BOLD_END):
         yield Form(ending + after, 64)
     beginning = rb"[ :=\"']{0,4}" + _TOKEN + b"{0,16}" + _either(_RANDOM + _TOKEN + b"{11}", _TOKEN + b"{11}" + _RANDOM)
     separators = (rb"(?::\*\*|=\*\*|\*\*:)", rb"[:=] ?(?:\\\\?[nrt]){1,3}", rb"(?: \x93|:\x93|=\x93)")
@@ -96,9 +102,10 @@ def _after_names(names: Sequence[bytes]) -> Iterator[Form]:
     """Yield the expressions for decoration between one of these names and its value, or at the end of the value."""
     name = _either(*names) + rb"[\w.-]*[\"']? ?"
     mark = _either(_CLOSING, *_TYPOGRAPHY, _WINDOWS_1252, rb"\*\*")
+    ending = _either(_CLOSING, *_TYPOGRAPHY, _WINDOWS_1252, _BOLD_END)
     between = mark + rb"(?:<[^<>\n]*>|&#?\w+;|[ *\"'\x80-\xff])*" + _either(rb"[:=]", _SEPARATOR)
-    opening = _either(_OPENING, _BREAKING, rb"[*_] ", rb"\\+[nrt](?:\\+[nrt]| )*[^\s\"'\\%]")
-    value = rb"(?:[:=]|is:?) *[\"']?" + _either(opening, rb"[!#-;=?-~]*" + mark)
+    opening = _either(_OPENING, _BREAKING, rb"[*_] ", rb"\*\*[^*]", rb"\\+[nrt](?:\\+[nrt]| )*[^\s\"'\\%]")
+    value = rb"(?:[:=]|is:?) *[\"']?" + _either(opening, rb"(?:[!#-;=?-~]*[!#-)+-;=?-~])?" + ending)
     yield Form(name + _either(_SEPARATOR, between, value, rb"\\+t[^\s\"']"), NEAR_BYTES_MAX)
 
 
@@ -134,11 +141,11 @@ def _after_escape(node: Node) -> Iterator[Form]:
     rest = _after_boundary(node)
     if rest is None:
         return
-    heads = [within(rest, size) for size in _HEAD_BYTES]
-    head = next((one for one in heads if derive(one)), heads[1])
-    least, most = widths(head)
-    if most is not None and (least >= _HEAD_BYTES_MIN or derive(head)) and breaks(head) in {0, 1, 2}:
-        yield Form(_ESCAPE + _either(render(head, "vectorscan").encode()), most + 2, breaks=breaks(head) or 0)
+    head = next(filter(derive, (within(rest, size) for size in _HEAD_BYTES)), None) or within(rest, _HEAD_BYTES[1])
+    (least, most), count = widths(head), breaks(head)
+    is_rare = least >= _HEAD_BYTES_MIN or derive(head, least=_HEAD_LITERAL_BYTES_MIN) is not None
+    if is_rare and most is not None and count is not None and count <= LINED_BREAKS_MAX:
+        yield Form(_ESCAPE + _either(render(head, "vectorscan").encode()), most + 2, breaks=count)
 
 
 def decoration_forms(rules: Sequence[tuple[Rule, Node]]) -> Iterator[Form]:

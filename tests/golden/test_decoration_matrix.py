@@ -11,9 +11,10 @@ from random import Random
 import pytest
 
 from gossip.engine.detect.match import Match
+from gossip.engine.rules.examples import expand
 from tests.support import key_files
 from tests.support.decorations import DECORATIONS, LINE_DECORATIONS, STORED_DECORATIONS
-from tests.support.planted import Planted, planted, scanned
+from tests.support.planted import scanned
 from tests.support.scanning import builtin_detector
 
 WITHIN_LINES = DECORATIONS | STORED_DECORATIONS
@@ -22,8 +23,10 @@ QUICK_STEP = 37
 CHANGED_SYNTAX = {
     ("escaped tabs", "pgpass-entry"),
     ("escaped tabs", "kubernetes-secret"),
+    ("escaped tab after the name", "generic-declared-default"),
+    ("escaped tab after the name", "kubernetes-secret"),
 }
-"""The cells whose text is no longer in the rule's format when the decoration is undone."""
+"""The cells whose text is no longer in the rule's format once the escapes are real tabs."""
 KEYS = (("EC", "pkcs8"), ("EC", "traditional"), ("RSA", "traditional"), ("Ed25519", "pkcs8"), ("Ed25519", "openssh"))
 
 
@@ -40,21 +43,29 @@ def undecorated(text: bytes) -> list[tuple[str, bytes]]:
     return secrets(scanned(text))
 
 
-def wrong_cells(name: str, examples: list[Planted]) -> list[tuple[str, bytes, list[tuple[str, bytes]]]]:
-    """Return the examples in which a decoration changes the result, with their text and what was found in it."""
+@cache
+def example(rule_id: str) -> tuple[bytes, bytes]:
+    """Return the first example of a rule and its secret, which a more specific rule may be the one to report."""
+    rules = builtin_detector().rule_set.rules
+    number = next(number for number, rule in enumerate(rules) if rule.id == rule_id)
+    text = expand(rules[number].examples[0], f"{rule_id}/0").encode()
+    return text, max(scanned(text), key=lambda match: match.rule == number).secret
+
+
+def rule_ids() -> list[str]:
+    """Return all rules but those for paths and for the parts of other rules."""
+    return [rule.id for rule in builtin_detector().rule_set.rules if rule.regex and not rule.skip_report]
+
+
+def wrong_cells(name: str, rules: list[str]) -> list[tuple[str, bytes, list[tuple[str, bytes]]]]:
+    """Return the rules for which a decoration changes the result, with the text and what was found in it."""
     wrong = []
-    for one in examples:
-        text = WITHIN_LINES[name](one.text, one.match.secret)
-        if text != one.text and (name, one.rule_id) not in CHANGED_SYNTAX:
-            found = secrets(scanned(text))
-            if found != undecorated(one.text):
-                wrong.append((one.rule_id, text, found))
+    for rule_id in rules:
+        plain, secret = example(rule_id)
+        text = plain if b"\n" in secret or (name, rule_id) in CHANGED_SYNTAX else WITHIN_LINES[name](plain, secret)
+        if text != plain and (found := secrets(scanned(text))) != undecorated(plain):
+            wrong.append((rule_id, text, found))
     return wrong
-
-
-def single_lines() -> list[Planted]:
-    """Return the examples whose secret has one line."""
-    return [one for one in planted(1) if b"\n" not in one.match.secret]
 
 
 @cache
@@ -62,30 +73,24 @@ def several_lines() -> list[bytes]:
     """Return the examples whose secret has several lines, and real keys."""
     keys = [key_files.pem(*key) for key in KEYS]
     keys += (key_files.pem("RSA", "traditional", encrypted=True), key_files.pgp(Random(1)))
-    return [one.text for one in planted(1) if b"\n" in one.match.secret] + keys
-
-
-def test_every_rule_has_an_example_in_the_matrix() -> None:
-    """Only rules for paths and for the parts of other rules have none."""
-    rules = builtin_detector().rule_set.rules
-    assert {one.rule_id for one in planted(1)} == {rule.id for rule in rules if rule.regex and not rule.skip_report}
+    return [text for text, secret in map(example, rule_ids()) if b"\n" in secret] + keys
 
 
 @pytest.mark.parametrize("name", WITHIN_LINES)
 def test_a_sample_of_rules_under_a_decoration(name: str) -> None:
     """A decoration changes no secret, and adds none."""
     first = list(WITHIN_LINES).index(name) % QUICK_STEP
-    assert wrong_cells(name, single_lines()[first::QUICK_STEP]) == []
+    assert wrong_cells(name, rule_ids()[first::QUICK_STEP]) == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", WITHIN_LINES)
 def test_every_rule_under_a_decoration(name: str) -> None:
     """A decoration changes no secret, and adds none."""
-    assert wrong_cells(name, single_lines()) == []
+    assert wrong_cells(name, rule_ids()) == []
 
 
-@pytest.mark.parametrize("step", [7, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("step", [10, pytest.param(1, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("name", LINE_DECORATIONS)
 def test_secrets_of_several_lines_with_something_around_each_line(name: str, step: int) -> None:
     """The secret is reported without what stands around its lines."""

@@ -66,7 +66,9 @@ def _quoted(opening: str, closing: str, encoding: str = "utf-8") -> Decorate:
 
 
 def _highlighted(text: bytes, secret: bytes) -> bytes:
-    """Put each word and each sign into a span, as a syntax highlighter does."""
+    """Put each word, each sign and the secret or its URL into a span, as a syntax highlighter does."""
+    if url := re.search(rb"\w+://\S*" + re.escape(secret) + rb"@[\w.]+", text):
+        secret = url[0]
 
     def spans(part: bytes) -> bytes:
         return _WORDS.sub(lambda word: b'<span class="n">%s</span>' % _ENTITIES.get(word[0], word[0]), part)

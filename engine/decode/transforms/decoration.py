@@ -18,6 +18,8 @@ from gossip.schemas import lazy
 
 _LINE_BYTES_MAX = 4096
 """A line that continues for longer than this beyond the context of a hit is cut."""
+_HIGHLIGHTED_CONTEXT_BYTES = 8 * ESCAPE_CONTEXT_BYTES
+"""The context of a hit in highlighted code, where most bytes are tags."""
 _REFERENCES_KNOWN_MAX = 1024
 
 INVISIBLE = "\u00ad\u200b\u200c\u200d\u200e\u200f\u202a\u202b\u202c\u202d\u202e\u2060\u2066\u2067\u2068\u2069\ufeff"
@@ -102,6 +104,7 @@ _TERMINAL = (
     Rewrite((b"[",), lazy.regex(BARE_CODE + rb"(?!(?::[0-9a-z]{0,8})?\])(?:\[K)?")),  # not a range of PromQL
 )
 _MARKUP = (
+    Rewrite((b"<\\/",), lazy.regex(rb"<\\/"), b"</"),
     # Neighbouring links and code are separate words, such as a token and the button that copies it.
     Rewrite((b"><",), lazy.regex(rb"</(?:code|a|label)>(?=<[a-z])"), b" "),
     Rewrite((b"<",), lazy.regex(rb"</?" + INLINE_TAGS + _ATTRIBUTES, re.IGNORECASE)),
@@ -168,8 +171,11 @@ def _windows(data: bytes, hits: Sequence[Hit]) -> list[tuple[int, int]]:
     """Return the lines around hits, in windows that are not much longer than DECODE_REACH_BYTES."""
     windows: list[tuple[int, int]] = []
     for hit in sorted(hits):
-        low = line_start(data, max(0, hit.end - hit.width - ESCAPE_CONTEXT_BYTES))
-        high = line_end(data, min(len(data), hit.end + ESCAPE_CONTEXT_BYTES))
+        start, context = hit.end - hit.width, ESCAPE_CONTEXT_BYTES
+        if data.find(b"</span><span", max(0, start - context), hit.end + context) >= 0:
+            context = _HIGHLIGHTED_CONTEXT_BYTES
+        low = line_start(data, max(0, start - context))
+        high = line_end(data, min(len(data), hit.end + context))
         if windows and windows[-1][0] <= low <= windows[-1][1] and high - windows[-1][0] <= DECODE_REACH_BYTES:
             windows[-1] = (windows[-1][0], max(high, windows[-1][1]))
         else:

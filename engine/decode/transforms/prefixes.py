@@ -77,30 +77,42 @@ class LinePrefix:
         for number, start in enumerate(starts):
             later = starts[number + _BEGINNINGS_MAX : number + _BEGINNINGS_MAX + 1]
             ceiling = min(len(data), start + DECODE_REACH_BYTES, *later)
+            low = max([line_start(data, start), *starts[max(0, number - 1) : number]])
             armour = _BEGIN.search(data, max(0, start - 1), start + 80)
-            texts = _armoured(data, armour, ceiling) if armour else _unarmoured(data, start, ceiling)
-            for text, low, high in texts:
+            texts = _armoured(data, armour, low, ceiling) if armour else _unarmoured(data, start, low, ceiling)
+            for text, high in texts:
                 yield Decoded(LINE_PREFIX, text.data, text.origin, low, high)
 
 
-def _armoured(data: bytes, begin: re.Match[bytes], ceiling: int) -> Iterator[tuple[Rewritten, int, int]]:
-    """Yield the versions of an armoured block, each with the span that it was made from."""
+def _armoured(data: bytes, begin: re.Match[bytes], low: int, ceiling: int) -> Iterator[tuple[Rewritten, int]]:
+    """Yield the versions of an armoured block whose prefix begins at `low`, each with the end of its stored lines."""
     # The dash of a diff looks like one more dash of the BEGIN line.
     opening = begin[0][begin[0].startswith(b"----- ") :]
     closing = opening.replace(b"BEGIN", b"END", 1)
     end = data.find(closing, begin.end(), ceiling)
     if end < 0 or _is_bare(data[begin.end() : end]):
         return
-    low, high = line_start(data, begin.start()), line_end(data, end)
+    high = min(line_end(data, end), ceiling)
     passes = _PASSES if data.find(b"\n", begin.end(), end) >= 0 else _ONE_LINE_PASSES
     before = len(Rewritten(data[low : begin.end() - len(opening)], 0).through(passes).data)
     text = Rewritten(data[low:high], low).through(passes)
     first = text.data.find(opening, max(0, before - len(opening)))
     last = text.data.find(closing, first)
-    if 0 <= first < last:
+    if 0 <= first < last and not _begins_again(text.data, opening, first, last):
         lines = _block(text.data, (first, first + len(opening)), (last, last + len(closing)))
         for side in _sides(lines):
-            yield text.lines(_without_messages(text.data, side)), low, high
+            yield text.lines(_without_messages(text.data, side)), high
+
+
+def _begins_again(data: bytes, opening: bytes, first: int, last: int) -> bool:
+    """Whether the END line at `last` belongs to a later BEGIN line than `first`, and not to both sides of a diff."""
+    later = data.find(opening, first + len(opening), last)
+    return later >= 0 and _marks(_before(data, later)) == _marks(_before(data, first))
+
+
+def _before(data: bytes, at: int) -> bytes:
+    """Return what stands before an offset on its line."""
+    return data[data.rfind(b"\n", 0, at) + 1 : at]
 
 
 def _is_bare(body: bytes) -> bool:
@@ -116,7 +128,7 @@ def _is_bare(body: bytes) -> bool:
 
 def _block(data: bytes, begin: Span, end: Span) -> list[_Line]:
     """Return the lines of an armoured block, given the spans of its first and last line."""
-    samples = [data[data.rfind(b"\n", 0, start) + 1 : start] for start, _ in (begin, end)]
+    samples = [_before(data, begin[0]), _before(data, end[0])]
     spans = _line_spans(data, data.find(b"\n", begin[1], end[0]) + 1 or end[0], end[0])
     suffix = data[begin[1] : line_end(data, begin[1])].strip()
     # The first line may have a label as well, and the last one may follow the base64 directly.
@@ -165,13 +177,16 @@ def _without_messages(data: bytes, lines: list[_Line]) -> list[Span]:
     return [
         (start, end)
         for number, (start, end, _) in enumerate(lines)
-        if not full[0] < number < full[-1] or end - start > _SHORT_LINE_MAX or b"." in data[start:end]
+        if not 0 < number < full[-1]
+        or end - start > _SHORT_LINE_MAX
+        or b"." in data[start:end]
+        or (number < full[0] and not data[start:end].isalnum())  # a header, or the empty line after it
     ]
 
 
-def _unarmoured(data: bytes, start: int, ceiling: int) -> Iterator[tuple[Rewritten, int, int]]:
-    """Yield the versions of the lines from `start` on that have the prefix of the first one."""
-    low, high = line_start(data, start), data.find(b"\n", start, ceiling) + 1 or ceiling
+def _unarmoured(data: bytes, start: int, low: int, ceiling: int) -> Iterator[tuple[Rewritten, int]]:
+    """Yield the versions of the lines from `start` on whose prefix is like data[low:start], each with their end."""
+    high = data.find(b"\n", start, ceiling) + 1 or ceiling
     if low == start and _SUFFIX.search(data[start:high].rstrip()) is None:
         return
     passes = _ONE_LINE_PASSES if len(_ESCAPED_BREAK.findall(data, start, high)) > 1 else _PASSES
@@ -195,7 +210,7 @@ def _unarmoured(data: bytes, start: int, ceiling: int) -> Iterator[tuple[Rewritt
             lines.append(_Line(*_trimmed(text.data, *span, suffix), b""))
     if len(lines) > 1 and (sample.strip() or suffix or any(line.marks for line in lines)):
         for side in _sides(lines):
-            yield text.lines([line[:2] for line in side]), low, high
+            yield text.lines([line[:2] for line in side]), high
 
 
 def _line_spans(data: bytes, low: int, high: int) -> list[Span]:
