@@ -7,6 +7,7 @@ from importlib import import_module
 
 from gossip.engine.decode.documents.limits import input_bytes_max
 from gossip.engine.decode.documents.parts import Extracted, FullError, Output
+from gossip.schemas.errors import Interruption
 
 Extractor = Callable[[bytes, Output, str], None]
 """Reads a document, given its bytes, the output and its name. It may raise anything; parts already added are kept."""
@@ -44,7 +45,7 @@ _loaded: dict[str, Extractor] = {}
 
 
 def extract(kind: str, name: str, data: bytes) -> Extracted:
-    """Extract the text of a document whose kind `extractor_for` returned. Never raises: errors go into `problem`.
+    """Extract the text of a document whose kind `extractor_for` returned. Errors in reading it go into `problem`.
 
     The caps in `limits` bound time and memory for any input. The raw bytes of a text document must still be scanned: an
     extractor reveals encoded text, but may drop text that is plain in the raw bytes.
@@ -59,6 +60,8 @@ def guarded(kind: str, size: int, read: Callable[[Output], None]) -> Extracted:
         read(out)
     except FullError:
         pass
+    except Interruption:
+        raise
     except RecursionError:
         out.damaged("nested too deeply")
     except MemoryError:

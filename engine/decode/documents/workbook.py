@@ -17,7 +17,7 @@ def is_workbook_member(name: str) -> bool:
 
 
 def extract_workbook(members: Mapping[str, bytes]) -> Iterator[tuple[str, Extracted]]:
-    """Yield the name and the text of each member that has text or a problem. Never raises.
+    """Yield the name and the text of each member that has text or a problem.
 
     A sheet's text includes the shared strings that its cells use. Strings that no cell uses come last.
     """

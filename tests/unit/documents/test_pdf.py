@@ -13,6 +13,7 @@ import pytest
 
 from gossip.engine.decode.documents import extract, pdf
 from gossip.engine.decode.documents.pdf_records import Kind, Record, send
+from gossip.schemas.errors import Interruption
 from tests.support.carriers import ROWS_PER_PAGE, pdf_content, pdf_document, pdf_of, pdf_string
 from tests.support.documents import TOKEN, pdf_pages, pdf_stream
 
@@ -195,6 +196,20 @@ def test_a_busy_child_exits_with_its_parent():
     child._input.close()
     assert child._process.wait() == 0
     child.release()
+
+
+def test_ctrl_c_stops_the_scan_and_the_child(monkeypatch):
+    """It is not taken for damage of the document."""
+
+    def interrupted(_pipe):
+        raise Interruption
+
+    parts(ONE_PAGE)
+    child = pdf._idle[-1]
+    monkeypatch.setattr(pdf, "receive", interrupted)
+    with pytest.raises(Interruption):
+        extract("pdf", "", ONE_PAGE)
+    assert not child.alive
 
 
 def test_no_interpreter(monkeypatch):
