@@ -59,7 +59,8 @@ class _OpenTable:
 
     def align(self) -> None:
         """Move the cells of rows with merged cells to the columns that they have in the row with the most cells."""
-        grid = sorted(max(self.edges.values(), key=len, default=()))
+        widest: Sequence[int] = max(self.edges.values(), key=len, default=())
+        grid = sorted(widest)
         for row, edges in self.edges.items():
             if len(edges) < len(grid) and row in self.table.rows:
                 columns = [1]

@@ -97,8 +97,9 @@ class Objects:
                 pairs = zip(items[::2], items[1::2], strict=False)
                 stack[-1].append(items if token[kind] == b"]" else {k: v for k, v in pairs if isinstance(k, str)})
         value = stack[0][0] if stack[0] else None
-        is_stream = isinstance(value, dict) and self._data.startswith(_STREAM, at)
-        return Stream(value, at + len(_STREAM)) if is_stream else value
+        if isinstance(value, dict) and self._data.startswith(_STREAM, at):
+            return Stream(value, at + len(_STREAM))
+        return value
 
     def decoded(self, stream: Stream) -> bytes:
         """Return the data of a stream. More than DATA_BYTES_MAX means that there is still more."""

@@ -146,4 +146,4 @@ class Reader:
         # In UTF-16, removing the zero bytes makes ASCII text readable.
         wide = charset != "utf-8" if charset else _WIDE.search(data) is not None
         found = printable_runs(data.replace(b"\0", b"") if wide else data)
-        return b"".join(filter(self._pages.is_new, found.splitlines(keepends=True)))
+        return b"".join(line for line in found.splitlines(keepends=True) if self._pages.is_new(line))

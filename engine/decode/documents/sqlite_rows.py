@@ -8,7 +8,7 @@ from bisect import bisect_right
 from functools import lru_cache
 
 from gossip.engine.decode.archives.kinds import archive_kind
-from gossip.engine.decode.binary import MEDIA, description
+from gossip.engine.decode.binary import description
 from gossip.engine.decode.documents.limits import OUTPUT_BYTES_MAX
 from gossip.engine.decode.documents.parts import Output
 from gossip.engine.decode.documents.recognise import extractor_for
@@ -17,6 +17,7 @@ from gossip.engine.decode.documents.sqlite_schema import Table
 from gossip.engine.decode.encodings import text_reader
 from gossip.engine.structure.grid import Grid, is_secret_name
 from gossip.engine.structure.tables import named_cell
+from gossip.schemas.summary import MEDIA
 
 BLOB_PART_BYTES = 1024
 """A BLOB of at least this size is not a value with a name, even if its format is unknown."""

@@ -6,7 +6,7 @@ import re
 from typing import Protocol
 from xml.parsers import expat
 
-from gossip.engine.decode.documents.limits import DEPTH_MAX, XML_EVENTS_MAX, XML_TAG_BYTES_MAX
+from gossip.engine.decode.documents.limits import DEPTH_MAX, OUTPUT_BYTES_MAX, XML_EVENTS_MAX, XML_TAG_BYTES_MAX
 from gossip.engine.decode.documents.parts import Output
 
 _LONG_RUN = re.compile(rb"<[^<]{%d}" % XML_TAG_BYTES_MAX)
@@ -32,6 +32,11 @@ class Handler(Protocol):
 
 class _RefusedError(Exception):
     """The document declares entities or is nested too deeply."""
+
+
+def _refuse(*_declaration: object) -> None:
+    # Nested entities can expand without bound, and office programs never write any.
+    raise _RefusedError("XML declares entities, which are not expanded")
 
 
 def attribute(attributes: dict[str, str], name: str, default: str = "") -> str:
@@ -63,7 +68,7 @@ def read_xml(
         data = data.decode(declared[1].decode(), "replace").encode()
     parser = expat.ParserCreate("utf-8" if declared else None)
     parser.buffer_text = True
-    depth = events = 0
+    depth = events = characters = 0
 
     def start(name: str, attributes: dict[str, str]) -> None:
         nonlocal depth, events
@@ -80,14 +85,17 @@ def read_xml(
         depth -= 1
         handler.end(name.rpartition(":")[2])
 
-    def refuse(*_declaration: object) -> None:
-        # Nested entities can expand without bound, and office programs never write any.
-        raise _RefusedError("XML declares entities, which are not expanded")
+    def counted(text: str) -> None:
+        nonlocal characters
+        characters += len(text)
+        if characters > OUTPUT_BYTES_MAX:
+            out.stop()
+        handler.text(text)
 
     parser.StartElementHandler = start
     parser.EndElementHandler = end
-    parser.CharacterDataHandler = handler.text
-    parser.EntityDeclHandler = refuse
+    parser.CharacterDataHandler = counted if len(data) > OUTPUT_BYTES_MAX else handler.text
+    parser.EntityDeclHandler = _refuse
     try:
         # All at once: older versions of expat read a long token again for every chunk.
         parser.Parse(data, True)

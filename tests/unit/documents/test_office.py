@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from gossip.engine.decode.documents import cells, extract, xlsx
+from gossip.engine.decode.documents import cells, extract, xlsx, xmlsafe
 from gossip.engine.decode.documents.workbook import extract_workbook, is_workbook_member
 from tests.support import office
 from tests.support.office import labelled, read
@@ -170,6 +170,14 @@ def test_flat_files_as_programs_export_them() -> None:
     assert read(office.odf_content("text", picture, "document")) == [("paragraph 1", "a")]
     found = extract("xml-text", "word/document.xml", b"<w:p><w:t>kept</w:t>")
     assert ([part.text for part in found.parts], found.problem) == ([b"kept\n"], "XML is not well-formed")
+
+
+def test_the_limit_of_a_large_member_is_on_its_text(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its markup does not count."""
+    monkeypatch.setattr(xmlsafe, "OUTPUT_BYTES_MAX", 10)
+    assert member("word/document.xml", f"<w:p>{run('a') * 10}</w:p>") == [("paragraph 1", "a" * 10)]
+    found = extract("xml-text", "word/document.xml", f"<w:p>{run('a') * 11}</w:p>".encode())
+    assert ([part.text for part in found.parts], found.truncated) == ([b"a" * 10 + b"\n"], True)
 
 
 def workbook(members: Mapping[str, bytes]) -> list[tuple[str, str]]:
