@@ -16,7 +16,7 @@ _REPEATS_CHARS_MAX = 1 << 20
 """After this much text, a cell that repeats another one is skipped, unless the name of a secret refers to it."""
 
 _CELL_COST = 4
-"""What a cell costs besides its characters. It bounds the number of cells that are held."""
+"""The cost of a cell besides its characters. It bounds the number of cells that are held."""
 
 _MARGIN_CODE = re.compile(r'&(?:"[^"&]*"|K[-+0-9A-F]{6}|[0-9]+|[A-Z])')
 

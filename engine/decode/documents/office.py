@@ -67,7 +67,7 @@ def _place(stem: str) -> str:
 
 
 class _Reader(ABC):
-    """What the readers of all dialects share."""
+    """The base of the readers of all dialects."""
 
     def __init__(self, body: Body, out: Output) -> None:
         self._body = body

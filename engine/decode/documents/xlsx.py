@@ -64,7 +64,7 @@ def _is_binary(name: str) -> bool:
 
 
 class Workbook:
-    """What the members of one workbook share."""
+    """The names of the sheets and the shared strings of one workbook."""
 
     def __init__(self, size: int) -> None:
         """`size` is the length of all members in bytes."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Protocol
 from xml.parsers import expat
 
@@ -39,6 +40,20 @@ def _refuse(*_declaration: object) -> None:
     raise _RefusedError("XML declares entities, which are not expanded")
 
 
+def _bounded(receive: Callable[[str], None], out: Output) -> Callable[[str], None]:
+    """Return a function that passes text on until there has been more than the output can hold."""
+    room = OUTPUT_BYTES_MAX
+
+    def counted(text: str) -> None:
+        nonlocal room
+        room -= len(text)
+        if room < 0:
+            out.stop()
+        receive(text)
+
+    return counted
+
+
 def attribute(attributes: dict[str, str], name: str, default: str = "") -> str:
     """Return the value of the attribute `name`, whatever its namespace prefix."""
     for key, value in attributes.items():
@@ -68,7 +83,7 @@ def read_xml(
         data = data.decode(declared[1].decode(), "replace").encode()
     parser = expat.ParserCreate("utf-8" if declared else None)
     parser.buffer_text = True
-    depth = events = characters = 0
+    depth = events = 0
 
     def start(name: str, attributes: dict[str, str]) -> None:
         nonlocal depth, events
@@ -85,16 +100,9 @@ def read_xml(
         depth -= 1
         handler.end(name.rpartition(":")[2])
 
-    def counted(text: str) -> None:
-        nonlocal characters
-        characters += len(text)
-        if characters > OUTPUT_BYTES_MAX:
-            out.stop()
-        handler.text(text)
-
     parser.StartElementHandler = start
     parser.EndElementHandler = end
-    parser.CharacterDataHandler = counted if len(data) > OUTPUT_BYTES_MAX else handler.text
+    parser.CharacterDataHandler = _bounded(handler.text, out) if len(data) > OUTPUT_BYTES_MAX else handler.text
     parser.EntityDeclHandler = _refuse
     try:
         # All at once: older versions of expat read a long token again for every chunk.
