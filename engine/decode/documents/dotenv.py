@@ -8,7 +8,7 @@ from gossip.engine.decode.documents.limits import DOTENV_QUOTED_LINES_MAX, SETTI
 from gossip.engine.decode.documents.parts import Output
 
 _ESCAPES = {b"n": b"\n", b"r": b"\r", b"t": b"\t"}
-_ESCAPE = re.compile(rb"\\(.)", re.DOTALL)
+_ESCAPE = re.compile(rb"\\(?!(?:e|033|x1[bB]|u001[bB])\[)(.)", re.DOTALL)
 _EXPORT = re.compile(rb"export[ \t]+")
 _QUOTED = {
     b"'": re.compile(rb"'([^']*+)'"),
@@ -22,8 +22,8 @@ def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
 
     Blank lines, comments and a lowercase `export` are skipped. Unquoted values are trimmed and end at a `#` that is
     their first byte or follows white space. Single quotes are literal; in double quotes \\n, \\r, \\t, \\\\ and \\" are
-    unescaped, and any other \\x is x. If a quote is not closed within DOTENV_QUOTED_LINES_MAX lines, the first line is
-    read as unquoted and parsing continues on the next.
+    unescaped, and any other \\x is x, except in a terminal code. If a quote is not closed within
+    DOTENV_QUOTED_LINES_MAX lines, the first line is read as unquoted and parsing continues on the next.
     """
     if len(data) > SETTINGS_BYTES_MAX:
         data = data[:SETTINGS_BYTES_MAX]

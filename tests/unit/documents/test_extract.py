@@ -248,6 +248,11 @@ def test_a_plist_that_is_not_well_formed_is_no_damage() -> None:
     assert ([part.text for part in found.parts], found.problem) == ([b'a = "b"\n'], "")
 
 
+def test_a_colour_code_in_a_dotenv_file_keeps_its_backslash() -> None:
+    """Without it, the code could not be told from the value."""
+    assert extract("dotenv", ".env", rb'A="\033[32mb\$\e[0m"').parts[0].text == b"A=\\033[32mb$\\e[0m\n"
+
+
 def test_pdf_properties_that_hold_others() -> None:
     """All that they say, and nothing that differs from one reading to the next."""
     info = b"<< /Title 7 0 R /Keys [(in a list) 7 0 R] /D << /X (deep) >> /N 5 >>"
