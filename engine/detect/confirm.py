@@ -157,6 +157,13 @@ class Confirmer:
             for window in windows[rule]:
                 for found in self.found(rule, buffer.data, window, len(buffer.data)):
                     yield from self._kept(rule, found, buffer, top, self._suppressed)
+        self.count_lost(dropped)
+
+    def count_lost(self, dropped: dict[str, int]) -> None:
+        """Add to `dropped` how often a reader's reach has ended too early since the last call."""
+        if self._judge.lost:
+            dropped[_REACH] = dropped.get(_REACH, 0) + self._judge.lost
+            self._judge.lost = 0
 
     def _walked(
         self, rule: int, buffer: Buffer, windows: list[tuple[int, int]], top: Buffer, dropped: dict[str, int]
@@ -210,6 +217,7 @@ class Confirmer:
             else:
                 for rule in rules:
                     yield from self._known(rule, low, high, root)
+        self.count_lost(dropped)
 
     def _first_seen(self, text: bytes, rules: Sequence[int], low: int, root: Buffer) -> Iterator[Kept]:
         """Yield the matches in a block that was not seen before, and cache it. `low` is the offset of its text."""
@@ -305,10 +313,12 @@ class Confirmer:
     def _judged(self, candidates: Iterable[Candidate], top: Buffer, rejected: dict[str, int]) -> list[Kept]:
         kept = []
         for one in candidates:
+            if not (buffer := one.buffer).reveals(*one.full):
+                continue
             judged = self._judge.judge(one)
             if isinstance(judged, Gate):
                 rejected[judged.name] = rejected.get(judged.name, 0) + 1
-            elif (buffer := one.buffer).reveals(*one.full):
+            else:
                 span, full = buffer.outer(*one.span, top), buffer.outer(*one.full, top)
                 inner = inner_spans(buffer, one.span)
                 kept.append(Kept(one.number, span, full, judged, one.secret, buffer.steps, buffer.escaped, inner))

@@ -153,6 +153,7 @@ class Detector:
                 _placed(kept, root, segment)
                 for kept in self._confirmer.decided_matches(root, windows, segment, decided, walker)
             ]
+            self._confirmer.count_lost(budget.dropped)
             if wide := walker.widened(segment):
                 whole = Buffer(wide.data)
                 walked = self._confirmer.walked_matches(whole, wide, walker, budget.dropped)

@@ -49,6 +49,8 @@ class Judge:
         self._witness = witness
         self.full_reads = 0
         """The number of times that a reader needed more than a glance (see `Reader.glances`)."""
+        self.lost = 0
+        """The number of matches whose values may lie beyond the reach of their readers, until it is reset."""
 
     def candidates(self, number: int, found: Found, buffer: Buffer) -> list[Candidate]:
         """Return the candidates of a match of rule `number`: the match itself or, if scored, the entries there."""
@@ -56,8 +58,9 @@ class Judge:
         full, group = found.spans[0], secret_span(found, rule.secret_group)
         if not rule.scorer:
             return [Candidate(number, rule, buffer, full, group, self.instruments)]
-        read, enough = READERS[rule.reader].entries(buffer.data, full, group)
+        read, enough, lost = READERS[rule.reader].entries(buffer.data, full, group)
         self.full_reads += not enough
+        self.lost += lost
         return [Candidate(number, rule, buffer, whole, span, self.instruments, entry) for entry, whole, span in read]
 
     def walked(self, number: int, entries: Iterable[Placed], buffer: Buffer) -> Iterator[Candidate]:

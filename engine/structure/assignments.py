@@ -35,6 +35,10 @@ _MEMBER = lazy.regex(rb'"(\w+)\\*": ?\\*"([\w+/=-]*)')
 _HELD_BYTES_MIN = 20
 _BLOCK, _ALONE = lazy.regex(rb"""["']?:\r?\n\s*(?:- )?"""), re.compile(rb"\S*[^\s:,;)]\s*")
 """The line below a name holds either its value alone or the start of a nested block."""
+_ADJECTIVE = lazy.regex(rb"[a-z-]{2,}(?:[ai]ble|ed|ing|less|ive|al|ous|ful|ly|[ae]nt|[ao]ry)")
+"""A word that describes the password in a sentence, as in `the passphrase is uncrackable`."""
+_SHORT_HASH = lazy.regex(rb"[0-9A-F]{4}")
+"""What a workbook stores of the password that protects a sheet (ECMA-376, part 4, `sheetProtection`)."""
 _RECORD = lazy.regex(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
 
 
@@ -71,6 +75,10 @@ def assigned(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -
         if _BLOCK.fullmatch(glue) and not (meaning.telling and _ALONE.fullmatch(text, start)):
             return []
     span = unwrapped(text, (start, end))
+    if glue == b" is " and _ADJECTIVE.fullmatch(text, *span):
+        return []
+    if b"Protection " in before and _SHORT_HASH.fullmatch(text, *span):
+        return []
     if _RECORD.search(glue):
         return [placed(name, text, span)]
     joined = text[span[0] : span[1]]

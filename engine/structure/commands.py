@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import pairwise
 
-from gossip.engine.structure.entry import Placed, Span, placed
+from gossip.engine.structure.entry import OutOfReachError, Placed, Span, placed
 from gossip.engine.structure.literals import QUOTES, closing, past
 from gossip.schemas import lazy
 
-_WORDS_MAX = 40
+_WORDS_MAX = 128
 _OPTIONS = {
     program.encode(): option
     for option, programs in {
@@ -46,6 +46,7 @@ _LOGIN, _LOGIN_BYTES_MAX = lazy.regex(rb"""\w:([^\s"'`/]+)\Z"""), 128
 """The password before the protocol in https://github.com/go-sql-driver/mysql#dsn-data-source-name"""
 _GAP = lazy.regex(rb"""(?:["']?,|[ \t]|[\\`^]\r?\n)+""")
 """The separator between words, including words written as the items of a list."""
+_REST = lazy.regex(rb"(?:[^\n;|&\\]++|\\\r?\n?)*")
 _WORD = lazy.regex(rb"""(?:[^\s"'`;|&<>()\[\]\\]|\\\\\w+\\\w|\\(?![rn])\w)*""")
 
 
@@ -72,6 +73,10 @@ def command(text: bytes, _full: Span, value: Span) -> Iterator[Placed]:
         yield from (placed(b"secret", text, word) for word in given)
     elif span := _password(program, text, words):
         yield placed(b"password", text, _unquoted(text, span))
+    elif len(words) == _WORDS_MAX:
+        rest = text[words[-1][1] : past(_REST, text, words[-1][1])]
+        if b" " + _OPTIONS.get(program, b"-p") in rest:
+            raise OutOfReachError
 
 
 def _password(program: bytes, text: bytes, words: list[Span]) -> Span | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from codecs import BOM_UTF8
 from collections.abc import Callable
 from itertools import takewhile
 from typing import NamedTuple
@@ -24,6 +25,9 @@ _REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")
 _MINIFIED = lazy.regex(rb"[)=]\{|\}\)|\);")
 _SHORT_LINE_BYTES, _EARLIER_BYTES = 400, 512
 _INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"[,;\t]')
+_LONE_CELL = lazy.regex(rb"(?=\W*+\w)\S++(?<!:)")
+_NOT_ALONE = lazy.regex(rb"[,;\t|:#/*]")
+"""A table of one column is known only at the start of a text, by a bare name above a line without spaces."""
 _HEADING_LINES_MAX = 16
 _CLOSER = lazy.regex(rb"""[ \t]*(?:```|~~~|"{3}\W*\Z|'{3}|EOF\Z|diff --git )""")
 _STRAYS_PER_ROW, _STRAYS_MAX = 4, 200
@@ -63,10 +67,12 @@ def _record(data: bytes, at: int, end: int, mark: bytes) -> _Record:
     return _Record(texts, lambda column: stripped(data, *spans[column]), line.end(), bare)
 
 
-def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:
+def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Table | None:
     """Return the table whose heading is the line at `start`, or None if the line does not look like a row."""
     if len(line) > _SHORT_LINE_BYTES and _MINIFIED.search(line):
         return None
+    if not start and _LONE_CELL.fullmatch(following) and _is_lone_heading(line):
+        return _Delimited(b",", len(line) - len(line.removeprefix(BOM_UTF8)), b"", 1, strict=True)
     start = _record_start(data, start, line)
     margin = _MARGIN.match(data, start)
     assert margin is not None, "it matches nothing, too"
@@ -90,6 +96,11 @@ def delimited_at(data: bytes, start: int, line: bytes) -> Table | None:
             table.grid.follow(width)
         return table
     return None
+
+
+def _is_lone_heading(line: bytes) -> bool:
+    name = line.removeprefix(BOM_UTF8).strip(b'"')
+    return not _NOT_ALONE.search(name) and is_secret_name(name)
 
 
 def _is_code(text: bytes, values: set[bytes]) -> bool:

@@ -25,6 +25,10 @@ Placed = tuple[Entry, Span]
 """An entry and the span of its value."""
 
 
+class OutOfReachError(Exception):
+    """A reader's text ends, or its limit is reached, where the value of a secret may still follow."""
+
+
 def placed(name: bytes, text: bytes, span: Span) -> Placed:
     """Return the entry, without line context, for the value at `span`."""
     return Entry(name, text[span[0] : span[1]]), span

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from itertools import takewhile
 
-from gossip.engine.structure.names import read_name
+from gossip.engine.structure.names import may_name_secret, read_name
 from gossip.schemas import lazy
 
 Cells = Mapping[int, bytes]
@@ -26,6 +26,10 @@ _NAME = lazy.regex(
 WIDE_CHARACTER = lazy.regex(rb"[\x80-\xff][@-~]?")
 """In Shift JIS, GBK and Big5, the second byte of a character can be ASCII."""
 _ENGLISH = lazy.regex(rb"(?i)pass(?!wort)|pw|secret\b|token|key")
+_OTHER_SENSE = frozenset({"identified", "placeholder", "ticket"})
+"""In a table these words nearly always have another sense, such as the ticket of an issue tracker."""
+_TITLE_ROWS_MAX = 8
+"""After more rows than this without a gap, a row is taken to belong to their table."""
 _SENTENCE = lazy.regex(rb"://|: +[^ *]|(?:\.|\xe3\x80\x82)\s*\Z")
 _PHRASE = lazy.regex(rb"[A-Za-z0-9]++(?: [a-z0-9]++){2,}[!0-9]?|[A-Za-z0-9]{4,6}+(?: [A-Za-z0-9]{4,6}+){3,}")
 """The passwords that have spaces: a pass phrase, and groups of generated characters."""
@@ -64,12 +68,16 @@ def is_secret_name(cell: bytes) -> bool:
 
 @lru_cache(maxsize=4096)
 def _is_secret_name(cell: bytes) -> bool:
-    found = _NAME.fullmatch(cell)
+    found = _NAME.fullmatch(cell) if may_name_secret(cell) else None
     if found is None or _SENTENCE.search(found[1]) or found[1].strip().count(b" ") > _NAME_SPACES_MAX:
         return False
     name = read_name(found[1])
-    # In a table, a ticket is nearly always that of an issue tracker.
-    return name.telling and "ticket" not in name.words and not read_name(cell).against and not _is_random(found[1])
+    return (
+        name.telling
+        and _OTHER_SENSE.isdisjoint(name.words)
+        and not read_name(cell).against
+        and not _is_random(found[1])
+    )
 
 
 def _is_random(cell: bytes) -> bool:
@@ -111,14 +119,17 @@ class Grid:
         self._after_gap = False
         self._widths = (0, 0)
         """The number of cells in the last two rows."""
+        self._rows = self._widest = 0
+        """The number of rows since the last gap, and the most cells in one of them."""
 
     def follow(self, cells: int) -> None:
         """Record a row that has this many cells that are not empty, without reading it."""
         self._widths = (self._widths[1], cells)
+        self._rows, self._widest = (self._rows + 1, max(self._widest, cells)) if cells else (0, 0)
 
     def gap(self) -> None:
         """Record an empty row or a title, after which another table may begin."""
-        self._after_gap, self._widths = True, (0, 0)
+        self._after_gap, self._widths, self._rows, self._widest = True, (0, 0), 0, 0
 
     def head(self, cells: Cells) -> None:
         """Take a row as the heading of the following rows."""
@@ -128,7 +139,8 @@ class Grid:
     def named(self, cells: Cells, *, may_head: bool = True) -> Named:
         """Return the named cells of the next row. `may_head` is False if the format says that the row is data."""
         named = self._named(cells, may_head=may_head)
-        self._after_gap, self._widths = not cells, (self._widths[1], len(cells))
+        self._after_gap = not cells
+        self.follow(len(cells))
         return [(column, name) for column, name in named if not _is_text(cells[column])]
 
     def _named(self, cells: Cells, *, may_head: bool) -> Named:
@@ -159,6 +171,10 @@ class Grid:
         if any(_is_random(cells.get(column + 1, b"")) and not is_label(cells[column + 1]) for column in names):
             return False
         if not (self._sure and self.columns):
+            if self._rows > _TITLE_ROWS_MAX and len(texts) <= self._widest:
+                return all(map(is_label, texts)) and 2 * self._familiar(cells) >= max(1, len(texts) - len(names))
+            if self._rows and all(cells[column].lower() == b"pass" for column in names):
+                return self._familiar(cells) > 0  # else it is the result of a test
             # After rows that are as wide, this is more likely one of them, as in a list of translations.
             return min(self._widths) < len(texts) or self._familiar(cells) > 0
         if len(texts) == 1 or not all(is_label(cells.get(column, b"")) for column in self.columns):

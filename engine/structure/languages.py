@@ -20,6 +20,8 @@ _UNSPACED = "\u0e00"
 """From Thai on, scripts have no spaces between words or, as Korean, attach particles to them."""
 _CHANCE_BYTES_MAX = 6
 """So short a word in a legacy encoding can be valid UTF-8 by chance."""
+_SEARCHED_BYTES_MIN = 4
+"""A shorter ASCII word occurs in most base64, so the rules for English names list it with what must follow it."""
 _COMPOUND_CHARS_MIN = 5
 """A shorter word is neither looked for without its accents nor at the end of a compound: `cle` ends `article`."""
 
@@ -134,7 +136,7 @@ def spellings() -> tuple[bytes, ...]:
         for word, meaning in entries(language):
             for text in _variants(word, turkish="cp1254" in language.encodings) if meaning in NOUNS else ():
                 found.update(_encoded(text, language.encodings.split()))
-    return tuple(sorted(found))
+    return tuple(sorted(word for word in found if len(word) >= _SEARCHED_BYTES_MIN or not word.isascii()))
 
 
 def _variants(word: str, *, turkish: bool) -> set[str]:

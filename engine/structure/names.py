@@ -27,6 +27,8 @@ _KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
     ("any key", lazy.regex(r"(?<!mon)(?<!hot)(?<!tur)(?<!hoc)keys?\Z")),
     ("auth", lazy.regex(r"(?:auth(?:ori[sz]ation|entication|enticator|code)?|\A[th]?otp)\Z")),
 )
+_STEM = lazy.regex(rb"pass|pw|psk|sec[ru]|cred|token|ticket|key|auth|otp|identified|kennwort|wachtwoord|senha|clave")
+"""Every match of `_KINDS` and `_SYNONYM` contains one of these."""
 _INSIDE = lazy.regex(r"password|secret(?!ar)|apikey|token(?!i[sz])")
 """Words that count even if other letters follow them directly."""
 _OPENING = lazy.regex(
@@ -104,6 +106,15 @@ def read_name(name: bytes) -> Name:
     about = words and (words[-1] in _ABOUT or _NO_SECRET.search(spelled) or _FILE.search(text))
     against: Literal["public", "about", ""] = "public" if _PUBLIC.search(spelled) else "about" if about else ""
     return Name(words, kind, _SAME.issuperset(words[at + 1 :]), against)
+
+
+def may_name_secret(name: bytes) -> bool:
+    """Return False if `read_name` would find no kind of secret in a name. This is many times faster."""
+    if not name.isascii() or b"\\u" in name or _STEM.search(name.lower()):
+        return True
+    from gossip.engine.structure import languages
+
+    return languages.may_be_translated(tuple(map(str.lower, WORD.findall(name.decode()))))
 
 
 def _in_english(name: bytes, ascii_words: tuple[str, ...] | None) -> tuple[str, ...]:

@@ -10,7 +10,7 @@ from gossip.engine.limits import JUDGED_BYTES_MAX, READ_AHEAD_BYTES, READ_BEHIND
 from gossip.engine.structure.assignments import AFTER_BYTES, BEFORE_BYTES, as_matched, assignment, login
 from gossip.engine.structure.calls import call
 from gossip.engine.structure.commands import command
-from gossip.engine.structure.entry import Entry, Placed, Span
+from gossip.engine.structure.entry import Entry, OutOfReachError, Placed, Span
 from gossip.engine.structure.records import FIELDS_BEHIND_BYTES, declaration, record
 from gossip.engine.structure.translated import translated
 from gossip.engine.structure.walks import Walk
@@ -18,8 +18,21 @@ from gossip.engine.structure.walks import Walk
 Read = Callable[[bytes, Span, Span], Iterable[Placed]]
 """Reads entries, given a text and the spans of the whole match and of its group."""
 _VALUE_BYTES_MIN = 3
+_CUT_LINE_BYTES_MAX = 2048
+"""A line that the reach ends in is left out if less of it is in reach. Otherwise it is cut."""
 _GLANCE_BYTES, _GLANCES_MAX = 400, 8192
 """A glance reads this many bytes past a match. Text repeats within and across files, so this many are cached."""
+
+
+class Reading(NamedTuple):
+    """What a reader found at one match."""
+
+    entries: list[tuple[Entry, Span, Span]]
+    """Each entry with its whole match and the span of its value."""
+    glanced: bool = False
+    """Whether a glance was enough."""
+    lost: bool = False
+    """Whether a value may lie beyond the reader's reach."""
 
 
 class Reader(NamedTuple):
@@ -35,30 +48,34 @@ class Reader(NamedTuple):
     walk: Callable[[], Walk] | None = None
     """Set for a reader that follows its structure to the end. It replaces `read`, and has its own reach."""
 
-    def entries(self, data: bytes, full: Span, group: Span) -> tuple[list[tuple[Entry, Span, Span]], bool]:
-        """Return (entry, whole match, value span) for each entry at a match, and whether a glance was enough. Text
-        beyond the reader's reach is cut off, so it cannot affect the result.
-        """
+    def entries(self, data: bytes, full: Span, group: Span) -> Reading:
+        """Read at a match. Text beyond the reader's reach is cut off, so it cannot affect the entries."""
         if self.walk is not None:
-            found = list(self.walk().through(data, [full], len(data)))
-            return [(judged_part(entry), span, span) for entry, span in found if is_value(span)], False
+            walked = self.walk().through(data, [full], len(data))
+            return Reading([(judged_part(entry), span, span) for entry, span in walked if is_value(span)])
         low, high = max(0, full[0] - self.behind), group[1] + self.ahead
+        last = high
         if self.lined:
             line_end = data.find(b"\n", group[1], high)
             low, high = data.rfind(b"\n", low, full[0]) + 1 or low, high if line_end < 0 else line_end
         elif high < len(data):
-            # Half a value would be reported as a secret of its own.
-            high = data.rfind(b"\n", full[1], high) + 1 or high
+            high = data.rfind(b"\n", max(full[1], high - _CUT_LINE_BYTES_MAX), high) + 1 or high
+            last -= AFTER_BYTES  # half a value would be reported as a secret of its own
         match = (full[0] - low, full[1] - low), (group[0] - low, group[1] - low)
         near = min(high, full[1] + _GLANCE_BYTES)
-        found = _cached_read(self, data[low:near], *match) if self.glances else []
-        enough = self.glances and not (near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found))
+        found = _cached_read(self, data[low:near], *match) if self.glances else None
+        enough = found is not None and not (
+            near < high and any(low + end + AFTER_BYTES > near for _, (_, end) in found)
+        )
         if not enough:
             found = _read(self, data[low:high], *match)
-        return [
+        entries = [
             (entry, (full[0] if self.lined else low + start, low + end), (low + start, low + end))
-            for entry, (start, end) in found
-        ], enough
+            for entry, (start, end) in found or ()
+            if low + end <= last
+        ]
+        # A record may end with the text, but a command is out of reach by the number of its words.
+        return Reading(entries, enough, found is None and (high < len(data) or self.read is command))
 
     def glanced(self, data: bytes, low: int, high: int) -> Span | None:
         """Return the span that glances at matches in data[low:high] depend on, plus one byte; None if too long."""
@@ -72,10 +89,17 @@ class Reader(NamedTuple):
         return max(0, low - self.behind - 1), len(data) if last < 0 else min(len(data), last + 1)
 
 
-def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed]:
+def _read(reader: Reader, text: bytes, full: Span, group: Span) -> list[Placed] | None:
+    """Return the entries in a text, or None if the reader needs more of it."""
     if not reader.lined and b"\n" not in text:
         text = text.replace(b"\r", b"\n")  # old Macs and their spreadsheets end lines with CR
-    return [(judged_part(entry), span) for entry, span in reader.read(text, full, group) if is_value(span)]
+    found: list[Placed] = []
+    try:
+        for entry, span in reader.read(text, full, group):
+            found += [(judged_part(entry), span)] if is_value(span) else ()
+    except OutOfReachError:
+        return found or None
+    return found
 
 
 def judged_part(entry: Entry) -> Entry:

@@ -10,12 +10,17 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
 
-from gossip.engine.structure.entry import Placed, Span, placed
+from gossip.engine.structure.entry import OutOfReachError, Placed, Span, placed
 from gossip.engine.structure.literals import past, quoted, unwrapped
 from gossip.engine.structure.names import NAME_BYTES, read_name
 from gossip.schemas import lazy
 
-_FIELDS_MAX = 8
+_FIELDS_MAX, _QUOTED_FIELDS_MAX = 8, 64
+"""Settings without quotes may have no brackets around a record, so later ones probably belong to something else."""
+_UNFINISHED = lazy.regex(rb"[^}\]>)]{0,64}+\Z")
+"""The rest of a text that ends inside a record."""
+_POSTMAN_LIST = lazy.regex(rb'"apikey\\?": ?\[[^\]]*+\Z')
+"""Postman's API Key is a list of two records, named `key` for the name of the header and `value` for the secret."""
 FIELDS_BEHIND_BYTES = 600
 """Bytes before a name that are searched for its value."""
 _GAP = lazy.regex(rb"(?:\n\+|[\s,;]|\\[rnt\r\n]|(?<=\s)(?:#|//) [^\n]*)*")
@@ -52,7 +57,12 @@ def record(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
     at = _key_start(text, full[0])
     fields = _fields(text, at, _indent(text, at))
     first = next(fields, None)
-    if first is None or not read_name(name := text[first.value[0] : first.value[1]]).kind:
+    if first is None:
+        return
+    name = text[first.value[0] : first.value[1]]
+    if name == b"value" and _POSTMAN_LIST.search(text, 0, at):
+        name = b"apikey"
+    if not read_name(name).kind:
         return
     end = first.end
     for number, field in enumerate(fields):
@@ -69,6 +79,8 @@ def record(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
     span = _value_before(text, at, first.value) or _element_text(text, end)
     if span:
         yield placed(name, text, unwrapped(text, span))
+    elif read_name(name).telling and _UNFINISHED.match(text, end):
+        raise OutOfReachError
 
 
 def declaration(text: bytes, full: Span, _value: Span) -> Iterator[Placed]:
@@ -86,14 +98,17 @@ def declared(text: bytes, name: bytes, at: int, end: int) -> Iterator[Placed]:
     for field in _fields(text, opener.end(), below):
         if _VALUE_KEY.fullmatch(field.key):
             yield placed(name, text, unwrapped(text, field.value))
-        if _NAME_KEY.search(field.key):
+        # In Postman's `apikey`, `key` is the name of the header.
+        if _NAME_KEY.search(field.key) and (name, field.key) != (b"apikey", b"key"):
             break
 
 
 def _fields(text: bytes, at: int, indent: int) -> Iterator[_Field]:
     """Yield the fields from `at` on, stopping at one that begins a line with less than `indent` indentation."""
-    for _ in range(_FIELDS_MAX):
+    for number in range(_QUOTED_FIELDS_MAX):
         at = past(_GAP, text, at)
+        if number >= _FIELDS_MAX and not text.startswith((b'"', b"'", b'\\"'), at):
+            return
         key, own = _KEY.match(text, at), _indent(text, at)
         if key is None or (0 <= own < indent and text[at : at + 1].isalpha() and b"=" not in key[0]):
             return

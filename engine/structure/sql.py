@@ -27,6 +27,12 @@ _INSERT = lazy.regex(
 )
 _CREATE = lazy.regex(rb"(?i)create\s++(?:\w++\s++){0,2}?table\s++(?:if not exists\s++)?" + _TABLE + rb"\s*+\(")
 _COPY = lazy.regex(rb"(?i)copy " + _TABLE + _NAMES + rb"\s*+from stdin(?P<options>[^\r\n]{0,256}+)\r?\n")
+_ANY_INSERT = lazy.regex(rb"[IiRr](?i:nsert|eplace)\s")
+_SAME_INSERTS = lazy.regex(rb"((?i:insert into )[^(;\n]++\()[^;\n]*+;\r?\n(?:\1[^;\n]*+;\r?\n)*")
+"""Statements of one line each that begin alike, as most of a dump does."""
+_BEFORE_NAMES = lazy.regex(rb"(?i)\b(?:insert|replace) [^();]{1,300}+\Z")
+_NAMES_BYTES_MAX, _BEFORE_NAMES_BYTES = 512, 320
+"""The rule finds an INSERT with a longer list of names by that length."""
 _HEAD_BYTES_MAX = 256 * 1024
 """More than the names of a table's columns can take: no database has over 4,096 columns."""
 _COMMENT = rb"(?:--|#)[ \t][^\n]*+|/\*(?:[^*/]++|\*(?!/)|/(?!\*))*\*/"
@@ -63,6 +69,24 @@ class Statements:
         """The number of tables whose columns were not remembered."""
         self._schemas: dict[bytes, Columns] = {}
 
+    @property
+    def known(self) -> bool:
+        """Whether a table was created that can hold secrets, so that an INSERT without names may matter."""
+        return bool(self._schemas)
+
+    def next_insert(self, data: bytes, at: int, limit: int) -> int:
+        """Return the start of the first INSERT from `at` to `limit` that may be into a known table, or an offset past
+        `limit` from which to go on.
+        """
+        while found := _ANY_INSERT.search(data, at, limit + len(b"replace ")):
+            at = found.start()
+            head = _INSERT.match(data, at, at + _HEAD_BYTES_MAX)
+            if at > limit or (head and not head["names"] and _key(head) in self._schemas):
+                return at
+            same = _SAME_INSERTS.match(data, at, min(limit, at + _HEAD_BYTES_MAX))
+            at = same.end() if same else found.end()
+        return max(at, limit + 1)
+
     def table_at(self, data: bytes, at: int) -> tuple[Table | None, int]:
         """Return the rows of the statement at `at` if they can hold secrets, and the offset up to which it was read."""
         end = min(reach(data, at), at + _HEAD_BYTES_MAX)
@@ -84,6 +108,15 @@ class Statements:
             table = _Copied(b"," if b"csv" in head["options"].lower() else b"\t", head.end())
         table.grid.head(dict(enumerate(columns)))
         return table, head.end()
+
+
+def insert_around(data: bytes, at: int) -> int:
+    """Return the start of the INSERT whose list of names holds `at`, or -1."""
+    bracket = data.rfind(b"(", max(0, at - _NAMES_BYTES_MAX), at)
+    if bracket < 0 or data.find(b")", bracket, at) >= 0:
+        return -1
+    found = _BEFORE_NAMES.search(data, max(0, bracket - _BEFORE_NAMES_BYTES), bracket)
+    return found.start() if found else -1
 
 
 def _key(head: re.Match[bytes]) -> bytes:

@@ -15,6 +15,8 @@ from gossip.schemas import lazy
 _NAMED_CELL = lazy.regex(rb"\x1e([^\x1e\x1f]*+)\x1f\n([^\x1e]*)\n\x1e")
 _HTML_CELL_END = lazy.regex(rb"(?i)</?t[dhr]\Z")
 _SEPARATOR = lazy.regex(rb"[,;\t|]")
+_CODE_LINE = lazy.regex(rb'\(\?[:i]|\A[ \t].*",\Z')
+"""A regex with its bars, or an indented list of strings. Most matches in source code are in such lines."""
 _OPEN_TABLES_MAX = 12
 _LINES = b"lines"
 
@@ -36,20 +38,33 @@ class Tables(Walk):
         self._read: dict[bytes, int] = {}
         """The offset up to which each form was read. A match before it needs no table of its own."""
         self._statements = sql.Statements()
+        self._searched = 0
+        """The offset up to which INSERTs without names were looked for. They are too many to be matches."""
 
     @property
     def unfinished(self) -> bool:
         """See `Walk.unfinished`."""
-        return bool(self._open)
+        return bool(self._open) or self._statements.known
 
     def shift(self, dropped: int) -> None:
         """See `Walk.shift`."""
         self._read = {form: at - dropped for form, at in self._read.items()}
+        self._searched -= dropped
         for table in self._open:
             table.at -= dropped
 
     def advance(self, data: bytes, limit: int) -> Iterator[Placed]:
         """See `Walk.advance`."""
+        while self._statements.known and self._searched <= limit:
+            self._searched = at = self._statements.next_insert(data, self._searched, limit)
+            if at <= limit:
+                self._searched += 1
+                yield from self._rows(data, at)
+                self._begin(self._statement_at(data, at))
+        self._searched = max(self._searched, limit + 1)
+        yield from self._rows(data, limit)
+
+    def _rows(self, data: bytes, limit: int) -> Iterator[Placed]:
         for table in self._open:
             while table.open and table.at <= limit and table.at < len(data):
                 start, end, named = table.at, reach(data, table.at), bool(table.grid.columns)
@@ -74,21 +89,29 @@ class Tables(Walk):
             elif data.find(b"\x1e", at + 1, reach(data, at)) < 0 and data.startswith(b"\x1f\n", match[1] - 2):
                 self.lost += reach(data, at) < len(data)
             return
-        table = self._table_at(data, at, match[1])
+        self._begin(self._table_at(data, at, match[1]))
+
+    def _begin(self, table: Table | None) -> None:
         if table is not None and len(self._open) < _OPEN_TABLES_MAX:
             self._open.append(table)
         else:
             self.lost += table is not None
 
+    def _statement_at(self, data: bytes, at: int) -> Table | None:
+        if at < self._read.get(sql.FORM, 0):
+            return None
+        forgotten = self._statements.forgotten
+        table, self._read[sql.FORM] = self._statements.table_at(data, at)
+        self.lost += self._statements.forgotten - forgotten
+        return table
+
     def _table_at(self, data: bytes, at: int, end: int) -> Table | None:
         if sql.KEYWORD.match(data, at, end):
-            if at < self._read.get(sql.FORM, 0):
-                return None
-            forgotten = self._statements.forgotten
-            table, self._read[sql.FORM] = self._statements.table_at(data, at)
-            self.lost += self._statements.forgotten - forgotten
+            table = self._statement_at(data, at)
             if table is not None or not _SEPARATOR.search(data, at, end):  # else it may be a cell, as `Create token,`
                 return table
+        elif (insert := sql.insert_around(data, at)) >= 0 and (table := self._statement_at(data, insert)):
+            return table
         if _HTML_CELL_END.search(data, at, end):
             floor = self._read.get(html_tables.FORM, 0)
             start = html_tables.row_start(data, at, floor) if at >= floor else -1
@@ -105,7 +128,7 @@ class Tables(Walk):
         if start < 0:
             return None
         line = data[start : rest.end(1)]
-        if at < self._read.get(sql.FORM, 0):
+        if at < self._read.get(sql.FORM, 0) or _CODE_LINE.search(line):
             return None
-        table = drawn_at(data, start, line, following[1]) or delimited_at(data, start, line)
+        table = drawn_at(data, start, line, following[1]) or delimited_at(data, start, line, following[1])
         return table if table is not None and at >= self._read.get(table.form, 0) else None

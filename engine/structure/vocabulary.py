@@ -36,8 +36,9 @@ LANGUAGES = {
     "Japanese": Language(
         "cp932 euc_jp",
         "password: パスワード, ﾊﾟｽﾜｰﾄﾞ, パスフレーズ, パスコード, 暗証番号, 合言葉; secret: シークレット; "
-        "token: トークン; secret key: 秘密鍵, 暗号鍵, 共有鍵, 共通鍵; key: キー; access: アクセス, 認証; "
-        "license: ライセンス; private: 秘密, 暗号化, 共有; public: 公開; hash: ハッシュ",
+        "token: トークン; secret key: 秘密鍵, 暗号鍵, 共有鍵, 共通鍵, api キー, アクセス キー, 認証キー, "
+        "シークレット キー, ライセンス キー, 秘密キー, 暗号キー, 暗号化キー, 共有キー, マスター キー; "
+        "access: アクセス, 認証; private: 秘密, 暗号化, 共有; public: 公開; hash: ハッシュ",
     ),
     "Korean": Language(
         "cp949",

@@ -64,6 +64,7 @@ FORMS = {
     "an open quote": f'user,password\n"ada,{A}\nbob,{B}\n',
     "a diff": f"@@ -0,0 +1,3 @@\n+password,user\n+{A},ada\n+{B},bob\n",
     "bars": f"user|password|id\nada|{A}|{OTHER}\nbob|{B}|1\n",
+    "one column": f'\ufeff"Password"\r\n{A}\r\n\r\n"{B}"\r\n',
     "colons": f"user:password\nada:{A}\nbob:{B}\n",
     "before code": f"```\nuser,password\nada,{A}\nbob,{B}\n```\nid,{OTHER}\n",
     "Markdown": f"| User-ID | **Password** |\n|:-|-:|\n| a \\| b | `{A}` |\n| token | {B} |\n\n| x | {OTHER} |\n",
@@ -88,6 +89,10 @@ FORMS = {
         f"INSERT INTO `log` VALUES (1,'{OTHER}');\nINSERT INTO `u` VALUES ('it\\'s,\\\\','{A}'),(2,'{B}');\n"
     ),
     "sqlite3": f"CREATE TABLE u(d,password);\nINSERT INTO u VALUES('C:\\','{A}');\nINSERT INTO u VALUES('''','{B}');",
+    "INSERT with many names": f"INSERT INTO t ({'name, ' * 200}pwd, token) VALUES ({'1,' * 200}'{A}','{B}');",
+    "INSERT among others": "CREATE TABLE u (pwd text);\n"
+    + f"INSERT INTO log VALUES ('{OTHER}');\n" * 3
+    + f"INSERT INTO log VALUES (1); INSERT INTO u VALUES ('{A}');\nreplace into u values ('{B}');\n",
     "settings in SQL": f"INSERT INTO o (id, name, value) VALUES (1,'smtp_pass','{A}'),(2,'x','{OTHER}'),(3,'token','{B}')",
     "COPY": f'COPY public."U" (id, api_key) FROM stdin;\n1\t{A}\n2\t\\N\n3\t{B}\n\\.\n4\t{OTHER}\n',
     "Secret in JSON": json.dumps(
@@ -170,6 +175,8 @@ def test_hashes_and_placeholders_are_no_passwords() -> None:
         f"Suite,Pass,Fail\na,{OTHER},0\n",
         f"Save,Sichern\nQuit,Beenden\nNew password,Neu\n{OTHER},{OTHER}\n",
         "User,Password\nada,Podpůrná vrstva GDK\nbob,CRC error; %06lX - %06lX\n",
+        f"Token\n=====\n{OTHER}\n",
+        f"Identified,Placeholder token\n{OTHER},{OTHER}\n",
         f"Ticket,Token count\n{OTHER},{OTHER}\n",
     ],
 )
@@ -201,6 +208,15 @@ def test_a_sheet_gives_the_same_secrets_as_its_csv(name: str) -> None:
     labelled = [(match.secret.decode(), part.label_at(match.start)) for match in detector().scan([part.text]).matches]
     assert (labelled, secrets(saved.getvalue())) == ([(A, A), (B, B)], [A, B])
     assert part.text.count(OTHER.encode()) == sum(row.count(OTHER) for row in sheet)
+
+
+@pytest.mark.parametrize(("rows", "cell"), [(20, "PW"), (1, "Pass")])
+def test_a_cell_amid_rows_is_no_heading(rows: int, cell: str) -> None:
+    """Initials in a list of customers, and the result of a test."""
+    sheet, out = [*[["Ada", "AL"]] * rows, ["Pat", cell], ["Bob", OTHER]], Output(0)
+    sheet[rows - 1] = ["Eve"]
+    add_table(out, ((at, dict(enumerate(row))) for at, row in enumerate(sheet)), lambda _row, _column: "")
+    assert detector().scan([out.parts[0].text]).matches == []
 
 
 def test_an_endless_sheet_stops_at_the_cap_of_the_output() -> None:
