@@ -27,7 +27,7 @@ _SHORT_LINE_BYTES, _EARLIER_BYTES = 400, 512
 _INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"[,;\t]')
 _LONE_CELL = lazy.regex(rb"(?=\W*+\w)\S++(?<!:)")
 _NOT_ALONE = lazy.regex(rb"[,;\t|:#/*]")
-"""A table of one column is known only at the start of a text, by a bare name above a line without spaces."""
+"""A table of one column is known only at the start of a text, by a bare name above a value without spaces."""
 _HEADING_LINES_MAX = 16
 _CLOSER = lazy.regex(rb"""[ \t]*(?:```|~~~|"{3}\W*\Z|'{3}|EOF\Z|diff --git )""")
 _STRAYS_PER_ROW, _STRAYS_MAX = 4, 200
@@ -71,7 +71,7 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
     """Return the table whose heading is the line at `start`, or None if the line does not look like a row."""
     if len(line) > _SHORT_LINE_BYTES and _MINIFIED.search(line):
         return None
-    if not start and _LONE_CELL.fullmatch(following) and _is_lone_heading(line):
+    if not start and _LONE_CELL.fullmatch(following) and not is_label(following.strip(b'"')) and _is_lone_heading(line):
         return _Delimited(b",", len(line) - len(line.removeprefix(BOM_UTF8)), b"", 1, strict=True)
     start = _record_start(data, start, line)
     margin = _MARGIN.match(data, start)

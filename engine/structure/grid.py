@@ -30,6 +30,8 @@ _OTHER_SENSE = frozenset({"identified", "placeholder", "ticket"})
 """In a table these words nearly always have another sense, such as the ticket of an issue tracker."""
 _TITLE_ROWS_MAX = 8
 """After more rows than this without a gap, a row is taken to belong to their table."""
+_SENTENCES_MAX = 3
+"""A column with this many more sentences than other cells holds text, unless its heading had familiar neighbours."""
 _SENTENCE = lazy.regex(rb"://|: +[^ *]|(?:\.|\xe3\x80\x82)\s*\Z")
 _PHRASE = lazy.regex(rb"[A-Za-z0-9]++(?: [a-z0-9]++){2,}[!0-9]?|[A-Za-z0-9]{4,6}+(?: [A-Za-z0-9]{4,6}+){3,}")
 """The passwords that have spaces: a pass phrase, and groups of generated characters."""
@@ -71,13 +73,10 @@ def _is_secret_name(cell: bytes) -> bool:
     found = _NAME.fullmatch(cell) if may_name_secret(cell) else None
     if found is None or _SENTENCE.search(found[1]) or found[1].strip().count(b" ") > _NAME_SPACES_MAX:
         return False
+    if _is_random(found[1]) and not is_label(found[1]):
+        return False
     name = read_name(found[1])
-    return (
-        name.telling
-        and _OTHER_SENSE.isdisjoint(name.words)
-        and not read_name(cell).against
-        and not _is_random(found[1])
-    )
+    return name.telling and _OTHER_SENSE.isdisjoint(name.words) and not read_name(cell).against
 
 
 def _is_random(cell: bytes) -> bool:
@@ -116,6 +115,8 @@ class Grid:
         self._heading: frozenset[bytes] = frozenset()
         self._sure = False
         """False if the heading may instead be a name with its value."""
+        self._sentences: int | None = None
+        """How many more sentences than other cells the columns have had; None if the heading is not in doubt."""
         self._after_gap = False
         self._widths = (0, 0)
         """The number of cells in the last two rows."""
@@ -135,13 +136,19 @@ class Grid:
         """Take a row as the heading of the following rows."""
         self.columns = {column: text for column, text in cells.items() if is_secret_name(text)}
         self._heading, self._sure = frozenset(cells.values()), True
+        self._sentences = None
 
     def named(self, cells: Cells, *, may_head: bool = True) -> Named:
         """Return the named cells of the next row. `may_head` is False if the format says that the row is data."""
         named = self._named(cells, may_head=may_head)
         self._after_gap = not cells
         self.follow(len(cells))
-        return [(column, name) for column, name in named if not _is_text(cells[column])]
+        kept = [(column, name) for column, name in named if not _is_text(cells[column])]
+        if self._sentences is not None:
+            self._sentences += len(named) - 2 * len(kept)
+            if self._sentences >= _SENTENCES_MAX:
+                self.columns, self._sentences = {}, None
+        return kept
 
     def _named(self, cells: Cells, *, may_head: bool) -> Named:
         below = [(column, name) for column, name in self.columns.items() if column in cells]
@@ -155,8 +162,10 @@ class Grid:
             beside = _beside(cells, names)
         if may_head and self._is_heading(cells, names):
             # Without evidence, this may be a row of the same table that happens to hold only words.
-            earlier = self.columns if self._sure and not self._familiar(cells) else {}
+            familiar = self._familiar(cells)
+            earlier = self.columns if self._sure and not familiar else {}
             self.head(cells)
+            self._sentences = None if familiar or earlier else 0
             self.columns, self._sure = earlier | self.columns, not beside
             return beside
         return list((dict(beside) | dict(_without_hashes(below, cells))).items())
@@ -214,7 +223,7 @@ def _beside(cells: Cells, names: list[int]) -> Named:
             named.append((columns[at + 1], cells[column]))
         elif not _HEADING_WORD.search(value) and (len(columns) == 2 or value.count(b" ") + value.count(b"-") > 2):
             named.append((columns[at + 1], cells[column]))  # a password that is made of words
-        if not at and _is_random(value):
+        if not at and _is_random(value) and not is_label(value):
             # A table may have a row for each name and a column for each environment.
             further = takewhile(lambda other: _is_random(cells[other]) and other not in wanted, columns[2:])
             named += [(other, cells[column]) for other in further]

@@ -65,6 +65,7 @@ FORMS = {
     "a diff": f"@@ -0,0 +1,3 @@\n+password,user\n+{A},ada\n+{B},bob\n",
     "bars": f"user|password|id\nada|{A}|{OTHER}\nbob|{B}|1\n",
     "one column": f'\ufeff"Password"\r\n{A}\r\n\r\n"{B}"\r\n',
+    "capitals": f"PASSWORD,USERNAME,DB_SECRET\n{A},{OTHER},{B}\n",
     "colons": f"user:password\nada:{A}\nbob:{B}\n",
     "before code": f"```\nuser,password\nada,{A}\nbob,{B}\n```\nid,{OTHER}\n",
     "Markdown": f"| User-ID | **Password** |\n|:-|-:|\n| a \\| b | `{A}` |\n| token | {B} |\n\n| x | {OTHER} |\n",
@@ -177,6 +178,7 @@ def test_hashes_and_placeholders_are_no_passwords() -> None:
         "User,Password\nada,Podpůrná vrstva GDK\nbob,CRC error; %06lX - %06lX\n",
         f"Token\n=====\n{OTHER}\n",
         f"Identified,Placeholder token\n{OTHER},{OTHER}\n",
+        "passphrase,Mantra\n" + "Try again,Noch einmal\n" * 3 + f"{OTHER},{OTHER}\n",
         f"Ticket,Token count\n{OTHER},{OTHER}\n",
     ],
 )
