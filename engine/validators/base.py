@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from functools import wraps
 from typing import Final, Literal
 
+from gossip.schemas.errors import Interruption
+
 Facts = tuple[tuple[str, str], ...]
 Options = Mapping[str, object]
 
@@ -51,6 +53,8 @@ def guarded(check: Validator) -> Validator:
             return INDETERMINATE
         try:
             return check(secret)
+        except Interruption:
+            raise
         except Exception:
             # Broad on purpose: a parser that fails has proven nothing, and must not end a scan.
             return INDETERMINATE

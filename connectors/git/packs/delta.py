@@ -9,6 +9,7 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.native import in_c
+from gossip.schemas.errors import Interruption
 
 if TYPE_CHECKING:
     from types import ModuleType
@@ -42,6 +43,8 @@ def patched(base: bytes, delta: bytes, most: int) -> bytes | None:
         return None
     try:
         return b"".join(_dulwich().apply_delta(base, delta))
+    except Interruption:
+        raise
     except Exception:  # dulwich's compiled module raises its own, and plain errors for odd input
         return None
 

@@ -18,6 +18,7 @@ from gossip.engine.decode.archives.budget import ARCHIVE, Fault, Layer
 from gossip.engine.decode.archives.codecs import INPUT_BYTES, OUTPUT_BYTES
 from gossip.engine.decode.archives.model import CHUNK_BYTES_MAX, Trouble
 from gossip.engine.decode.archives.source import Window
+from gossip.schemas.errors import Interruption
 
 _KINDS = {1: b"commit", 2: b"tree", 3: b"blob", 4: b"tag"}
 _BLOB, _OFFSET_DELTA, _ID_DELTA = 3, 6, 7
@@ -178,6 +179,8 @@ class Pack:
             raise too_large
         try:
             return b"".join(apply_delta(base, data))
+        except Interruption:
+            raise
         except Exception as error:  # dulwich's compiled module raises its own errors, and plain ones for odd input
             raise Fault("damaged", "a Git delta does not fit its base") from error
 
