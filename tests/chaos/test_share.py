@@ -123,7 +123,9 @@ def assert_whole(lab: Lab, expected: Rows) -> None:
     """Nothing is missing, twice, half written or left out, and nobody has printed what another one has."""
     status = lab.status()
     assert (lab.rows(), lab.violations(), status["parked_targets"]) == (expected, [], {}), lab.said()
-    printed = [f["occurrence_id"] for host in {host.folder: host for host in lab.hosts}.values() for f in host.findings]
+    # A machine that is started again after it was killed repeats its own report.
+    machines = {host.folder: host for host in lab.hosts}.values()
+    printed = [one for host in machines for one in {finding["occurrence_id"] for finding in host.findings}]
     assert len(printed) == len(set(printed))
 
 
