@@ -25,8 +25,9 @@ CHANGED_SYNTAX = {
     ("escaped tabs", "kubernetes-secret"),
     ("escaped tab after the name", "generic-declared-default"),
     ("escaped tab after the name", "kubernetes-secret"),
+    ("Markdown line", "kubernetes-secret"),
 }
-"""The cells whose text is no longer in the rule's format once the escapes are real tabs."""
+"""The cells that make no sense: the rule's format allows no tab there, or bold text would span several lines."""
 KEYS = (("EC", "pkcs8"), ("EC", "traditional"), ("RSA", "traditional"), ("Ed25519", "pkcs8"), ("Ed25519", "openssh"))
 
 
