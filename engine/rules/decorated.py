@@ -154,7 +154,6 @@ def decoration_forms(rules: Sequence[tuple[Rule, Node]]) -> Iterator[Form]:
     yield from _beside_values()
     if names := _names(rule for rule, _ in rules):
         yield from _after_names(names)
-        yield Form(_ESCAPE + _either(*names) + rb"[\w.-]* ?[:=]", NEAR_BYTES_MAX)
     for rule, node in rules:
         if rule.reader != "assignment":
             yield from _after_escape(node)

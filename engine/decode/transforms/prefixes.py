@@ -36,6 +36,8 @@ _BEGIN = lazy.regex(rb"-{4,5} ?BEGIN ([A-Za-z0-9 -]{1,60}?) ?-{4,5}")
 _BODY = lazy.regex(rb"[A-Za-z0-9+/=]+")
 _FULL_LINE = lazy.regex(rb"(?<![A-Za-z0-9+/=])[A-Za-z0-9+/=]{%d,}" % _FULL_LINE_MIN)
 _HEADER = lazy.regex(rb"(?:Proc-Type|DEK-Info|Version|Comment|Charset|Hash|MessageID|Subject|x-[\w-]{1,40}): ")
+_GAP = lazy.regex(rb"\. ?\.|\xe2\x80\xa6|\*\*\*|\A[<(\[{][^<(\[{]*[>)\]}]\Z")
+"""What stands for the lines that an example leaves out: dots, asterisks, or a remark in brackets."""
 _SUFFIX = lazy.regex(rb"""\\[nr]|["'`]|\^M|\*/|-->|[\\|$]\r?\Z""")
 """The usual beginnings of a suffix: the end of a string or a comment, a continuation, and the marks of `cat -A`."""
 _LITERAL = lazy.regex(rb"""[^"']*+["']""")
@@ -151,8 +153,8 @@ def _content(data: bytes, shape: re.Pattern[bytes], line: Span, suffix: bytes) -
         return None
     start, end = _trimmed(data, prefix.end(), line[1], suffix)
     text = data[start:end]
-    # The dots of a shortened example are kept, so that the rule can reject it.
-    if not text or _BODY.fullmatch(text) or _HEADER.match(text) or b".." in text or b"\xe2\x80\xa6" in text:
+    # The gap in a shortened example is kept, so that the rule can reject it.
+    if not text or _BODY.fullmatch(text) or _HEADER.match(text) or _GAP.search(text):
         return start, end
     body = _FULL_LINE.match(data, start, end) or (suffix and _BODY.match(data, start, end))
     return body.span() if body and (len(body[0]) >= _FULL_LINE_MIN or data[body.end()] != ord(" ")) else None
@@ -179,7 +181,7 @@ def _without_messages(data: bytes, lines: list[_Line]) -> list[Span]:
         for number, (start, end, _) in enumerate(lines)
         if not 0 < number < full[-1]
         or end - start > _SHORT_LINE_MAX
-        or b"." in data[start:end]
+        or _GAP.search(data[start:end])
         or (number < full[0] and not data[start:end].isalnum())  # a header, or the empty line after it
     ]
 

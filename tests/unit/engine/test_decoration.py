@@ -72,6 +72,15 @@ def test_other_messages_between_the_lines_of_a_key(after: int) -> None:
     assert found("".join(f"web-1  | {line}\n" for line in lines)) == [key(3)]
 
 
+@pytest.mark.parametrize("prefix", ["", "# ", "+"])
+@pytest.mark.parametrize("gap", ["...", " . . .", "\u2026", "<snip>", "[more lines]"])
+def test_a_shortened_example_is_not_made_into_a_key(prefix: str, gap: str) -> None:
+    """The line that stands for the rest is not taken for a message of a log."""
+    lines = key(5).splitlines()
+    lines[2] = gap
+    assert found("".join(f"{prefix}{line}\n" for line in lines)) == []
+
+
 def test_a_begin_line_in_code_does_not_take_the_next_key() -> None:
     """The key is reported where it stands, and without the code before it."""
     text = f"\tregexp.MustCompile(`{BEGIN}.*`),\n\tregexp.MustCompile(`.*`),\n\tkeys := []string{{`{key(4)}`}}\n"
