@@ -61,7 +61,13 @@ def without_decorated(matches: list[Match], rule_set: RuleSet) -> list[Match]:
         plain = [match for match in matches if step in match.decode_path]
         others = [match for match in matches if step not in match.decode_path]
         matches = _chosen(plain, others, rule_set.rules) if plain else matches
-    return [_without_steps(match) for match in matches]
+    # `without_shadowed` prefers stored text to its unescaped copy by the shorter path, which a step here lengthens.
+    stored = {_beginning(match) for match in matches if match.decode_path and not _decodings(match)}
+    return [_without_steps(match) for match in matches if not (match.escaped and _beginning(match) in stored)]
+
+
+def _beginning(match: Match) -> tuple[int, int]:
+    return match.rule, match.start
 
 
 def _chosen(plain: list[Match], others: list[Match], rules: Sequence[Rule]) -> list[Match]:

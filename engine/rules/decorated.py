@@ -154,6 +154,8 @@ def decoration_forms(rules: Sequence[tuple[Rule, Node]]) -> Iterator[Form]:
     yield from _beside_values()
     if names := _names(rule for rule, _ in rules):
         yield from _after_names(names)
+        # Short names count only at the start of a word. Most names are found after an escape's letter as they are.
+        yield Form(_ESCAPE + _either(*names) + rb" ?[:=]", NEAR_BYTES_MAX)
     for rule, node in rules:
         if rule.reader != "assignment":
             yield from _after_escape(node)

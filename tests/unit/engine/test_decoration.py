@@ -20,9 +20,9 @@ PASSWORD = "Vq7mKz2x" + "Rtw9Lp4"
 BEGIN, END = (f"-----{word} PRIVATE KEY-----" for word in ("BEGIN", "END"))
 
 
-def key(seed: int) -> str:
-    """Return a P-256 key in PEM, without the final line break."""
-    private = ec.derive_private_key(Random(seed).getrandbits(250), ec.SECP256R1())
+def key(seed: int, curve: type[ec.SECP256R1 | ec.SECP384R1] = ec.SECP256R1) -> str:
+    """Return a key in PEM, without the final line break."""
+    private = ec.derive_private_key(Random(seed).getrandbits(250), curve())
     return private.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode().rstrip()
 
 
@@ -81,6 +81,12 @@ def test_a_shortened_example_is_not_made_into_a_key(prefix: str, gap: str) -> No
     assert found("".join(f"{prefix}{line}\n" for line in lines)) == []
 
 
+def test_padding_at_the_end_of_a_long_line_gives_no_second_key() -> None:
+    """With its prefix, the last line of a P-384 key looks like a soft line break of quoted-printable text."""
+    text = key(6, ec.SECP384R1)
+    assert found(LINE_DECORATIONS["Maven"](text.encode()).decode()) == [text]
+
+
 def test_a_begin_line_in_code_does_not_take_the_next_key() -> None:
     """The key is reported where it stands, and without the code before it."""
     text = f"\tregexp.MustCompile(`{BEGIN}.*`),\n\tregexp.MustCompile(`.*`),\n\tkeys := []string{{`{key(4)}`}}\n"
@@ -97,6 +103,7 @@ OUTPUTS = {
     "Node.js": "{ user: \x1b[32m'app'\x1b[39m, password: \x1b[32m'@'\x1b[39m }\n",
     "colour in Docker's JSON": json.dumps({"log": "\x1b[36mpassword\x1b[0m=@\n", "stream": "stdout"}),
     "variables in JSON": json.dumps({"log": "env:\nDB_PASSWORD=@\nHOME=/root\n"}),
+    "a short name in JSON": json.dumps({"log": "login\npw = '@'"}),
     "a script in JSON": json.dumps({"script": "set -e\nsshpass -p @ ssh root@host\nls"}),
     "Outlook": "<p class=MsoNormal><b>Password:</b>&nbsp;@<o:p></o:p></p>",
     "HTML in PHP's JSON": '{"body":"<p><span class=\\"a\\">Password:<\\/span> @<\\/p>"}',
