@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from gossip.engine.decode.encodings import text_reader
 from gossip.engine.decode.offsets import NARROW
@@ -112,12 +112,13 @@ def inner_spans(buffer: Buffer, span: tuple[int, int]) -> tuple[tuple[int, int],
     return spans
 
 
-class _Packed(NamedTuple):
+class _Packed:
     """The origin of unpacked text. Each span maps to all of the packed data, where bytes cannot be told apart."""
 
-    size: int
-    base: int = 0
-    """The total length of the texts that were unpacked from the same data before this one."""
+    def __init__(self, size: int, base: int) -> None:
+        self.size = size
+        self.base = base
+        """The total length of the texts that were unpacked from the same data before this one."""
 
     def __call__(self, _start: int, _end: int) -> tuple[int, int]:
         return 0, self.size

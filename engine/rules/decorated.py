@@ -69,7 +69,7 @@ _BOLD_END = rb"\*\*(?:[^*]|\z)"
 """Two asterisks, which are not part of a longer row that masks a secret."""
 _TOKEN = rb"[A-Za-z0-9_+/=.:~!@#$%^-]"
 _RANDOM = rb"(?:[0-9]|[a-z][A-Z][a-z][A-Z]|[A-Z][A-Z][a-z][A-Z])"
-"""What a random value nearly always has, and a word or an identifier seldom."""
+"""A sign of randomness: nearly every random value has one, and few words or identifiers do."""
 _QUOTED_WORD = _characters("\u201c\u201e\u00ab\u300c") + rb"[!-~]{12,64}" + _characters("\u201d\u201c\u00bb\u300d")
 """A long word in typographic quotes, such as the argument of a command that was copied from a document."""
 

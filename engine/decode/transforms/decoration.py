@@ -50,7 +50,7 @@ WRITTEN_ESCAPE = (
 )
 """The escape character as JSON, source code, `cat -v`, syslog, XML, URLs, Excel and pagers write it."""
 WRITTEN_CODE = rb"\[(?:[0-9;:]{0,40}[mK]|\??[0-9;]{1,12}[A-Za-z])"
-"""What may follow a written escape character. It is narrower than ECMA-48, since `^[[a-z]` is a regular expression."""
+"""The code after a written escape character. It is narrower than ECMA-48, since `^[[a-z]` is a regular expression."""
 BARE_CODE = rb"\[(?:0?[01];)?(?:0?0|0?1|22|[39][0-9]|38;5;[0-9]{1,3})(?:;[0-9]{1,2}){0,2}m"
 """A common colour code that has lost its escape character, as when a log is copied from a browser."""
 INLINE_TAGS = rb"(?:span|b|i|u|em|strong|code|tt|kbd|samp|var|mark|font|label|small|ins|del|wbr|a|o:p)"

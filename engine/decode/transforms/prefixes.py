@@ -37,7 +37,7 @@ _BODY = lazy.regex(rb"[A-Za-z0-9+/=]+")
 _FULL_LINE = lazy.regex(rb"(?<![A-Za-z0-9+/=])[A-Za-z0-9+/=]{%d,}" % _FULL_LINE_MIN)
 _HEADER = lazy.regex(rb"(?:Proc-Type|DEK-Info|Version|Comment|Charset|Hash|MessageID|Subject|x-[\w-]{1,40}): ")
 _GAP = lazy.regex(rb"\. ?\.|\xe2\x80\xa6|\*\*\*|\A[<(\[{][^<(\[{]*[>)\]}]\Z")
-"""What stands for the lines that an example leaves out: dots, asterisks, or a remark in brackets."""
+"""The placeholder for the lines that an example leaves out: dots, asterisks, or a remark in brackets."""
 _SUFFIX = lazy.regex(rb"""\\[nr]|["'`]|\^M|\*/|-->|[\\|$]\r?\Z""")
 """The usual beginnings of a suffix: the end of a string or a comment, a continuation, and the marks of `cat -A`."""
 _LITERAL = lazy.regex(rb"""[^"']*+["']""")
