@@ -178,7 +178,7 @@ def test_hashes_and_placeholders_are_no_passwords() -> None:
         "User,Password\nada,Podpůrná vrstva GDK\nbob,CRC error; %06lX - %06lX\n",
         f"Token\n=====\n{OTHER}\n",
         f"Identified,Placeholder token\n{OTHER},{OTHER}\n",
-        "passphrase,Mantra\n" + "Try again,Noch einmal\n" * 3 + f"{OTHER},{OTHER}\n",
+        "passphrase,Mantra\n" + "Try again,Noch einmal\n" * 4 + f"{OTHER},{OTHER}\n",
         f"Ticket,Token count\n{OTHER},{OTHER}\n",
     ],
 )
