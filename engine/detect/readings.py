@@ -31,7 +31,7 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
     lies inside the raw one. A specific rule's match is preferred to a generic one. Of two generic matches, the raw one
     is kept if the secrets are equal, and otherwise the extracted one, which was properly decoded. A match that is kept
     takes over the locations of its duplicates. A generic raw match is also dropped if it is an extracted secret that
-    is still escaped, or that markup has cut short.
+    is still escaped, or a piece of one that markup has split.
     """
     found = list(matches)
     read = sorted(filter(_is_extracted, found), key=lambda match: match.start)
@@ -81,21 +81,27 @@ def _duplicates(raw: list[Match], read: list[Match], generic: frozenset[int]) ->
 
 
 def _garbled(raw: list[Match], read: list[Match]) -> Iterator[Match]:
-    """Yield the raw matches that are the beginning of an extracted secret which comes from the same bytes."""
+    """Yield the raw matches that are the beginning or the end of an extracted secret which comes from the same bytes."""
     spans: dict[bytes, tuple[int, int]] = {}
     for match in read if raw else ():
         start, end = spans.get(match.secret, (match.start, match.end))
         spans[match.secret] = (start, max(end, match.end))
-    secrets = sorted(spans)
+    forwards, backwards = sorted(spans), sorted(secret[::-1] for secret in spans)
     for match in raw:
         if match.secret in spans:
             continue
         cut = _INTERRUPTION.split(match.secret, 1)[0]
-        for piece in {match.secret, _ESCAPE.sub(_unescaped, match.secret), _ESCAPE.sub(_unescaped, cut)}:
-            at = bisect_left(secrets, piece)
-            longer = (spans[secret] for secret in secrets[at : at + _COMPARED_MAX] if secret.startswith(piece))
-            if len(piece) >= _PIECE_BYTES_MIN and any(start <= match.start < end for start, end in longer):
-                yield match
+        pieces = {match.secret, _ESCAPE.sub(_unescaped, match.secret), _ESCAPE.sub(_unescaped, cut)}
+        whole = [secret for piece in pieces for secret in _beginning_with(piece, forwards)]
+        whole += [secret[::-1] for secret in _beginning_with(match.secret[::-1], backwards)]
+        if any(spans[secret][0] <= match.start < spans[secret][1] for secret in whole):
+            yield match
+
+
+def _beginning_with(piece: bytes, ordered: list[bytes]) -> list[bytes]:
+    """Return the first of the sorted secrets that begin with `piece`, unless it is too short to tell."""
+    at = bisect_left(ordered, piece)
+    return [one for one in ordered[at : at + _COMPARED_MAX] if len(piece) >= _PIECE_BYTES_MIN and one.startswith(piece)]
 
 
 def _unescaped(escape: re.Match[bytes]) -> bytes:

@@ -26,6 +26,12 @@ def test_an_escaped_or_interrupted_secret(raw: bytes) -> None:
     assert without_repeats([match(raw, 10, 30), read, elsewhere], GENERIC) == [read, elsewhere]
 
 
+def test_the_end_of_a_split_secret() -> None:
+    """In the lines of a notebook, `"sb_secret_a", "b"` looks like a name with its value."""
+    read = match(SECRET, 0, 100, "ipynb", rule=2)
+    assert without_repeats([match(SECRET[6:], 20, 27), read], GENERIC) == [read]
+
+
 def test_a_secret_that_begins_another_is_kept() -> None:
     """It is in the extracted text too, or a specific rule has found it."""
     raw, longer = match(SECRET[:6], 10, 16), match(SECRET, 0, 100, "xml-text")
