@@ -38,7 +38,7 @@ _BLOCK, _ALONE = lazy.regex(rb"""["']?:\r?\n\s*(?:- )?"""), re.compile(rb"\S*[^\
 _ADJECTIVE = lazy.regex(rb"[a-z-]{2,}(?:[ai]ble|ed|ing|less|ive|al|ous|ful|ly|[ae]nt|[ao]ry)")
 """A word that describes the password in a sentence, as in `the passphrase is uncrackable`."""
 _SHORT_HASH = lazy.regex(rb"[0-9A-F]{4}")
-"""What a workbook stores of the password that protects a sheet (ECMA-376, part 4, `sheetProtection`)."""
+"""The hash that a workbook stores of the password that protects a sheet (ECMA-376, part 4, `sheetProtection`)."""
 _RECORD = lazy.regex(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
 
 

@@ -25,7 +25,7 @@ _GLANCE_BYTES, _GLANCES_MAX = 400, 8192
 
 
 class Reading(NamedTuple):
-    """What a reader found at one match."""
+    """The result of a reader at one match."""
 
     entries: list[tuple[Entry, Span, Span]]
     """Each entry with its whole match and the span of its value."""

@@ -41,7 +41,7 @@ _PART = lazy.regex(rb"\r?\n\r?\n([^\r\n]+)\r?\n--")
 """The value and the next boundary after the name of a multipart form field (RFC 7578)."""
 _NAME_KEY = lazy.regex(rb"(?i)name\Z|key\Z")
 _OPENER = rb"""\\?["']?(?:[ \t]*[:=]?>?\s*\{|[:\]]\r?\n|[,>]|(?:: ?[\w\[\] |]{1,24})? ?= ?[\w.]+\()"""
-"""What opens the declaration of the name before it."""
+"""The text that opens the declaration of the name before it."""
 _OPENS = lazy.regex(_OPENER)
 _DECLARED = lazy.regex(rb"(?i)(?:pass|pw|secret|token|key)[\w.-]{0,24}(?=" + _OPENER + rb")")
 

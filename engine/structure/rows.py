@@ -47,12 +47,16 @@ def line_at(data: bytes, at: int, end: int) -> re.Match[bytes]:
 
 def filled(texts: list[bytes]) -> dict[int, bytes]:
     """Return the cells that are not empty, by column, without the spaces around them."""
-    return {column: bare for column, text in enumerate(texts) if (bare := text.strip())}
+    return {column: bare for column, text in enumerate(texts) if (bare := _bare(text))}
+
+
+def _bare(text: bytes) -> bytes:
+    return text.strip() if text.isascii() else text[slice(*stripped(text, 0, len(text)))]
 
 
 def stripped(data: bytes, start: int, end: int) -> Span:
-    """Return a span without the spaces at its ends."""
-    text = data[start:end].rstrip()
+    """Return a span without the spaces and no-break spaces at its ends."""
+    text = data[start:end].replace(b"\xc2\xa0", b"  ").rstrip()
     return start + len(text) - len(text.lstrip()), start + len(text)
 
 

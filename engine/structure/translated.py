@@ -48,11 +48,11 @@ _NAME_FIELD = lazy.regex(
     rb"""(?i)(?:name|key|variable|\bid)\\*["']?(?:[ \t]*(?:=>|[:=>])[ \t]*| )\\*["']?[^"'<>=\n]*\Z"""
 )
 _UNSPACED = lazy.regex(r"[\u2010-\u2027\u00bb\u0e00-\u0e7f\u1100-\u11ff\u3000-\ud7ff\uff00-\uffef]|\s")
-"""What follows an unquoted value without a space: typographic marks, and the scripts of East Asia."""
+"""The characters that end an unquoted value: typographic marks, and the scripts of East Asia."""
 _WORDS = lazy.regex(rb"(?:[A-Z]?[a-z]+|[A-Z]+)(?:[-_./'](?:[A-Z]?[a-z]+|[A-Z]+))*[:?!.*]*|(?:[A-Z]?[a-z]{2,}){1,6}")
 """Values that are translations of the name rather than secrets."""
 _KEY = lazy.regex(rb"[\w+/=.:-]{14,}")
-"""What a name that says only `key` must have as its value."""
+"""The form that a value must have if its name says only `key`."""
 
 
 def translated(text: bytes, full: Span, word: Span) -> Iterator[Placed]:

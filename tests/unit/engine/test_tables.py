@@ -66,6 +66,8 @@ FORMS = {
     "bars": f"user|password|id\nada|{A}|{OTHER}\nbob|{B}|1\n",
     "one column": f'\ufeff"Password"\r\n{A}\r\n\r\n"{B}"\r\n',
     "capitals": f"PASSWORD,USERNAME,DB_SECRET\n{A},{OTHER},{B}\n",
+    "spaces after headings": f"User ,Password ,Id \nada,{A},{OTHER}\nbob,{B},1\n",
+    "no-break spaces": f"|\xa0User |\xa0 Password\xa0 |\n|-|-|\n| ada | {A}\xa0|\n| bob |\xa0{B} |\n",
     "colons": f"user:password\nada:{A}\nbob:{B}\n",
     "before code": f"```\nuser,password\nada,{A}\nbob,{B}\n```\nid,{OTHER}\n",
     "Markdown": f"| User-ID | **Password** |\n|:-|-:|\n| a \\| b | `{A}` |\n| token | {B} |\n\n| x | {OTHER} |\n",
