@@ -81,7 +81,7 @@ def _duplicates(raw: list[Match], read: list[Match], generic: frozenset[int]) ->
 
 
 def _garbled(raw: list[Match], read: list[Match]) -> Iterator[Match]:
-    """Yield the raw matches that are the beginning or the end of an extracted secret which comes from the same bytes."""
+    """Yield the raw matches that are the beginning or the end of an extracted secret from the same bytes."""
     spans: dict[bytes, tuple[int, int]] = {}
     for match in read if raw else ():
         start, end = spans.get(match.secret, (match.start, match.end))
