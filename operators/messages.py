@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.archives.kinds import archive_kind
-from gossip.engine.decode.content import Policy, Text, contents
+from gossip.engine.decode.content import Left, Policy, Text, contents
 from gossip.engine.decode.documents.recognise import binary_kind
 from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.identity import unit_id
@@ -194,6 +194,9 @@ class PartitionJudge:
         part = seen.source.part
         found = DocumentMatches(self._detector)
         for item in contents("", iter([data]), self._policy, time.monotonic, None):
+            if isinstance(item, Left):
+                result.totals.skip(item.reason, self._where(seen.source.message), item.detail)
+                continue
             if not isinstance(item, Text):
                 result.losses.append(Loss(item.reason, self._where(seen.source.message), "inside the message"))
                 continue

@@ -16,6 +16,9 @@ SKIPPED_NAMED_MAX = 1000
 MEDIA = "image, font, sound or video"
 """The description of binary files that are least likely to hold a secret. They are named last."""
 
+UNNAMED_COLUMNS = "unnamed-columns"
+"""The reason in `skipped` for a database's log whose rows were read without the names of their columns."""
+
 LOSSES_REMEMBERED_MAX = 1 << 20
 """Most lost objects that are tracked so that each counts once. Beyond that, every report of an object counts."""
 

@@ -42,13 +42,13 @@ class Reader:
     """Opens the objects of one store. Use it from one thread; the pool's threads send the requests."""
 
     def __init__(
-        self, store: Store, pool: Executor, name: Callable[[str], bytes], identity: Callable[[str], bytes]
+        self, store: Store, pool: Executor, name: Callable[[str], bytes], identity: Callable[[str], bytes] | None = None
     ) -> None:
-        """`name` maps a key to the path that findings show, and `identity` to the name in the ids of its versions."""
+        """`name` maps a key to the path that findings show, and `identity` to its name in ids, if that differs."""
         self._store = store
         self._pool = pool
         self._name = name
-        self._identity = identity
+        self._identity = identity or name
 
     def documents(self, entries: Sequence[Entry]) -> Iterator[Opened]:
         """Yield a document or a loss for each object, in order. Closing the iterator cancels queued requests."""

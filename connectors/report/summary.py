@@ -10,7 +10,7 @@ from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.report.notes import sentences
 from gossip.connectors.report.terminal import styled, wrapped
 from gossip.schemas.finding import LEVELS
-from gossip.schemas.summary import LOSSES_NAMED_MAX, MEDIA
+from gossip.schemas.summary import LOSSES_NAMED_MAX, MEDIA, UNNAMED_COLUMNS
 
 if TYPE_CHECKING:
     from gossip.schemas.summary import Summary
@@ -66,7 +66,7 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
         yield f"In objects that no ref leads to: {counted(summary.unreachable, 'place')}"
     if summary.skipped:
         yield f"Left out by choice: {_counters(summary.skipped)}"
-        yield from _binaries(summary, shown)
+        yield from _left_out(summary, shown)
     if summary.suppressed["inline-allow"]:  # no number is shown: it counts each rule in each version of a file
         yield "Allow comments let something pass; --no-allow-comments reports it"
     if shown.debug and summary.suppressed:
@@ -76,9 +76,9 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
     yield from (sentence for _, sentence in sentences(summary.notes))
 
 
-def _binaries(summary: Summary, shown: Shown) -> Iterator[str]:
-    """Yield the names of the binary files that may hold secrets. The JSON summary also names the others."""
-    files = [one for one in summary.named("binary") if one.detail != MEDIA]
+def _left_out(summary: Summary, shown: Shown) -> Iterator[str]:
+    """Yield the names of the left-out files that may hold secrets. The JSON summary also names the others."""
+    files = [one for reason in (UNNAMED_COLUMNS, "binary") for one in summary.named(reason) if one.detail != MEDIA]
     named = files[: _LOSSES_BRIEF if shown.brief else LOSSES_NAMED_MAX]
     yield from (f"  {visible(one.where)}{f' ({one.detail})' if one.detail else ''}" for one in named)
     if len(files) > len(named):

@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from gossip.engine.decode.items import Container, Gap, Span, Text
+from gossip.engine.decode.items import Container, Gap, Left, Span, Text
 from gossip.engine.decode.segment import Segment
 from gossip.schemas import lazy
+from gossip.schemas.summary import UNNAMED_COLUMNS
 
 if TYPE_CHECKING:
     from gossip.engine.decode.documents import Extracted, Part
@@ -75,14 +76,16 @@ def _locator(part: Part) -> Callable[[int], str]:
     return lambda _offset: part.label if part.file in part.label else ", ".join(filter(None, (part.label, part.file)))
 
 
-def gaps_of(extracted: Extracted, container: Container) -> Iterator[Gap]:
-    """Yield a gap for each reason why an extractor did not cover its whole document."""
+def gaps_of(extracted: Extracted, container: Container) -> Iterator[Gap | Left]:
+    """Yield each reason why an extractor did not cover its whole document."""
     if extracted.problem:
         yield Gap(f"document-{extracted.cause}", container, extracted.problem)
     if extracted.truncated:
         yield Gap(
             "document-truncated", container, f"the {extracted.kind} document exceeds a limit; the rest was not read"
         )
+    if extracted.unnamed_columns:
+        yield Left(UNNAMED_COLUMNS, container, "SQLite log; its passwords are found only after a checkpoint")
 
 
 def without_encoded(data: bytes, files: Sequence[Part]) -> bytes:

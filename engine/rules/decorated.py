@@ -106,7 +106,7 @@ def _after_names(names: Sequence[bytes]) -> Iterator[Form]:
     between = mark + rb"(?:<[^<>\n]*>|&#?\w+;|[ *\"'\x80-\xff])*" + _either(rb"[:=]", _SEPARATOR)
     opening = _either(_OPENING, _BREAKING, rb"[*_] ", rb"\*\*[^*]", rb"\\+[nrt](?:\\+[nrt]| )*[^\s\"'\\%]")
     value = rb"(?:[:=]|is:?) *[\"']?" + _either(opening, rb"(?:[!#-;=?-~]*[!#-)+-;=?-~])?" + ending)
-    yield Form(name + _either(_SEPARATOR, between, value, rb"\\+t[^\s\"']"), NEAR_BYTES_MAX)
+    yield Form(name + _either(_SEPARATOR, between, value, b"</dt>", rb"\\+t[^\s\"']"), NEAR_BYTES_MAX)
 
 
 def _names(rules: Iterable[Rule]) -> list[bytes]:

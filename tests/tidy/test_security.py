@@ -31,6 +31,8 @@ LAZY = ROOT / "schemas" / "lazy.py"
 """It compiles what `lazy.regex` was given, which is checked there."""
 GLOBS = ROOT / "connectors" / "git" / "refs" / "selection.py"
 """The user's own --branch, which `fnmatch` translates."""
+PREFIXES = ROOT / "engine" / "decode" / "transforms" / "prefixes.py"
+"""The prefix of a line becomes a bounded sequence of escaped literals and possessive classes."""
 
 
 def runs_code(tree: ast.Module) -> list[str]:
@@ -77,7 +79,7 @@ def test_nothing_that_is_read_is_run(findings: dict[Path, tuple[list[str], list[
 def test_no_pattern_of_others_meets_a_backtracking_engine(findings: dict[Path, tuple[list[str], list[str]]]) -> None:
     """Rules, allowlists and ignore files go to RE2 and Vectorscan, whose time is bounded."""
     found = {path for path, (_, patterns) in findings.items() if patterns}
-    assert found == {GLOBS, LAZY}
+    assert found == {GLOBS, LAZY, PREFIXES}
 
 
 @pytest.mark.parametrize(

@@ -56,6 +56,8 @@ class Extracted:
     """
     cause: str = "damaged"
     """The kind of the first problem: `damaged`, `encrypted` or `unsupported`."""
+    unnamed_columns: bool = False
+    """Whether rows were read without the names of their columns, which a password needs to be found."""
 
 
 class FullError(Exception):
@@ -70,6 +72,7 @@ class Output:
         self.size = size
         self.parts: list[Part] = []
         self.truncated = False
+        self.unnamed_columns = False
         self.problems: list[str] = []
         self._cause = ""
         self._room = OUTPUT_BYTES_MAX
@@ -146,7 +149,9 @@ class Output:
     def extracted(self, kind: str) -> Extracted:
         """Return everything collected so far."""
         problem = "; ".join(self.problems)[:PROBLEM_CHARS_MAX]
-        return Extracted(kind, tuple(self.parts), self.truncated, problem, self._cause or "damaged")
+        return Extracted(
+            kind, tuple(self.parts), self.truncated, problem, self._cause or "damaged", self.unnamed_columns
+        )
 
 
 def _printable(label: str) -> str:

@@ -53,6 +53,8 @@ class Reader:
     def __init__(self, pages: Pages, out: Output) -> None:
         self.owners: dict[int, Table | None] = {}
         """The table of each page that a walk has reached. It is None for the pages of indexes."""
+        self.unnamed_columns = False
+        """Whether rows were added whose table is not known."""
         self._pages = pages
         self._out = out
         self._count = 0
@@ -114,6 +116,7 @@ class Reader:
                 if rows is None:
                     # If only one table has rows of this width, a page without an owner probably has its columns.
                     table = self._by_width.get(len(row), table) if table is UNKNOWN and rowid else table
+                    self.unnamed_columns |= table is UNKNOWN
                     rows = Rows(self._out, table, self._pages.span(page))
                 if rowid is None:
                     self._numbers[table.name] += 1

@@ -61,6 +61,7 @@ def extract_wal(data: bytes, out: Output, _name: str) -> None:
         elif kind == TABLE_LEAF or table is not None:
             # A page that belongs to an index now may have belonged to a table before.
             reader.rows(page, table or UNKNOWN)
+    out.unnamed_columns = reader.unnamed_columns
     for page in others:
         if page not in pages.followed:
             out.add(reader.runs(*pages.span(page)), "remains", *pages.span(page))

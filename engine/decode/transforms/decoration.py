@@ -110,6 +110,7 @@ _MARKUP = (
     Rewrite((b"<",), lazy.regex(rb"</?" + INLINE_TAGS + _ATTRIBUTES, re.IGNORECASE)),
     Rewrite((b"<",), lazy.regex(rb"<br" + _ATTRIBUTES + rb"(?:\r?\n)?", re.IGNORECASE), b"\n"),
     Rewrite((b"<",), lazy.regex(rb"<(?<=:<)/dt>\s{0,80}<dd" + _ATTRIBUTES, re.IGNORECASE), b" "),
+    Rewrite((b"<",), lazy.regex(rb"</dt>\s{0,80}<dd" + _ATTRIBUTES, re.IGNORECASE), b": "),
     Rewrite((b"<",), lazy.regex(_BLOCKS + rb"(?:\r?\n)?", re.IGNORECASE), b"\n"),
     Rewrite((b"**",), lazy.regex(_BOLD), None),
     Rewrite((b":*", b":_"), lazy.regex(rb"([*_])(?<![\w*].)\1?([A-Za-z][\w .-]{0,60}:)\1{1,2}(?=\s)"), None),

@@ -297,4 +297,7 @@ def _token_pattern(token: bytes, *, exact: bool = False) -> bytes:
     return rb"[ \t]*+" + (b"[-:]" if token in b"-:" else re.escape(token))
 
 
-_compiled = lru_cache(_SHAPES_KNOWN_MAX)(re.compile)
+@lru_cache(_SHAPES_KNOWN_MAX)
+def _compiled(shape: bytes) -> re.Pattern[bytes]:
+    """Compile a shape. Scanned text enters it only as escaped literals, and its repetitions are possessive."""
+    return re.compile(shape)

@@ -3,6 +3,8 @@
 import base64
 import json
 import plistlib
+import sqlite3
+from contextlib import closing
 from random import Random
 
 import pytest
@@ -192,3 +194,13 @@ def test_a_folder_names_each_file_that_it_leaves_out_once(rules, tmp_path):
         ("symlink", "link"),
     ]
     assert (summary["skipped"], summary["losses"]) == ({"binary": 2, "symlink": 1}, {"archive-unsupported": 1})
+
+
+def test_a_log_without_its_schema_is_named(rules, tmp_path):
+    """A row that is added to an existing table leaves the page of the schema unchanged."""
+    with closing(sqlite3.connect(tmp_path / "a.db", isolation_level=None)) as database:
+        database.executescript("CREATE TABLE users (name, password); PRAGMA journal_mode = WAL")
+        database.execute("INSERT INTO users VALUES ('ada', ?)", (TOKEN,))
+        ran = cli.scan("a.db-wal", "--rules", str(rules), cwd=tmp_path)
+    named = [(one["reason"], one["where"]) for one in ran.summary["skipped_named"]]
+    assert (len(ran.findings), named, ran.summary["losses"]) == (1, [("unnamed-columns", "a.db-wal")], {})

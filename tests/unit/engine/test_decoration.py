@@ -108,6 +108,7 @@ OUTPUTS = {
     "Outlook": "<p class=MsoNormal><b>Password:</b>&nbsp;@<o:p></o:p></p>",
     "HTML in PHP's JSON": '{"body":"<p><span class=\\"a\\">Password:<\\/span> @<\\/p>"}',
     "HTML in Go's JSON": '{"body":"\\u003cb\\u003ePassword:\\u003c/b\\u003e @\\u003cbr\\u003e"}',
+    "a list of definitions": "<dl><dt>Password</dt><dd>@</dd></dl>",
     "Markdown": "**Password:** @\n",
     "a command from Word": "mysql -u root -p\u201c@\u201d orders\n",
     "French": "Mot de passe\u00a0: @\n",
