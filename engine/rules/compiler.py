@@ -36,7 +36,7 @@ from gossip.engine.rules.syntax.forms import (
     widths,
     within,
 )
-from gossip.engine.rules.syntax.nodes import Atom, Concat, Node
+from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Node
 from gossip.engine.rules.syntax.words import SECRET_NAME, needs_secret_name, secret_name_literals
 from gossip.engine.structure.readers import READERS
 from gossip.schemas.errors import MisuseError
@@ -137,7 +137,7 @@ def compile_rules(
         for expression in (
             _by_secret_names(index, plans[index].width)
             if by_names[index]
-            else [_expression(index, node, plans[index].width, scored=rule_set.rules[index].scorer)]
+            else _expressions(index, node, plans[index].width, scored=rule_set.rules[index].scorer)
             if anchors[index] or not _keywords_suffice(rule_set.rules[index])
             else _by_keywords(index, rule_set.rules[index], plans[index].width)
         )
@@ -170,6 +170,23 @@ def compile_rules(
 def _is_near(one: Expression) -> bool:
     # The width of an expression in prefilter mode has no known bound.
     return one.width is not None and one.width <= NEAR_BYTES_MAX and not one.flags & hyperscan.HS_FLAG_PREFILTER
+
+
+def _is_lined(one: Expression) -> bool:
+    """Whether the hits of an expression span so few lines that they can be cached by line."""
+    return one.breaks is not None and one.breaks <= LINED_BREAKS_MAX and _is_near(one)
+
+
+def _expressions(rule: int, node: Node, width: int, *, scored: bool) -> list[Expression]:
+    """Return a rule's expression, or two if only some alternatives of a scored rule can be cached by line."""
+    whole = _expression(rule, node, width, scored=scored)
+    if not scored or _is_lined(whole) or not isinstance(node, Alternate):
+        return [whole]
+    groups: dict[bool, list[Node]] = {}
+    for item in node.items:
+        groups.setdefault(_is_lined(_expression(rule, item, width, scored=True)), []).append(item)
+    nodes = (Alternate(tuple(items)) if len(items) > 1 else items[0] for items in groups.values())
+    return [_expression(rule, one, width, scored=True) for one in nodes]
 
 
 def _expression(rule: int, node: Node, width: int, *, scored: bool) -> Expression:
@@ -250,8 +267,7 @@ def _databases(expressions: list[Expression]) -> tuple[bytes, bytes] | None:
     lined: dict[int, Expression] = {}
     other: dict[int, Expression] = {}
     for number, one in enumerate(expressions):
-        few = one.breaks is not None and one.breaks <= LINED_BREAKS_MAX
-        (lined if few and _is_near(one) else other)[number] = one
+        (lined if _is_lined(one) else other)[number] = one
     first, second = _compile(lined), _compile(other)
     return None if first is None or second is None else (first, second)
 
