@@ -18,7 +18,11 @@ _ESCAPE = lazy.regex(rb"&#?\w{1,8};|\\u([0-9A-Fa-f]{4})|(?:=|\\')([0-9A-Fa-f]{2}
 """A character as XML, JSON, quoted-printable or RTF writes it."""
 _INTERRUPTION = lazy.regex(rb'[<{}\\"]|=\Z')
 """The beginning of a tag, of an RTF group or control word, or of a soft line break; the end of a JSON string."""
+_RTF_MARKUP = lazy.regex(rb"[{}]+(?:\\[a-z]+-?[0-9]*[{}]*)+|(?:\\[a-z]+-?[0-9]*)+[{}]+(?:\\[a-z]+-?[0-9]*[{}]*)*")
+"""The braces and control words that RTF has between a name and its value."""
 _PIECE_BYTES_MIN, _COMPARED_MAX = 3, 16
+_BLOCK_BYTES = 8
+"""The body of a key is indexed in blocks of this length. A piece of it must hold at least two."""
 _COMPRESSED = frozenset({"gzip", "zlib"})
 _LOCATIONS_MAX = 5
 """Most locations that one finding lists."""
@@ -31,13 +35,15 @@ def without_repeats(matches: Iterable[Match], generic: frozenset[int]) -> list[M
     lies inside the raw one. A specific rule's match is preferred to a generic one. Of two generic matches, the raw one
     is kept if the secrets are equal, and otherwise the extracted one, which was properly decoded. A match that is kept
     takes over the locations of its duplicates. A generic raw match is also dropped if it is an extracted secret that
-    is still escaped, or a piece of one that markup has split.
+    is still escaped, or a piece of one that markup has split, or nothing but markup. So is a generic extracted match
+    that is a piece of a key's body.
     """
-    found = list(matches)
+    found = [match for match in matches if not (match.rule in generic and _RTF_MARKUP.fullmatch(match.secret))]
     read = sorted(filter(_is_extracted, found), key=lambda match: match.start)
     if not read:
         return found
     dropped = _duplicates([match for match in found if not _is_extracted(match)], read, generic)
+    dropped.update(map(id, _pieces_of_keys(read, generic)))
     locations = _Locations(read)
     seen: set[tuple[int, bytes, int]] = set()
     kept = []
@@ -96,6 +102,25 @@ def _garbled(raw: list[Match], read: list[Match]) -> Iterator[Match]:
         whole += [secret[::-1] for secret in _beginning_with(match.secret[::-1], backwards)]
         if any(spans[secret][0] <= match.start < spans[secret][1] for secret in whole):
             yield match
+
+
+def _pieces_of_keys(read: list[Match], generic: frozenset[int]) -> Iterator[Match]:
+    """Yield the generic matches that are a part of the body of an armoured key at the same position.
+
+    All texts of a PDF have one position, and one of them holds the lines of a key joined together.
+    """
+    keys = [match for match in read if match.rule not in generic and match.secret.startswith(b"-----BEGIN ")]
+    starts = {key.start for key in keys}
+    bodies = {_bare(key.secret.split(b"-----")[2]) for key in keys if key.secret.count(b"-----") > 2}
+    blocks = {block for body in bodies for block in _blocks(body)}
+    for match in read if blocks else ():
+        may_be_piece = match.rule in generic and len(match.secret) >= 3 * _BLOCK_BYTES and match.start in starts
+        if may_be_piece and any(blocks.issuperset(_blocks(match.secret[shift:])) for shift in range(_BLOCK_BYTES)):
+            yield match
+
+
+def _blocks(text: bytes) -> Iterator[bytes]:
+    return (text[at : at + _BLOCK_BYTES] for at in range(0, len(text) - _BLOCK_BYTES + 1, _BLOCK_BYTES))
 
 
 def _beginning_with(piece: bytes, ordered: list[bytes]) -> list[bytes]:

@@ -18,6 +18,7 @@ from typing import Any
 
 import pypdfium2_raw as pdfium
 
+from gossip.engine.decode.documents.pdf_keys import split_keys
 from gossip.engine.decode.documents.pdf_layout import Box, Fragment, Tables, unwrapped
 from gossip.engine.decode.documents.pdf_parts import other_parts
 from gossip.engine.decode.documents.pdf_records import DATA_BYTES_MAX, Kind, Record, receive, send
@@ -121,8 +122,9 @@ def _plain_copy(document: Any) -> bytes:
 
 
 def _pages(document: Any, work: int) -> Iterator[Record]:
-    """Yield the text of each page, then the tables. A damaged page does not keep the others from being read."""
+    """Yield the text of each page, then split keys and the tables. A damaged page does not hide the others."""
     tables = Tables()
+    texts: dict[int, str] = {}
     for number in range(1, pdfium.FPDF_GetPageCount(document) + 1):
         if work < 0:
             yield Record(Kind.CUT)
@@ -142,7 +144,8 @@ def _pages(document: Any, work: int) -> Iterator[Record]:
                 chars = pdfium.FPDFText_LoadPage(page)
             text = _text(chars)
             work -= len(text) + pdfium.FPDFPage_CountObjects(page)
-            yield Record(Kind.TEXT, f"page {number}", _utf8(text.replace("\r\n", "\n")))
+            texts[number] = text.replace("\r\n", "\n").replace(_HYPHEN, "-")
+            yield Record(Kind.TEXT, f"page {number}", _utf8(texts[number]))
             fragments = _Geometry(chars, turns).fragments(text)
             tables.add_page(number, fragments)
             if joined := unwrapped(fragments):
@@ -150,6 +153,8 @@ def _pages(document: Any, work: int) -> Iterator[Record]:
         finally:
             pdfium.FPDFText_ClosePage(chars)
             pdfium.FPDF_ClosePage(page)
+    for number, key in split_keys(texts):
+        yield Record(Kind.TEXT, f"page {number}", _utf8(key))
     for table in tables.finished():
         yield Record(Kind.TABLE, "", _utf8(json.dumps(table, ensure_ascii=False)))
 

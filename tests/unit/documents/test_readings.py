@@ -57,3 +57,10 @@ def test_an_encoded_secret_gets_the_location_of_the_part_around_it() -> None:
     first, second = match(SECRET, 11, 29, "base64"), match(SECRET, 51, 69, "base64")
     read = [located(match(SECRET, 10, 30, "har"), "entry 1"), located(match(SECRET, 50, 70, "har"), "entry 2")]
     assert without_repeats([first, second, *read], GENERIC) == [located(first, "entry 1"), located(second, "entry 2")]
+
+
+@pytest.mark.parametrize("markup", [rb"}{\cf4\b", rb"\cf0\b0}", rb"}{\rtlch\fcs1\af0}{"])
+def test_rtf_markup_is_no_secret(markup: bytes) -> None:
+    """In highlighted XML, it stands where the value would."""
+    read, password = match(SECRET, 40, 53, "rtf"), match(rb"Zq9}{\b7Ts6", 200, 211)
+    assert without_repeats([match(markup, 10, 30), read, password], GENERIC) == [read, password]
