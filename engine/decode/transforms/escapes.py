@@ -14,11 +14,14 @@ from html.entities import name2codepoint
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin
 from gossip.engine.decode.transforms.rewriting import Edit, edited_origin
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
+from gossip.schemas import lazy
 
 _SIMPLE = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b'"': b'"', b"'": b"'", b"\\": b"\\", b"/": b"/"}
 _QP_BYTE = re.compile(rb"=[0-9A-F]{2}")
 _QP_BREAK = re.compile(rb"=(?<=[^\r\n]{60}=)(?<![^A-Za-z0-9+/][A-Za-z0-9+/]{43}=)\r?\n")
 """A soft break in a long line. An `=` after exactly 43 base64 digits is excluded: it ends a hash in a lock file."""
+_FORM_KEY = lazy.regex(rb"""(?:-----BEGIN|PuTTY-User-Key-File-[0-9]%3[Aa])\+[^\s&"']*""")
+"""A key in the value of a form field. Its first line shows that `+` stands for a space there."""
 _ESCAPES_KNOWN_MAX = 4096
 _NAMED = {name.encode(): chr(code).encode() for name, code in name2codepoint.items()} | {b"apos": b"'"}
 
@@ -110,14 +113,23 @@ def _char(code: int) -> bytes | None:
 
 
 class Percent(_Escape):
-    """`%41`, as in URLs."""
+    """`%41`, as in URLs, and the `+` for a space in a key that a form has encoded."""
 
     name = "percent"
     forms: tuple[Form, ...] = (
         Form(rb"[A-Za-z0-9_=+/.-]%[2-7][0-9a-fA-F][A-Za-z0-9_=+/.-]", 5),
         Form(rb"(?:%[2-7][0-9a-fA-F]){2}", 6),
+        # A short key may have no other escapes than its line breaks.
+        Form(rb"-----BEGIN(?:\+|%20)", 13),
+        Form(rb"-----END(?:\+|%20)", 11),
     )
     _pattern = re.compile(rb"%([0-9a-fA-F]{2})")
+
+    def replaced(self, stored: bytes) -> bytes:
+        """Undo the escapes. A space has the length of its `+`, so the offsets do not depend on it."""
+        if b"-BEGIN+" in stored or b"PuTTY-" in stored:
+            stored = _FORM_KEY.sub(lambda key: key[0].replace(b"+", b" "), stored)
+        return super().replaced(stored)
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes:

@@ -3,16 +3,17 @@
 A hit is the beginning of such a secret. What stands before it on its line is a sample of the prefix. The other lines
 are matched against the shape of the sample, so that time stamps, counters and padding may differ from line to line. An
 armoured block (BEGIN, base64, END) also has a sample on its last line, and lines that cannot belong to it are left out.
+If a word processor or a blog has turned the hyphens of its BEGIN and END lines into dashes, they are restored first.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import NamedTuple
 
-from gossip.engine.decode.transforms.base import LINE_PREFIX, Decoded, Form, Hit
+from gossip.engine.decode.transforms.base import DECORATION, LINE_PREFIX, Decoded, Form, Hit
 from gossip.engine.decode.transforms.decoration import VISIBLE, WHITE_SPACE, line_end, line_start
 from gossip.engine.decode.transforms.rewriting import Rewrite, Rewritten
 from gossip.engine.limits import DECODE_REACH_BYTES
@@ -33,6 +34,18 @@ _SHORT_LINE_MAX = 15
 """A run of at most this length is a line of the block only near its end. Elsewhere it is another message of a log."""
 
 _BEGIN = lazy.regex(rb"-{4,5} ?BEGIN ([A-Za-z0-9 -]{1,60}?) ?-{4,5}")
+_DASH = rb"(?:\xe2\x80[\x90-\x95]|\xe2\x88\x92|[\x96\x97]|&[mn]dash;|&#821[12];|\\u201[34])"
+"""A typographic dash in UTF-8, in Windows-1252, as an entity and as an escape."""
+_TYPESET = _DASH + rb"-{0,4}BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY"
+_TYPESET_BYTES_MAX = 48
+_TYPESET_BEGIN = lazy.regex(_TYPESET)
+_TYPESET_END = lazy.regex(rb"END [A-Z0-9 ]{0,20}PRIVATE KEY")
+_DASHES = rb"(?:-|%s){1,5}" % _DASH
+_HYPHENS = Rewrite(
+    (b"PRIVATE KEY",),
+    lazy.regex(rb"%s(?=BEGIN |END )|(?:(?<=PRIVATE KEY)|(?<=KEY BLOCK))%s" % (_DASHES, _DASHES)),
+    b"-----",
+)
 _BODY = lazy.regex(rb"[A-Za-z0-9+/=]+")
 _FULL_LINE = lazy.regex(rb"(?<![A-Za-z0-9+/=])[A-Za-z0-9+/=]{%d,}" % _FULL_LINE_MIN)
 _HEADER = lazy.regex(rb"(?:Proc-Type|DEK-Info|Version|Comment|Charset|Hash|MessageID|Subject|x-[\w-]{1,40}): ")
@@ -69,21 +82,43 @@ class _Line(NamedTuple):
 class LinePrefix:
     """The transform that removes what stands before and after each line of a secret."""
 
-    forms: tuple[Form, ...] = ()
+    forms: tuple[Form, ...] = (Form(_TYPESET, _TYPESET_BYTES_MAX),)
     thorough: tuple[Form, ...] = ()
     joins = False
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
         """Yield the lines that begin at each hit. Where a diff replaces them, yield the old and the new ones."""
-        starts = sorted({hit.end - hit.width for hit in hits})
+        starts = sorted({max(0, hit.end - hit.width) for hit in hits})
         for number, start in enumerate(starts):
             later = starts[number + _BEGINNINGS_MAX : number + _BEGINNINGS_MAX + 1]
             ceiling = min(len(data), start + DECODE_REACH_BYTES, *later)
             low = max([line_start(data, start), *starts[max(0, number - 1) : number]])
+            if typeset := _TYPESET_BEGIN.search(data, start, start + _TYPESET_BYTES_MAX):
+                yield from _with_hyphens(data, typeset, low, ceiling)
+                continue
             armour = _BEGIN.search(data, max(0, start - 1), start + 80)
             texts = _armoured(data, armour, low, ceiling) if armour else _unarmoured(data, start, low, ceiling)
             for text, high in texts:
                 yield Decoded(LINE_PREFIX, text.data, text.origin, low, high)
+
+
+def _with_hyphens(data: bytes, typeset: re.Match[bytes], low: int, ceiling: int) -> Iterator[Decoded]:
+    """Yield a key that begins with typographic dashes, with hyphens in their place and without a prefix."""
+    end = _TYPESET_END.search(data, typeset.end(), ceiling)
+    if end is None:
+        return
+    low, high = max(low, line_start(data, typeset.start())), min(line_end(data, end.end()), ceiling)
+    text = Rewritten(data[low:high], low).through((_HYPHENS,))
+    begin = _BEGIN.search(text.data)
+    versions = [lines for lines, _ in _armoured(text.data, begin, 0, len(text.data))] if begin else []
+    for lines in versions:
+        yield Decoded(LINE_PREFIX, lines.data, partial(_origin_through, text, lines), low, high)
+    if not versions:
+        yield Decoded(DECORATION, text.data, text.origin, low, high)
+
+
+def _origin_through(outer: Rewritten, inner: Rewritten, start: int, end: int) -> Span:
+    return outer.origin(*inner.origin(start, end))
 
 
 def _armoured(data: bytes, begin: re.Match[bytes], low: int, ceiling: int) -> Iterator[tuple[Rewritten, int]]:

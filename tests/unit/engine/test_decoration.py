@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import json
 from random import Random
+from urllib.parse import quote, quote_plus
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -92,6 +93,23 @@ def test_a_begin_line_in_code_does_not_take_the_next_key() -> None:
     text = f"\tregexp.MustCompile(`{BEGIN}.*`),\n\tregexp.MustCompile(`.*`),\n\tkeys := []string{{`{key(4)}`}}\n"
     matches = builtin_detector().scan((text.encode(),)).matches
     assert [(match.line, match.secret.decode()) for match in matches] == [(3, key(4))]
+
+
+@pytest.mark.parametrize("encode", [quote, quote_plus])
+@pytest.mark.parametrize("seed", range(4))
+def test_a_key_in_a_form(encode, seed: int) -> None:
+    """A `+` is a space there, and a `+` of the base64 is escaped."""
+    assert found(f"name=a+b&key={encode(key(seed))}&next=1") == [key(seed)]
+
+
+@pytest.mark.parametrize("prefix", ["", "> "])
+@pytest.mark.parametrize("dashes", ["\u2014\u2013", "\u2014\u2014-", "\u2013" * 5, "-\u2212", "&#8212;&#8211;"])
+def test_a_key_with_typographic_dashes(dashes: str, prefix: str) -> None:
+    """Each key is reported with hyphens, from its first to its last dash in the stored bytes."""
+    text = "".join(f"{prefix}{line}\n" for line in f"{key(1)}\nand\n{key(2)}".replace("-----", dashes).splitlines())
+    assert found(text) == [key(1), key(2)]
+    stored = [text.encode()[one.start : one.end].decode() for one in builtin_detector().scan((text.encode(),)).matches]
+    assert f"{prefix}{stored[0]}\n{prefix}and\n{prefix}{stored[1]}\n" == text
 
 
 OUTPUTS = {
