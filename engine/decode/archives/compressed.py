@@ -9,10 +9,14 @@ from collections.abc import Callable, Iterator
 from gossip.engine.decode.archives import codecs
 from gossip.engine.decode.archives.budget import Fault, Layer
 from gossip.engine.decode.archives.codecs import unzstd
-from gossip.engine.decode.archives.model import Entry, Trouble, display, inner_name
+from gossip.engine.decode.archives.model import Entry, Trouble, comment_entry, display, inner_name
 from gossip.engine.decode.archives.source import Source
+from gossip.schemas import lazy
 
 Reader = Iterator[Entry | Trouble]
+
+_UNUSUAL_NAME = lazy.regex(rb"=|:[^\\]|[A-Za-z0-9]{16}")
+"""A sign that the name in a gzip header may hold a secret. Nearly every gzip file has a name, and most have no sign."""
 
 
 class _Stream:
@@ -46,14 +50,19 @@ def trailing(source: Source) -> Reader:
 
 
 def read_gzip(source: Source, name: str, layer: Layer) -> Reader:
-    """Read a gzip file: all its members form one entry, with the name stored in the first."""
-    stored = _gzip_header(source, layer)
+    """Read a gzip file: all its members form one entry, with the name stored in the first.
+
+    The comments in the headers follow as a second entry.
+    """
+    comments: list[bytes] = []
+    stored = _gzip_header(source, layer, comments)
     label = display(stored, layer.limits.name_bytes_max) if stored else inner_name(name)
-    return _single(source, layer, label, _gunzip(source, layer))
+    yield from _single(source, layer, label, _gunzip(source, layer, comments))
+    yield from comment_entry(comments)
 
 
-def _gzip_header(source: Source, layer: Layer) -> bytes:
-    """Consume a member's header and return the name stored in it."""
+def _gzip_header(source: Source, layer: Layer, comments: list[bytes]) -> bytes:
+    """Consume a member's header and return the name stored in it. Its comment and an unusual name go to `comments`."""
     header = source.needed(10, "a gzip header")
     flags = header[3]
     if header[:3] != b"\x1f\x8b\x08" or flags & 0xE0:
@@ -61,8 +70,10 @@ def _gzip_header(source: Source, layer: Layer) -> bytes:
     if flags & 4:
         source.needed(int.from_bytes(source.needed(2, "a gzip header"), "little"), "a gzip header")
     name = _until_nul(source, layer) if flags & 8 else b""
+    if name and _UNUSUAL_NAME.search(name):
+        comments.append(name)
     if flags & 16:
-        _until_nul(source, layer)
+        comments += filter(None, [_until_nul(source, layer)])
     if flags & 2:
         source.needed(2, "a gzip header")
     return name
@@ -80,7 +91,7 @@ def _until_nul(source: Source, layer: Layer) -> bytes:
     raise Fault("damaged", "ends inside a gzip header")
 
 
-def _gunzip(source: Source, layer: Layer) -> Iterator[bytes]:
+def _gunzip(source: Source, layer: Layer, comments: list[bytes]) -> Iterator[bytes]:
     """Yield the output of all members. The header of the first has already been read."""
     while True:
         layer.budget.tick()
@@ -96,7 +107,7 @@ def _gunzip(source: Source, layer: Layer) -> Iterator[bytes]:
             raise Fault("damaged", "gzip checksum")
         if source.peek(3) != b"\x1f\x8b\x08":
             return
-        _gzip_header(source, layer)
+        _gzip_header(source, layer, comments)
 
 
 def _concatenated(

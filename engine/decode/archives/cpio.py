@@ -75,7 +75,7 @@ def read_rpm(source: Source, name: str, layer: Layer) -> Iterator[Entry | Troubl
     label = inner_name(name)
     if payload is not None:
         for item in payload(source, label, layer):
-            if isinstance(item, Entry) and item.name != "<trailing>":
+            if isinstance(item, Entry) and item.name not in {"<trailing>", "<comment>"}:
                 item.name = label
             yield item
     elif source.peek(5) == b"07070":

@@ -121,6 +121,13 @@ def display(name: bytes, bytes_max: int) -> str:
     return name.decode("utf-8", "backslashreplace")
 
 
+def comment_entry(comments: list[bytes]) -> list[Entry]:
+    """Return the comments of an archive as the file `<comment>`, or nothing if they are blank."""
+    text = b"".join(comment + b"\n" for comment in comments if comment.strip(b"\0 \t\r\n"))
+    chunks = (text[at : at + CHUNK_BYTES_MAX] for at in range(0, len(text), CHUNK_BYTES_MAX))
+    return [Entry("<comment>", chunks)] if text else []
+
+
 def inner_name(name: str) -> str:
     """Return the name of a file after decompression: `a` for `logs/a.gz`, `a.tar` for `a.tgz`, else its base name."""
     base = name.rpartition("/")[2]

@@ -12,23 +12,24 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from gossip.engine.decode.archives.budget import Fault, Layer, NotAnArchiveError
-from gossip.engine.decode.archives.model import Entry, Trouble, display
+from gossip.engine.decode.archives.model import Entry, Trouble, comment_entry, display
 from gossip.engine.decode.archives.source import Source, Window
 from gossip.engine.decode.archives.zipforward import forward
 from gossip.engine.decode.archives.zipmember import (
     CENTRAL,
     CENTRAL_FIELDS,
+    END,
+    END_BYTES,
     FULL,
     LOCAL,
     Check,
     ZipMember,
+    archive_comment,
     refusal,
     unpack,
     zip64,
 )
 
-_END = b"PK\x05\x06"
-_END_BYTES = 22
 _LOCAL_BYTES = 30
 _TAIL_BYTES = 66 * 1024
 _CANDIDATES_MAX = 16
@@ -43,6 +44,7 @@ class _Directory:
     count: int
     shift: int
     """The length of prepended data, which must be added to every offset."""
+    comment: bytes = b""
 
 
 @dataclass(slots=True)
@@ -79,12 +81,13 @@ def _directory(window: Window) -> _Directory | None:
     tail = window.read_at(start, _TAIL_BYTES)
     at = len(tail)
     for _ in range(_CANDIDATES_MAX):
-        at = tail.rfind(_END, 0, at)
+        at = tail.rfind(END, 0, at)
         if at < 0:
             return None
-        if at + _END_BYTES <= len(tail):
-            found = _end_record(window, tail[at : at + _END_BYTES], start + at)
+        if at + END_BYTES <= len(tail):
+            found = _end_record(window, tail[at : at + END_BYTES], start + at)
             if found is not None:
+                found.comment = archive_comment(tail[at:])
                 return found
     return None
 
@@ -129,13 +132,18 @@ def _members(window: Window, layer: Layer, directory: _Directory) -> Iterator[Zi
         member = ZipMember(name, flags, method, crc, packed, size, values[16], values[15], made >> 8)
         zip64(member, buffer[name_at + name_size : name_at + name_size + extra_size], central=True)
         member.offset += directory.shift
+        member.comment = buffer[here + length - note_size : here + length]
         yield member
         at += length
 
 
 def _by_directory(window: Window, layer: Layer, directory: _Directory | None) -> Iterator[Entry | Trouble]:
-    """Yield the members that the directory lists and, if it is damaged, those found only by their local headers."""
+    """Yield the members that the directory lists and, if it is damaged, those found only by their local headers.
+
+    The comments of the members and of the archive come last.
+    """
     progress = _Progress()
+    comments: list[bytes] = []
     if directory is None:
         first = window.read_at(0, 4)
         if first != LOCAL and window.read_at(4, 4) != LOCAL:
@@ -152,6 +160,7 @@ def _by_directory(window: Window, layer: Layer, directory: _Directory | None) ->
             yield Trouble(None, "overlap", f"{overlap} members share bytes with others")
         try:
             for member in _members(window, layer, directory):
+                comments += filter(None, [member.comment])
                 yield from _member(window, layer, member, progress)
         except Fault as fault:
             if fault.reason != "damaged" or fault.path is not None:
@@ -160,6 +169,7 @@ def _by_directory(window: Window, layer: Layer, directory: _Directory | None) ->
             progress.lost = True
     if progress.lost:
         yield from _leftovers(window, layer, progress)
+    yield from comment_entry([*comments, directory.comment])
 
 
 def _is_padding(window: Window, end: int) -> bool:
@@ -177,12 +187,14 @@ def _is_padding(window: Window, end: int) -> bool:
 
 def _forward_only(source: Source, layer: Layer) -> Iterator[Entry | Trouble]:
     """Yield the members of a stream that is too large to hold in memory."""
-    items = forward(source, layer)
+    comments: list[bytes] = []
+    items = forward(source, layer, comments)
     first = next(items, None)
     if first is None:
         raise Fault("damaged", "no member found")
     yield first
     yield from items
+    yield from comment_entry(comments)
 
 
 def _without_directory(items: Iterator[Entry | Trouble]) -> Iterator[Entry | Trouble]:
@@ -253,4 +265,4 @@ def _leftovers(window: Window, layer: Layer, progress: _Progress) -> Iterator[En
     chunks = window.chunks(0, window.size)
     source = Source(lambda: next(chunks, b""), layer.budget)
     source.commit()
-    yield from forward(source, layer, progress.seen)
+    yield from forward(source, layer, [], progress.seen)

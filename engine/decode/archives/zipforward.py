@@ -11,10 +11,13 @@ from gossip.engine.decode.archives.source import Source
 from gossip.engine.decode.archives.zipmember import (
     CENTRAL,
     DESCRIPTOR,
+    END,
+    END_BYTES,
     FULL,
     LOCAL,
     Check,
     ZipMember,
+    archive_comment,
     local_member,
     plausible,
     refusal,
@@ -22,9 +25,14 @@ from gossip.engine.decode.archives.zipmember import (
 )
 
 
-def forward(source: Source, layer: Layer, known: set[int] | frozenset[int] = frozenset()) -> Iterator[Entry | Trouble]:
-    """Yield the members whose local headers are found, except those at the offsets in `known`."""
-    while _to_header(source, layer):
+def forward(
+    source: Source, layer: Layer, comments: list[bytes], known: set[int] | frozenset[int] = frozenset()
+) -> Iterator[Entry | Trouble]:
+    """Yield the members whose local headers are found, except those at the offsets in `known`.
+
+    The comments in the central directory are added to `comments`.
+    """
+    while _to_header(source, layer, comments):
         offset = source.position
         header = source.exactly(30)
         if len(header) < 30:
@@ -58,8 +66,9 @@ def forward(source: Source, layer: Layer, known: set[int] | frozenset[int] = fro
         layer.drain(chunks)
 
 
-def _to_header(source: Source, layer: Layer) -> bool:
+def _to_header(source: Source, layer: Layer, comments: list[bytes]) -> bool:
     """Advance to the next local header. Returns whether one was found."""
+    in_directory = False
     while True:
         layer.budget.tick()
         head = source.peek(10)
@@ -71,13 +80,22 @@ def _to_header(source: Source, layer: Layer) -> bool:
             # Skip directory entries whole: a name inside one could look like a local header.
             fixed = source.exactly(46)
             lengths = [int.from_bytes(fixed[at : at + 2], "little") for at in (28, 30, 32)]
-            if len(fixed) < 46 or not source.skip(sum(lengths)):
+            if len(fixed) < 46 or not source.skip(sum(lengths[:2])):
                 return False
+            layer.metadata(lengths[2])
+            comments += filter(None, [source.exactly(lengths[2])])
+            in_directory = True
             continue
+        if head[:4] == END and in_directory:
+            size = int.from_bytes(source.peek(END_BYTES)[20:], "little")
+            layer.metadata(size)
+            comments += filter(None, [archive_comment(source.peek(END_BYTES + size))])
+            in_directory = False
         # Read small pieces, because each false header causes the rest of its piece to be read again.
         data = source.some(4096)
+        wanted = (LOCAL, CENTRAL, END) if in_directory else (LOCAL, CENTRAL)
         at = data.find(b"PK", 1)
-        while at >= 0 and not LOCAL.startswith(data[at : at + 4]) and not CENTRAL.startswith(data[at : at + 4]):
+        while at >= 0 and not any(magic.startswith(data[at : at + 4]) for magic in wanted):
             at = data.find(b"PK", at + 1)
         if at >= 0:
             source.unread(data[at:])

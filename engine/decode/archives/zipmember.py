@@ -15,6 +15,8 @@ from gossip.engine.decode.archives.source import Source
 
 LOCAL = b"PK\x03\x04"
 CENTRAL = b"PK\x01\x02"
+END = b"PK\x05\x06"
+END_BYTES = 22
 DESCRIPTOR = b"PK\x07\x08"
 LOCAL_FIELDS = struct.Struct("<4sHHHHHIIIHH")
 CENTRAL_FIELDS = struct.Struct("<4sHHHHHHIIIHHHHHII")
@@ -34,6 +36,7 @@ class ZipMember:
     offset: int = 0
     attributes: int = 0
     system: int = 0
+    comment: bytes = b""
 
     @property
     def encrypted(self) -> bool:
@@ -55,6 +58,12 @@ class ZipMember:
         """Whether the member is a Unix symbolic link, device or pipe."""
         kind = self.attributes >> 28
         return self.system == 3 and kind not in {0, 4, 8}
+
+
+def archive_comment(record: bytes) -> bytes:
+    """Return the comment after an end record, unless it is only the commit id that `git archive` writes there."""
+    comment = record[END_BYTES : END_BYTES + int.from_bytes(record[20:END_BYTES], "little")]
+    return b"" if len(comment) in {40, 64} and not comment.strip(b"0123456789abcdef") else comment
 
 
 def zip64(member: ZipMember, extra: bytes, *, central: bool) -> None:
