@@ -19,6 +19,9 @@ _BYTES_PER_NUL = 4
 """The least average length of the records that single NULs separate."""
 _HOLES_MAX = 4
 """Most runs of several NULs at the start of a text. Binary formats pad many fields with them."""
+_EAST_ASIAN = lazy.regex("[\u2010-\u2026\u3000-\u30ff\u4e00-\u9fff\uac00-\ud7a3\uff01-\uff5e\t\n\r -~]+")
+"""Chinese, Japanese and Korean text. Half of all pairs of bytes are such characters, so a long run is no accident."""
+_EAST_ASIAN_BYTES_MIN, _EAST_ASIAN_KINDS_MIN = 128, 4
 _STRING_BYTES_MAX = 64 * 1024
 """A longer string of a binary file is passed on in parts."""
 _CHAR = rb"[\t\n\r -~\xc0-\xfc]"
@@ -33,12 +36,14 @@ class Converter:
     NULs is dropped at the start of a line, and elsewhere becomes `separator`.
     """
 
-    def __init__(self, name: str = NARROW, separator: bytes = b" ") -> None:
+    def __init__(self, name: str = NARROW, separator: bytes = b" ", first: str = NARROW) -> None:
+        """`first` is the encoding at the start, if that is known although the content has no mark."""
         self.name = name
         """The element of the decode path for the content as a whole."""
         self.binary = False
         """Whether the content proved to be binary after a start of NULs, and was left out. Read it after `chunks`."""
         self._separator = separator
+        self._first = first
         self._offsets = Offsets()
 
     def chunks(self, stored: Iterable[bytes]) -> Iterator[bytes]:
@@ -55,7 +60,7 @@ class Converter:
         return () if encoding == NARROW else (encoding,)
 
     def _converted(self, stored: Iterable[bytes], base: int) -> Iterator[bytes]:
-        splitter, separated = Splitter(), True
+        splitter, separated = Splitter(self._first), True
         data, at = b"", 0
         for chunk, last in _with_last(stored):
             cut = max(0, at - BEHIND_BYTES)
@@ -143,7 +148,7 @@ def text_reader(head: bytes, *, scan_binary: bool = False) -> Converter | None:
     sample = head[:BINARY_SNIFF_BYTES]
     if len(sample) == BINARY_SNIFF_BYTES and len(sample.lstrip(b"\0")) < BINARY_SNIFF_BYTES // 2:
         return None if scan_binary else _AfterHole()
-    return _survey(sample)
+    return _survey(sample) or _east_asian(sample)
 
 
 def wide_strings() -> Converter:
@@ -173,6 +178,17 @@ def _survey(sample: bytes) -> Converter | None:
         return None
     # Where NULs end the records, as in the output of `find -print0` or `env -0`, each record becomes a line.
     return Converter(wide[0] if wide else NARROW, b"\n" if nuls > sample.count(b"\n") else b" ")
+
+
+def _east_asian(sample: bytes) -> Converter | None:
+    """Return a converter if the sample is UTF-16 with too little ASCII to be recognised by that."""
+    for encoding in ("utf-16le", "utf-16be") if len(sample) > _EAST_ASIAN_BYTES_MIN else ():
+        start = sample[:_EAST_ASIAN_BYTES_MIN].decode(encoding, "replace")
+        # Padding may be in the same range, but it repeats a few values.
+        is_text = not start.isascii() and len(set(start)) > _EAST_ASIAN_KINDS_MIN and _EAST_ASIAN.fullmatch(start)
+        if is_text and oddities(sample, encoding) <= 1:  # the last character may be cut
+            return Converter(encoding, first=encoding)
+    return None
 
 
 def _with_last(chunks: Iterable[bytes]) -> Iterator[tuple[bytes, bool]]:

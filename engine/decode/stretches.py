@@ -91,8 +91,9 @@ def oddities(stored: bytes, encoding: str) -> int:
 class Splitter:
     """Finds one stretch after the other. Byte order marks belong to no stretch."""
 
-    def __init__(self) -> None:
-        self._encoding = NARROW
+    def __init__(self, encoding: str = NARROW) -> None:
+        """`encoding` is that of the first stretch, unless it has a mark."""
+        self._encoding = encoding
         self._begun = False
 
     def next(self, data: bytes, at: int, *, last: bool) -> Stretch:
@@ -110,7 +111,9 @@ class Splitter:
         if nul < 0 and last:
             return Stretch(at, len(data), NARROW)
         if nul < 0 or nul - at > _LINE_BYTES:
-            return Stretch(at, (len(data) if nul < 0 else nul) - _LINE_BYTES, NARROW)
+            # This may be UTF-16 without any ASCII so far. An even length keeps its next character whole.
+            end = (len(data) if nul < 0 else nul) - _LINE_BYTES
+            return Stretch(at, end + (end - at) % 2, NARROW)
         wide = self._wide_start(data, at, nul)
         if wide is None:
             return _without_wide(data, at, nul)

@@ -146,3 +146,18 @@ def test_strings_of_a_binary_file(before: bytes, encoding: str, after: bytes) ->
     converter = wide_strings()
     assert converted(converter, data, 70_020) == string.encode() + b"\n"
     assert converter.origin(0, len(string)) == (70_000 + len(before), len(data) - len(after))
+
+
+@pytest.mark.parametrize("encoding", WIDE[:2])
+@pytest.mark.parametrize("size", [1001, 1 << 30])
+@pytest.mark.parametrize("count", [150, 700])
+@pytest.mark.parametrize(
+    "sentence", ["这是服务器的说明文档。", "这是一份服务器上的文档。", "これはサーバーの説明です。"]
+)
+def test_wide_text_after_a_long_line_without_ascii(encoding: str, size: int, count: int, sentence: str) -> None:
+    """The first ASCII character lies within or beyond the 8 KiB that decide. Some characters have a NUL of their own."""
+    line = f"\n密码：{VALUE}\n"  # noqa: RUF001
+    data = (sentence * count + line).encode(encoding)
+    converter = text_reader(data)
+    assert converter is not None or 0 not in data[:8192]
+    assert converted(converter or Converter(), data, size).endswith(line.encode())
