@@ -179,7 +179,7 @@ class _Expansion:
                     raise feed.fault
                 opened = True
                 source.commit()
-                yield from self._entry(kind, item.name, feed, head, place)
+                yield from self._entry(kind, item, feed, head, place)
                 if self._ends(feed):
                     break
         except Fault as caught:
@@ -195,9 +195,10 @@ class _Expansion:
         """Whether an entry's fault ends its archive too."""
         return self._budget.halt is not None or (feed.fault is not None and feed.fault.scope >= ARCHIVE)
 
-    def _entry(self, kind: str, name: str, feed: _Feed, head: bytes, place: _Place) -> Iterator[Member | Problem]:
+    def _entry(self, kind: str, entry: Entry, feed: _Feed, head: bytes, place: _Place) -> Iterator[Member | Problem]:
         """Yield one entry as a file or, if it is an archive, yield its contents."""
-        inner = archive_kind(name, head)
+        name = entry.name
+        inner = archive_kind(name, head) if entry.may_nest else None
         if inner is None:
             yield Member(feed.path, feed.chunks())
         elif kind in SINGLE and inner in {"tar", "cpio"}:

@@ -102,6 +102,8 @@ class Entry:
     """May raise Fault."""
     packed: Callable[[], int] | None = None
     """Returns the compressed size of the content, so far or in total. None if the content is not compressed."""
+    may_nest: bool = True
+    """False for a comment, which is no archive even if it begins like one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +127,7 @@ def comment_entry(comments: list[bytes]) -> list[Entry]:
     """Return the comments of an archive as the file `<comment>`, or nothing if they are blank."""
     text = b"".join(comment + b"\n" for comment in comments if comment.strip(b"\0 \t\r\n"))
     chunks = (text[at : at + CHUNK_BYTES_MAX] for at in range(0, len(text), CHUNK_BYTES_MAX))
-    return [Entry("<comment>", chunks)] if text else []
+    return [Entry("<comment>", chunks, may_nest=False)] if text else []
 
 
 def inner_name(name: str) -> str:
