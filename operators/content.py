@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from gossip.engine.decode.content import Gap, Left, Text, contents, is_plain
+from gossip.engine.decode.documents import extract
 from gossip.engine.decode.documents.recognise import needs_name
 from gossip.engine.decode.standins import stand_in
 from gossip.engine.detect.delta import DeltaDetector
@@ -86,7 +87,7 @@ class _Searched:
 def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: Document, result: UnitResult) -> None:
     lineage, name = document.lineage, _base_name(document)
     data = None if lineage is None else lineage.data
-    if data is not None and not name and tools.policy.archives and needs_name(data):
+    if data is not None and not name and tools.policy.archives and _depends_on_name(tools.detector, data):
         _scan_under_both_names(tools, unit, replace(document, chunks=(data,)), result)
         return
     if lineage is not None and data is not None and not tools.config.whole_blobs:
@@ -102,6 +103,11 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             return
         whole["content"] += 1
     _scan_contents(tools, searched.detector, unit, document, name, result)
+
+
+def _depends_on_name(detector: Detector, data: bytes) -> bool:
+    """Whether a blob may have other matches under the name `.env` than under any other."""
+    return needs_name(data) and not all(detector.quiet(part.text) for part in extract("dotenv", "", data).parts)
 
 
 def _scan_under_both_names(tools: Tools, unit: ScanUnit, document: Document, result: UnitResult) -> None:

@@ -12,8 +12,8 @@ from gossip.engine.rules.model import GENERIC_TAG
 
 if TYPE_CHECKING:
     from gossip.engine.detect.match import Match
-    from gossip.engine.rules.compiler import Program
     from gossip.engine.rules.model import Rule, RuleSet
+    from gossip.engine.rules.program import Program
 
 
 def without_broken(rule_set: RuleSet) -> tuple[RuleSet, list[str]]:

@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from gossip.engine.detect.buffer import Buffer
     from gossip.engine.detect.gates.candidate import Candidate
     from gossip.engine.detect.walking import Walker
-    from gossip.engine.rules.compiler import Program, RulePlan
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.patterns import Found
+    from gossip.engine.rules.program import Program, RulePlan
 
 Block = tuple[int, int, bool, set[int]]
 """A few lines that contain hits and all matches that those can belong to: (start, end, whole, probes that were hit). A

@@ -41,7 +41,7 @@ from gossip.engine.limits import (
     overlap_bytes,
 )
 from gossip.engine.rules.model import GENERIC_TAG
-from gossip.engine.rules.patterns import Found, byte_form, compile_bytes
+from gossip.engine.rules.patterns import Found, checked_form, compile_bytes
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
@@ -50,8 +50,8 @@ if TYPE_CHECKING:
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.confirm import Windows
     from gossip.engine.detect.prefilter import Copy
-    from gossip.engine.rules.compiler import Program
     from gossip.engine.rules.model import RuleSet
+    from gossip.engine.rules.program import Program
 
 
 class Scanned(NamedTuple):
@@ -278,7 +278,7 @@ class Detector:
         """Whether the rule's `path` regex is found in a path. False for a rule without one."""
         if rule not in self._paths:
             wanted = self.rule_set.rules[rule].path
-            self._paths[rule] = None if wanted is None else compile_bytes(byte_form(wanted))
+            self._paths[rule] = None if wanted is None else compile_bytes(checked_form(wanted))
         pattern = self._paths[rule]
         return pattern is not None and pattern.search(path) is not None
 

@@ -28,13 +28,13 @@ import hyperscan
 from gossip.engine.detect.windows import HIT_BITS, Hits
 from gossip.engine.limits import HITS_HELD_MAX, LINE_MEMORY_BYTES, LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.native import in_c
-from gossip.engine.rules.compiler import load_database
+from gossip.engine.rules.program import load_database
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from gossip.engine.rules.compiler import Program
+    from gossip.engine.rules.program import Program
 
 Copy = tuple[int, int, int]
 """(start, start in the base, size) of a range that was copied."""

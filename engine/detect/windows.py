@@ -10,7 +10,7 @@ from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAP
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from gossip.engine.rules.probes import Probe
+    from gossip.engine.rules.program import Probe
 
 
 _CLOSE_BYTES = 2 * ESCAPE_CONTEXT_BYTES + ESCAPE_GAP_BYTES

@@ -22,8 +22,8 @@ import hyperscan
 from blake3 import blake3
 
 from gossip.engine.identity import HASH_BYTES, TAG_CACHE, derive, u64, var
-from gossip.engine.rules.compiler import PROGRAM_FORMAT, Program, compile_rules, preload_database
 from gossip.engine.rules.model import Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet
+from gossip.engine.rules.program import PROGRAM_FORMAT, Program, preload_database
 from gossip.engine.scorer.model import scorer_version
 
 if TYPE_CHECKING:
@@ -45,8 +45,9 @@ _PACKAGE = Path(__file__).parent
 _RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py", "syntax/*.py")
 """The built-in rules and the code that interprets them."""
 _PROGRAM_SOURCES = (
-    *("anchors.py", "compiler.py", "decorated.py", "patterns.py", "probes.py", "syntax/*.py"),
+    *("anchors.py", "compiler.py", "decorated.py", "patterns.py", "probes.py", "program.py", "syntax/*.py"),
     *("../decode/transforms/*.py", "../limits.py", "../structure/readers.py"),
+    *("../structure/languages.py", "../structure/vocabulary.py"),
 )
 """The code that decides what rules compile to."""
 
@@ -116,17 +117,22 @@ def cached_program(
     Raises MisuseError as `compile_rules` does. A folder that cannot be written is no error: the next start is slow.
     """
     if folder is None:
-        with compiling() or contextlib.nullcontext():
-            return compile_rules(rule_set, decode, beside)
+        return _compiled(rule_set, decode, beside, compiling)
     key = _key(rule_set, decode, beside)
     path = folder / f"{key.hex()}.program"
     program = _read(path, key, _program)
     if program is None:
-        with compiling() or contextlib.nullcontext():
-            program = compile_rules(rule_set, decode, beside)
+        program = _compiled(rule_set, decode, beside, compiling)
         with contextlib.suppress(OSError):
             _write(path, key, program.header(), program.database)
     return program
+
+
+def _compiled(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None, compiling: Compiling) -> Program:
+    from gossip.engine.rules.compiler import compile_rules
+
+    with compiling() or contextlib.nullcontext():
+        return compile_rules(rule_set, decode, beside)
 
 
 def _program(header: bytes, database: bytes) -> Program:

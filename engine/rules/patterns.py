@@ -6,18 +6,17 @@ from typing import TYPE_CHECKING, Any
 
 import re2
 
-from gossip.engine.rules.syntax.forms import render
-from gossip.engine.rules.syntax.parser import Parsed, UnsupportedSyntaxError, parse
-from gossip.engine.rules.syntax.words import SECRET_NAME
 from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from gossip.engine.rules.syntax.parser import Parsed
+
 _MEMORY_BYTES_MAX = 64 * 1024 * 1024
 """RE2's budget for one pattern; its default of 8 MiB makes wide rules fall back to a slower engine."""
-_MAYBE_WIDE = lazy.regex(r"\\(?:[pP2-7]|x[^0-7])")
-"""Escapes that may stand for more than ASCII."""
+_MAYBE_WIDE = lazy.regex(r"\\(?:[pP2-7]|x[^0-7])|\(\?&")
+"""Escapes that may stand for more than ASCII, and the call of a named pattern."""
 
 
 class PatternError(ValueError):
@@ -44,6 +43,10 @@ def compile_bytes(pattern: bytes) -> Any:
 
 def read_pattern(pattern: str) -> Parsed:
     """The tree of a pattern, after RE2 has accepted it as text. Raises PatternError."""
+    # Most scans have only plain patterns and a compiled program, and so never load the parser.
+    from gossip.engine.rules.syntax.parser import UnsupportedSyntaxError, parse
+    from gossip.engine.rules.syntax.words import SECRET_NAME
+
     _compiled(pattern.replace(SECRET_NAME, "(?:name)"), re2.Options.Encoding.UTF8)
     try:
         return parse(pattern)
@@ -55,14 +58,20 @@ def read_pattern(pattern: str) -> Parsed:
 
 def byte_form(pattern: str, parsed: Parsed | None = None) -> bytes:
     """The pattern for `compile_bytes`: itself where it is plain, else written out over bytes. Raises PatternError."""
+    from gossip.engine.rules.syntax.forms import render
+
     parsed = parsed or read_pattern(pattern)
     return (pattern if parsed.exact else render(parsed.node, "re2")).encode("ascii")
 
 
+def checked_form(pattern: str) -> bytes:
+    """The `byte_form` of a pattern that is known to be valid. Plain ones are not parsed, which takes long."""
+    return pattern.encode() if pattern.isascii() and not _MAYBE_WIDE.search(pattern) else byte_form(pattern)
+
+
 def checked_pattern(pattern: str) -> Pattern:
-    """Compile a pattern that is known to be valid. Plain ones are not parsed: that takes longer than a scan."""
-    plain = pattern.isascii() and not _MAYBE_WIDE.search(pattern) and SECRET_NAME not in pattern
-    return Pattern(pattern.encode() if plain else byte_form(pattern))
+    """Compile a pattern that is known to be valid."""
+    return Pattern(checked_form(pattern))
 
 
 class Found:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.engine.decode.transforms import DECORATIONS, TRANSFORMS
 from gossip.engine.decode.transforms.base64_ import Base64
 from gossip.engine.decode.transforms.hex_ import Hex
+from gossip.engine.rules.program import Probe
 
 if TYPE_CHECKING:
     from gossip.engine.rules.anchors import Anchors
@@ -144,20 +145,6 @@ def expression(sets: Sequence[frozenset[int]]) -> bytes:
         written = "".join(f"\\x{byte:02x}" for byte in sorted(one))
         parts.append(written if len(one) == 1 else f"[{written}]")
     return "".join(parts).encode("ascii")
-
-
-class Probe(NamedTuple):
-    """The meaning of a hit that ends at offset e: a match of `rule` that contains it lies within [e - back, e + ahead].
-    If the probe has a transform instead of a rule, encoded text lies at [e - back, e].
-    """
-
-    rule: int
-    back: int
-    ahead: int
-    transform: int = -1
-    """Index into TRANSFORMS; then `rule` is -1."""
-    phase: int = 0
-    """See `decode.transforms.base.Form`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from gossip.engine.rules.syntax.forms import widths
 from tests.property import regexes
 
 if TYPE_CHECKING:
-    from gossip.engine.rules.compiler import Program
+    from gossip.engine.rules.program import Program
 
 BOUNDED = [
     r"\bkey[0-9]{4,8}\b",

@@ -38,6 +38,7 @@ _PYC = lazy.regex(rb"(?s)(?:.[\x00-\x0f]|.[\x4e\xc4-\xf3])\r\n(?:.{4}|.{8}|[\0-\
 _LATE_PDF = lazy.regex(rb"%PDF-\d\.\d[ \r\n]+%[ ]?[\x80-\xff]{4}")
 _LATE_PDF_BYTES = 1024
 """Readers of PDFs accept this much before the header, such as the headers of an HTTP response."""
+_PREAMBLE_STARTS = b"\xefH \t\n\v\f\r"
 
 _OPENING = re.compile(
     rb"(?:\xef\xbb\xbf)?\s*+(?:[#;][^\n]*+\s*+)*(?:"
@@ -119,7 +120,7 @@ def binary_kind(name: str, head: bytes) -> str | None:
             return "keystore"
         if head[0] == 0x08 and name == "tfplan":  # a member of a saved plan; it begins with its version
             return "tfplan"
-    at = head.find(b"%PDF-", 0, _LATE_PDF_BYTES)
+    at = head.find(b"%PDF-", 0, _LATE_PDF_BYTES) if head[:1] in _PREAMBLE_STARTS else -1
     return "pdf" if at > 0 and _LATE_PDF.match(head, at) and _is_preamble(head[:at]) else None
 
 

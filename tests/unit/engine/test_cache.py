@@ -8,11 +8,12 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.detect.detector import Detector
-from gossip.engine.rules import cache, loader
+from gossip.engine.rules import cache, compiler, loader
 from gossip.engine.rules.cache import cached_builtin, cached_program
-from gossip.engine.rules.compiler import Program, compile_rules, load_database
+from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_builtin, load_selected
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
+from gossip.engine.rules.program import Program, load_database
 from gossip.schemas.detection import DecodeMode
 from gossip.schemas.errors import MisuseError
 
@@ -28,7 +29,7 @@ def compiled(monkeypatch: pytest.MonkeyPatch) -> list[RuleSet]:
         calls.append(rule_set)
         return compile_rules(rule_set, decode)
 
-    monkeypatch.setattr(cache, "compile_rules", counting)
+    monkeypatch.setattr(compiler, "compile_rules", counting)
     return calls
 
 

@@ -9,7 +9,7 @@ from gossip.engine.limits import MATCH_BYTES_MAX
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Rule, RuleSet
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
-from gossip.engine.rules.probes import Probe
+from gossip.engine.rules.program import Probe
 from gossip.engine.rules.syntax.forms import render, trigger, widths
 
 TEXT = "abc ABC\n_-1 aXb {,3} a{,3} a{01} a{1,02} 1]]\nword\nb\n1a \a key='v1' \\ [x] .*+?\tend\n\u00e9\u20ac \u00e9\n$+<=>^`|~ ,.;!\x00\x7f\n".encode()

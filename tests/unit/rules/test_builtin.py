@@ -9,10 +9,11 @@ import pytest
 from gossip.engine.detect.check import check_examples
 from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.cache import cached_program
-from gossip.engine.rules.compiler import Program, compile_rules
+from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import GENERIC_TAG, Rule, RuleSet
+from gossip.engine.rules.program import Program
 from gossip.engine.structure.readers import READERS
 from gossip.flows.run.cache_folder import default_cache_folder
 

@@ -8,7 +8,8 @@ from pathlib import Path
 import hyperscan
 import pytest
 
-from gossip.engine.rules.probes import Expression, Probe
+from gossip.engine.rules.probes import Expression
+from gossip.engine.rules.program import Probe
 from tests.support import databases
 
 
