@@ -27,7 +27,7 @@ def test_tree_with_everything(tmp_path: Path, rules: str) -> None:
     for number, name in enumerate(names):
         Path(os.fsdecode(os.fsencode(tree) + b"/" + name)).write_bytes(b"x\n  " + TOKEN % number + b"\n")
     (tree / "empty").write_bytes(b"")
-    (tree / "binary").write_bytes(b"\0" + TOKEN % 90)
+    (tree / "binary").write_bytes(b"\0\1\2\3" + TOKEN % 90)
     (tree / "link").symlink_to(tree / ".env")
     os.mkfifo(tree / "pipe")
     with socket.socket(socket.AF_UNIX) as listener:

@@ -16,6 +16,7 @@ from tests.property.test_documents import check as contract
 from tests.support import documents, office
 
 WORD = "value-of-one"
+ROWS = [["Host", "Password"], ["db", WORD]]
 LOGIN = base64.b64encode(f"bob:{WORD}".encode()).decode()
 LOGINS = {
     "docker-config": json.dumps({"auths": {"r.example": {"auth": LOGIN}}, "said": "gossip:allow"}),
@@ -87,15 +88,19 @@ def seeds(kind: str) -> Iterator[tuple[str, bytes]]:
     made = {
         "class": documents.java_class, "eml": documents.eml, "har": documents.har, "ipynb": documents.ipynb,
         "pdf": documents.pdf, "pyc": documents.pyc, "tfstate": documents.tfstate, "xml-text": documents.docx,
-        "sqlite-wal": documents.wal, "tnef": documents.winmail,
+        "sqlite-wal": documents.wal, "tnef": documents.winmail, "dex": documents.dex, "tfplan": documents.tfplan,
     }  # fmt: skip
     if kind in LOGINS:
         yield "login", LOGINS[kind].encode()
     elif kind in made:
         yield "one", made[kind](WORD)
+        if kind == "tnef":
+            yield "attachment", documents.winmail(WORD, {"a.txt": WORD.encode()})
     elif kind == "ole":
         for build in (office.doc, office.msg, office.ppt, office.xls):
-            yield build.__name__, build([WORD], [["Host", "Password"], ["db", WORD]])
+            yield build.__name__, build([WORD], ROWS)
+    elif kind == "rtf":
+        yield "table", office.rtf([WORD], ROWS)
     elif kind == "plist":
         yield "xml", documents.plist(WORD)
         yield "binary", documents.plist(WORD, binary=True)
@@ -107,7 +112,8 @@ def seeds(kind: str) -> Iterator[tuple[str, bytes]]:
 
 for _kind in sorted(EXTRACTORS):
     _name = next(name for kind, name, _ in documents.samples() if kind == _kind)
-    target(f"document-{_kind}", lambda kind=_kind: seeds(kind))(
+    # The smallest Word document takes 10 KiB.
+    target(f"document-{_kind}", lambda kind=_kind: seeds(kind), 12288 if _kind == "ole" else 4096)(
         lambda data, kind=_kind, name=_name: check(kind, name, data)
     )
 
