@@ -37,7 +37,7 @@ def coded(*steps: e.Encoder, shift: int = 0) -> e.Encoder:
 
 def wide(codec: str) -> e.Encoder:
     """UTF-16 or UTF-32 with its mark."""
-    return lambda text: e.utf(text, codec).within("\ufeff".encode(codec), b"")
+    return lambda text: e.characters(text, lambda one: one.encode(codec)).within("\ufeff".encode(codec), b"")
 
 
 MUST: dict[str, e.Encoder] = {
@@ -56,18 +56,21 @@ MUST: dict[str, e.Encoder] = {
     "gzip in base64": coded(e.gz, e.b64),
     "hex": coded(e.hexed),
     "percent": coded(e.percent),
-    "backslash u": coded(e.unicode4),
-    "entities": coded(e.entities),
+    "backslash u": coded(lambda text: e.characters(text, lambda one: b"\\u%04x" % ord(one))),
+    "entities": coded(lambda text: e.characters(text, lambda one: b"&#%d;" % ord(one))),
 }
 """Ways to write a text after which the secret is found at its place."""
 
 EXCEPT = {
     ("base64, one later", "authorization-value"): "no literal gives it away",
     ("base64, one later", "nkey-seed"): "no literal gives it away",
+    ("base64, one later", "generic-translated-name"): "a translated name alone does not start decoding",
     ("base64, two later", "authorization-value"): "no literal gives it away",
     ("base64, two later", "nkey-seed"): "no literal gives it away",
+    ("base64, two later", "generic-translated-name"): "a translated name alone does not start decoding",
     ("hex", "authorization-value"): "no literal gives it away",
     ("hex", "nkey-seed"): "no literal gives it away",
+    ("hex", "generic-translated-name"): "a translated name alone does not start decoding",
     ("glued to a word", "libpq-connection-string"): "what follows its first word is one, too",
     ("wrong character", "github-refresh-token"): "of the long ones only a checksum that holds says something",
 }

@@ -56,6 +56,17 @@ def units(coded: Coded, written: Callable[[int], bytes]) -> Coded:
     return coded.through(b"".join(parts), spans)
 
 
+def characters(coded: Coded, written: Callable[[str], bytes]) -> Coded:
+    """Write each character of UTF-8 text by itself. All bytes of a character get its place."""
+    out = bytearray()
+    spans: Spans = []
+    for character in coded.data.decode():
+        start = len(out)
+        out += written(character)
+        spans += [(start, len(out))] * len(character.encode())
+    return coded.through(bytes(out), spans)
+
+
 def b64(coded: Coded) -> Coded:
     """Standard, padded, on one line."""
     spans = [(at * 8 // 6, (at * 8 + 7) // 6 + 1) for at in range(len(coded.data))]
