@@ -87,12 +87,16 @@ class _Searched:
 def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: Document, result: UnitResult) -> None:
     lineage, name = document.lineage, _base_name(document)
     data = None if lineage is None else lineage.data
-    if data is not None and not name and tools.policy.archives and _depends_on_name(tools.detector, data):
-        _scan_under_both_names(tools, unit, replace(document, chunks=(data,)), result)
-        return
+    # Content that is plain even as a dotenv file is plain under every name, so most blobs are looked at only once.
+    plain = data is not None and is_plain(name or ".env", data, tools.policy)
+    if data is not None and not plain and not name and tools.policy.archives and needs_name(data):
+        if not all(tools.detector.quiet(part.text) for part in extract("dotenv", "", data).parts):
+            _scan_under_both_names(tools, unit, replace(document, chunks=(data,)), result)
+            return
+        plain = is_plain("", data, tools.policy)
     if lineage is not None and data is not None and not tools.config.whole_blobs:
         whole = result.totals.whole if document.object_id else Counter[str]()  # reported for blobs only
-        if is_plain(name, data, tools.policy):
+        if plain:
             hits = _search(searched.detector, lineage, data, whole)
             if not _is_placeholder(document, data, result):
                 searched.add(document, data, hits)
@@ -103,11 +107,6 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             return
         whole["content"] += 1
     _scan_contents(tools, searched.detector, unit, document, name, result)
-
-
-def _depends_on_name(detector: Detector, data: bytes) -> bool:
-    """Whether a blob may have other matches under the name `.env` than under any other."""
-    return needs_name(data) and not all(detector.quiet(part.text) for part in extract("dotenv", "", data).parts)
 
 
 def _scan_under_both_names(tools: Tools, unit: ScanUnit, document: Document, result: UnitResult) -> None:

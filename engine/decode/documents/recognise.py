@@ -81,11 +81,11 @@ _BY_XML_ROOT = {
     b"w:wordDocument": "xml-text",
 }
 
+_SETTINGS_SAMPLE_BYTES = 1024
 _LINES = lazy.regex(rb"(?m)^[ \t]*[^\s#]")
-_SECTION = lazy.regex(rb"(?m)^\[")
 _VARIABLES = lazy.regex(rb"(?m)^[ \t]*(?:export[ \t]+)?[A-Z_][A-Z0-9_]*=")
 _SETTINGS = lazy.regex(rb"(?m)^[ \t]*(?:export[ \t]+)?\w+[ \t]*=")
-_QUOTED_LINES = lazy.regex(rb"""(?<==)(?:"[^"\n]*\n[^"]*"?|'[^'\n]*\n[^']*'?)""")
+_QUOTED_LINES = lazy.regex(rb"""=(?:"[^"\n]*\n[^"]*"?|'[^'\n]*\n[^']*'?)""")
 
 _OFFICE = lazy.regex(
     r"(?:^|[/\\!:])(?:"
@@ -194,12 +194,10 @@ def _mailbox(name: str, head: bytes) -> str | None:
 def _setting(name: str, head: bytes) -> str | None:
     if (b"_auth" in head or b"_password" in head) and _NPMRC.search(head):
         return "npmrc"
-    if _SECTION.search(head):
-        return None
     pattern = _SETTINGS if name and is_dotenv_name(name) else _VARIABLES
-    if not pattern.match(head):
+    if not pattern.match(head) or b"\n[" in head:
         return None
-    text = _QUOTED_LINES.sub(b"", head)
+    text = _QUOTED_LINES.sub(b"=", head[:_SETTINGS_SAMPLE_BYTES])
     # A shell script or a makefile may begin with variables too, but most of its lines are something else.
     return "dotenv" if 3 * len(pattern.findall(text)) >= 2 * len(_LINES.findall(text)) else None
 
