@@ -1,4 +1,4 @@
-"""What reading a document gives. Each of its bytes is in a text, in a gap or in something left out."""
+"""The results of reading a document. Each of its bytes is in a text, in a gap or in something left out."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Left(NamedTuple):
     reason: str
     container: Container = ()
     detail: str = ""
-    """What the content is, if that is known: `image`, `Parquet file`."""
+    """The kind of content, if that is known: `image`, `Parquet file`."""
 
 
 Content = Text | Gap | Left

@@ -221,7 +221,7 @@ def test_as_members_and_attachments(pack, tmp_path):
 
 
 def test_in_a_bucket(tmp_path, monkeypatch):
-    """Of a stand-in for S3."""
+    """The bucket is on a stand-in for S3."""
     with scans_of("s3", tmp_path, monkeypatch) as scans:
         scans.service.put(dict(contents()))
         check(scan("--show-secrets", *scans.service.options, scans.service.url()))

@@ -87,7 +87,7 @@ def test_the_next_scan_of_the_target_reports_them_once(scans: Scans, error: Base
 
 
 def test_a_signal_between_commit_and_report(scans: Scans) -> None:
-    """What the interrupted run has written is not repeated."""
+    """The findings that the interrupted run has written are not repeated."""
     scans.stop_after = 1
     assert [scans(), scans()] == [(130, ["a"]), (1, ["b"])]
 

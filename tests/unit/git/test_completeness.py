@@ -1,4 +1,4 @@
-"""What a scan of a repository must find, note or count as lost before it calls itself complete."""
+"""A scan of a repository is complete only if all its content was read, noted or counted as lost."""
 
 from __future__ import annotations
 
@@ -151,7 +151,7 @@ def test_a_repository_that_vanishes_after_its_plan(tmp_path: Path) -> None:
 
 
 def test_a_repository_that_vanishes_before_its_findings_are_made(tmp_path: Path) -> None:
-    """What was placed is reported, and the search for unreachable places is a loss."""
+    """Findings with a place are reported, and the search for unreachable places is a loss."""
     repo = started(tmp_path)
     (repo / "b").write_text(token(1))
     git(repo, "add", "b")
