@@ -37,6 +37,23 @@ class Buffer(NamedTuple):
         """Whether this is a copy of a part of its parent without decoration."""
         return not DECORATION_STEPS.isdisjoint(self.steps[-1:])
 
+    @property
+    def excerpt(self) -> bool:
+        """Whether this is a copy of a part of its parent, without decoration or escapes. A table may go on after it."""
+        return self.undecorated or self.escaped
+
+    def hidden(self, start: int, end: int) -> tuple[int, int] | None:
+        """Map a span of an excerpt to the text that it is from. Return None if it is stored there as it is."""
+        whole = self
+        while whole.excerpt and whole.parent is not None:
+            whole = whole.parent
+        before = max(0, start - 1)
+        if whole.data[slice(*self.outer(before, end, whole))] == self.data[before:end] and (
+            start or self.outer(0, end, whole)[0] == self.span[0]
+        ):
+            return None
+        return self.outer(start, end, whole)
+
     def reveals(self, start: int, end: int) -> bool:
         """Whether a match at this span counts. In a copy without decoration, it must be near some decoration and must
         not be cut off. Any other match was already judged in the parent, where all of its context is known.

@@ -9,7 +9,7 @@ other files.
 from __future__ import annotations
 
 from array import array
-from itertools import pairwise, takewhile
+from itertools import chain, islice, pairwise, takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.detect.gates.table import Gate
@@ -24,7 +24,7 @@ from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Generator, Iterable, Iterator, Sequence
 
     from gossip.engine.decode.segment import Segment
     from gossip.engine.detect.buffer import Buffer
@@ -45,6 +45,10 @@ _REACH = "reader-reach"
 
 Windows = dict[int, list[tuple[int, int]]]
 """The windows of each rule, disjoint and ascending."""
+Headings = list[tuple[int, tuple[int, int]]]
+"""The rule and the span of each match of a walking rule that only an excerpt shows (see `Buffer.excerpt`). The spans
+refer to the text that the excerpts are from, where the structures are then read to their ends.
+"""
 
 
 class Reach(NamedTuple):
@@ -148,11 +152,15 @@ class Confirmer:
         """Whether some rule must be run on the whole of every document."""
         return bool(self._everywhere)
 
-    def matches(self, buffer: Buffer, windows: Windows, top: Buffer, dropped: dict[str, int]) -> Iterator[Kept]:
+    def matches(
+        self, buffer: Buffer, windows: Windows, top: Buffer, dropped: dict[str, int], headings: Headings
+    ) -> Iterator[Kept]:
         """Yield the matches in a whole buffer, by rule and then by position. Their spans refer to `top`."""
         for rule in self._rules_to_run(buffer, windows):
             if rule in self._walks:
-                yield from self._walked(rule, buffer, windows[rule], top, dropped)
+                spans = self._spans(rule, buffer, windows[rule])
+                if (yield from self._walked(rule, buffer, spans, top, dropped)) and buffer.excerpt:
+                    headings += ((rule, stored) for span in spans if (stored := buffer.hidden(*span)))
                 continue
             for window in windows[rule]:
                 for found in self.found(rule, buffer.data, window, len(buffer.data)):
@@ -165,18 +173,36 @@ class Confirmer:
             dropped[_REACH] = dropped.get(_REACH, 0) + self._judge.lost
             self._judge.lost = 0
 
-    def _walked(
-        self, rule: int, buffer: Buffer, windows: list[tuple[int, int]], top: Buffer, dropped: dict[str, int]
-    ) -> Iterator[Kept]:
-        """Yield the matches in a whole buffer of a rule whose reader follows its structures to their ends."""
+    def _spans(self, rule: int, buffer: Buffer, windows: list[tuple[int, int]]) -> list[tuple[int, int]]:
         size = len(buffer.data)
-        matches = [found.spans[0] for window in windows for found in self.found(rule, buffer.data, window, size)]
-        if matches:
-            walk = self._walks[rule]()
-            candidates = self._judge.walked(rule, walk.through(buffer.data, matches, size), buffer)
-            yield from self._judged(candidates, top, self._suppressed)
-            if walk.lost:
-                dropped[_REACH] = dropped.get(_REACH, 0) + walk.lost
+        return [found.spans[0] for window in windows for found in self.found(rule, buffer.data, window, size)]
+
+    def _walked(
+        self, rule: int, buffer: Buffer, matches: list[tuple[int, int]], top: Buffer, dropped: dict[str, int]
+    ) -> Generator[Kept, None, bool]:
+        """Yield the matches in a whole buffer of a rule whose reader follows its structures to their ends.
+
+        Returns whether there was such a structure.
+        """
+        if not matches:
+            return False
+        walk = self._walks[rule]()
+        entries = walk.through(buffer.data, matches, len(buffer.data))
+        first = list(islice(entries, 1))
+        yield from self._judged(self._judge.walked(rule, chain(first, entries), buffer), top, self._suppressed)
+        if walk.lost:
+            dropped[_REACH] = dropped.get(_REACH, 0) + walk.lost
+        return bool(first) or walk.unfinished
+
+    def headed(self, buffer: Buffer, headings: Headings, top: Buffer, dropped: dict[str, int]) -> Iterator[Kept]:
+        """Yield the matches in the structures of a whole buffer whose beginnings were found in its excerpts."""
+        for rule in sorted({rule for rule, _ in headings}):
+            yield from self._walked(rule, buffer, sorted(span for one, span in headings if one == rule), top, dropped)
+
+    def queue(self, headings: Headings, segment: Segment, walker: Walker) -> None:
+        """Let the walks of a document read the structures whose beginnings were found in excerpts of a segment."""
+        for rule, (start, end) in headings:
+            walker.add(rule, self._walks[rule], (segment.base + start, segment.base + end))
 
     def walked_matches(self, root: Buffer, wide: Segment, walker: Walker, dropped: dict[str, int]) -> Iterator[Kept]:
         """Yield the matches that the walks of a document can decide in the result of `Walker.widened`."""
@@ -201,7 +227,7 @@ class Confirmer:
         """Like `matches` for a whole document, but reuses the outcomes of identical bytes in earlier documents."""
         for rule in self._rules_to_run(root, windows):
             if rule in self._walks:
-                yield from self._walked(rule, root, windows[rule], root, dropped)
+                yield from self._walked(rule, root, self._spans(rule, root, windows[rule]), root, dropped)
                 continue
             for low, high in windows[rule]:
                 yield from self._known(rule, low, high, root)

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from gossip.engine.decode.transforms import Hit
-    from gossip.engine.detect.confirm import Windows
+    from gossip.engine.detect.confirm import Headings, Windows
     from gossip.engine.detect.prefilter import Copy
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.program import Program
@@ -154,16 +154,18 @@ class Detector:
                 for kept in self._confirmer.decided_matches(root, windows, segment, decided, walker)
             ]
             self._confirmer.count_lost(budget.dropped)
-            if wide := walker.widened(segment):
-                whole = Buffer(wide.data)
-                walked = self._confirmer.walked_matches(whole, wide, walker, budget.dropped)
-                new.extend(_placed(kept, whole, wide) for kept in walked)
             limit = len(segment.data) if segment.last else len(segment.data) - DECODE_REACH_BYTES
             if encoded:
                 followed_here = followed - segment.base
                 encoded = {t: [h for h in hs if followed_here < h.end <= limit] for t, hs in encoded.items()}
+                headings: Headings = []
                 for child in children(root, encoded, budget):
-                    new.extend(_placed(kept, child, segment) for kept in self._inside(child, child, budget))
+                    new.extend(_placed(kept, child, segment) for kept in self._inside(child, child, budget, headings))
+                self._confirmer.queue(headings, segment, walker)
+            if wide := walker.widened(segment):
+                whole = Buffer(wide.data)
+                walked = self._confirmer.walked_matches(whole, wide, walker, budget.dropped)
+                new.extend(_placed(kept, whole, wide) for kept in walked)
             followed = segment.base + limit
             _add(found, new, budget)
         return Scanned(self._unshadowed(found) if found else found, budget.refused)
@@ -179,6 +181,7 @@ class Detector:
         """Return the result of `scan`, given the hits from `search`. Reuses outcomes cached from earlier documents."""
         if places is None:
             return self.scan((data,))
+        suppressed = dict(self.suppressed)
         others, blocks = self._confirmer.sift(data, places)
         if not others and not blocks and not self.everywhere:
             return _NOTHING
@@ -193,8 +196,14 @@ class Detector:
         budget.advance(len(data))
         add_counts(budget.dropped, lost)
         new = [_placed(kept, root, segment) for kept in plain]
+        headings: Headings = []
         for child in children(root, encoded, budget):
-            new.extend(_placed(kept, child, segment) for kept in self._known_inside(child, budget))
+            new.extend(_placed(kept, child, segment) for kept in self._known_inside(child, budget, headings))
+            if headings:
+                # The walks have to take these in order with their own matches. That is rare, so start again.
+                self.suppressed.clear()
+                self.suppressed.update(suppressed)
+                return self.scan((data,))
         found: list[Match] = []
         _add(found, new, budget)
         return Scanned(self._joined(self._unshadowed(found)) if found else found, budget.refused)
@@ -231,14 +240,17 @@ class Detector:
         for rule in sorted(self._read(text)[0].keys() - self.generic - self.joiner.unsure):
             yield from ((rule, found) for found in self._confirmer.found(rule, text, (0, len(text)), len(text)))
 
-    def _inside(self, buffer: Buffer, top: Buffer, budget: Budget) -> Iterator[Kept]:
+    def _inside(self, buffer: Buffer, top: Buffer, budget: Budget, outer: Headings) -> Iterator[Kept]:
         """Yield the matches in a decoded buffer and, recursively, in everything decoded from it."""
         windows, encoded = self._read(buffer.data)
-        yield from self._confirmer.matches(buffer, windows, top, budget.dropped)
+        headings = outer if buffer.excerpt else []
+        yield from self._confirmer.matches(buffer, windows, top, budget.dropped, headings)
         for child in children(buffer, encoded, budget):
-            yield from self._inside(child, top, budget)
+            yield from self._inside(child, top, budget, headings)
+        if headings and not buffer.excerpt:
+            yield from self._confirmer.headed(buffer, headings, top, budget.dropped)
 
-    def _known_inside(self, child: Buffer, budget: Budget) -> list[Kept]:
+    def _known_inside(self, child: Buffer, budget: Budget, headings: Headings) -> list[Kept]:
         """Like `_inside` for a buffer decoded directly from the document, but cached by its content."""
         key = text_key(child, budget.depth)
         outcome = self._texts.find(key)
@@ -247,11 +259,11 @@ class Detector:
             add_counts(budget.dropped, outcome.dropped)
             return outcome.kept
         suppressed, dropped, (items, size) = dict(self.suppressed), dict(budget.dropped), budget.left
-        kept = list(self._inside(child, child, budget))
+        kept = list(self._inside(child, child, budget, headings))
         refused = more(budget.dropped, dropped)
         items, size = items - budget.left[0], size - budget.left[1]
         outcome = Outcome(kept, more(self.suppressed, suppressed), items, size, refused)
-        if not refused.keys() & REFUSALS and holds_for(outcome, child):
+        if not headings and not refused.keys() & REFUSALS and holds_for(outcome, child):
             self._texts.keep(key, outcome)
         return kept
 

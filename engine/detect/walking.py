@@ -6,6 +6,7 @@ that it may read, and earlier segments are kept for what it may read behind it. 
 
 from __future__ import annotations
 
+from bisect import insort
 from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -36,10 +37,14 @@ class Walker:
         """The offset in the document of the text that the walks saw last."""
 
     def add(self, rule: int, begin: Callable[[], Walk], match: Span) -> None:
-        """Queue the next match of a rule. `begin` returns a new walk for it."""
+        """Queue a match of a rule. `begin` returns a new walk for it."""
         if rule not in self.walks:
             self.walks[rule], self._waiting[rule] = begin(), deque()
-        self._waiting[rule].append(match)
+        waiting = self._waiting[rule]
+        if waiting and match < waiting[-1]:
+            insort(waiting, match)
+        else:
+            waiting.append(match)
 
     def widened(self, segment: Segment) -> Segment | None:
         """Take the next segment. Return it joined to the kept ones, or None if no walk has anything to read."""

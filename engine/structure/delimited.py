@@ -16,7 +16,12 @@ from gossip.schemas import lazy
 _MARKS = (b"\t", b";", b",")
 _RARE_MARKS = (b"|", b":", b"^", b"~")
 """Separators that usually mean something else. They make a table only with a heading, and rows of the same width."""
-_QUOTED = lazy.regex(rb' *+"((?:[^"]++|"")*)(?:"(?!") *+|\Z)')
+_QUOTED = {
+    b'"': lazy.regex(rb' *+"((?:[^"]++|"")*)(?:"(?!") *+|\Z)'),
+    b"'": lazy.regex(rb" *+'((?:[^']++|'')*)(?:'(?!') *+|\Z)"),
+}
+_SINGLE_QUOTED = lazy.regex(rb"(?:\xef\xbb\xbf)?'[^']*+'(?:[,;\t]'[^']*+')+")
+"""Single quotes count only if all headings have them, and no spaces between them as a list in source code has."""
 _MARGIN = lazy.regex(rb"(?:\xef\xbb\xbf)?([+-](?![ -])|(?:#|//|>) ?(?!define)|)")
 """The prefix that a diff, a comment or a quotation puts before each line."""
 _CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A(?:#define|(?:from|import) |r?'|/\*|<\w+>)""")
@@ -24,7 +29,7 @@ _WORDED = lazy.regex(rb"[A-Za-z\x80-\xff]")
 _REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")
 _MINIFIED = lazy.regex(rb"[)=]\{|\}\)|\);")
 _SHORT_LINE_BYTES, _EARLIER_BYTES = 400, 512
-_INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"[,;\t]')
+_INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"(?:[,;\t\r\n]|\Z)')
 _LONE_CELL = lazy.regex(rb"(?=\W*+\w)\S++(?<!:)")
 _NOT_ALONE = lazy.regex(rb"[,;\t|:#/*]")
 """A table of one column is known only at the start of a text, by a bare name above a value without spaces."""
@@ -43,17 +48,17 @@ class _Record(NamedTuple):
     """The cells that are not in quotes."""
 
 
-def _record(data: bytes, at: int, end: int, mark: bytes) -> _Record:
+def _record(data: bytes, at: int, end: int, mark: bytes, quote: bytes) -> _Record:
     line = line_at(data, at, end)
-    if b'"' not in line[1]:
+    if quote not in line[1]:
         texts = line[1].split(mark)
         return _Record(texts, split_spans(data, at, texts), line.end(), texts)
     texts, bare, spans = [], [], []
     while at <= line.end(1):
-        cell = _QUOTED.match(data, at, end)
+        cell = _QUOTED[quote].match(data, at, end)
         # A quote that is not closed at the end of a cell is an ordinary character.
         if cell and cell.end(1) < len(data) and (cell.end() == end or data[cell.end()] in b"\r\n" + mark):
-            texts.append(cell[1].replace(b'""', b'"'))
+            texts.append(cell[1].replace(quote + quote, quote))
             spans.append(cell.span(1))
             stop = cell.end()
             line = line if stop <= line.end(1) else line_at(data, stop, end)
@@ -73,13 +78,15 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
         return None
     if not start and _LONE_CELL.fullmatch(following) and not is_label(following.strip(b'"')) and _is_lone_heading(line):
         return _Delimited(b",", len(line) - len(line.removeprefix(BOM_UTF8)), b"", 1, strict=True)
-    start = _record_start(data, start, line)
+    later, start = start, _record_start(data, start, line)
+    line = data[start:later] + line
     margin = _MARGIN.match(data, start)
     assert margin is not None, "it matches nothing, too"
+    quote = b"'" if _SINGLE_QUOTED.fullmatch(line) else b'"'
     for mark in (*sorted(_MARKS, key=line.count, reverse=True), *_RARE_MARKS):
         if mark not in line:
             continue
-        record = _record(data, margin.end(), reach(data, start), mark)
+        record = _record(data, margin.end(), reach(data, start), mark, quote)
         names = [column for column, text in enumerate(record.texts) if is_secret_name(text.strip())]
         if not names or sum(_WORDED.search(text) is not None for text in record.texts) == 1:
             continue
@@ -90,6 +97,7 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
         if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
             return None
         table = _Delimited(mark, margin.start(1), margin[1], len(record.texts), strict=spaced or mark in _RARE_MARKS)
+        table.quote = quote
         # A cell can have several lines, so the widest of the earlier lines stand for the rows.
         earlier = reversed(data[max(0, start - _EARLIER_BYTES) : start].splitlines())
         for width in sorted(takewhile(bool, (len(filled(one.split(mark))) for one in earlier)))[-2:]:
@@ -129,6 +137,7 @@ def _record_start(data: bytes, start: int, line: bytes) -> int:
 class _Delimited(Table):
     def __init__(self, mark: bytes, at: int, margin: bytes, width: int, *, strict: bool) -> None:
         super().__init__(mark, at)
+        self.quote = b'"'
         self._margin = margin
         self._strict = strict
         """Whether rows must be as wide as the heading, because prose and code have such lines too."""
@@ -139,7 +148,7 @@ class _Delimited(Table):
 
     def row(self, data: bytes, end: int) -> list[Placed]:
         start = self.at + len(self._margin) * data.startswith(self._margin, self.at)
-        texts, span, self.at, _ = _record(data, start, end, self.form)
+        texts, span, self.at, _ = _record(data, start, end, self.form, self.quote)
         cells = filled(texts)
         if not cells:
             self.grid.gap()

@@ -18,6 +18,8 @@ _RULER = lazy.regex(rb"(?:\xef\xbb\xbf|[#/*>]*+)[+|: \t]*+(?:[-=]|\xe2[\x94\x95]
 _COLUMN_RULER = lazy.regex(rb" *+(?:-++(?: ++-++)+|=++(?: ++=++)+) *+")
 _DASHES = lazy.regex(rb"[-=]+")
 _EMPHASIS = lazy.regex(rb"(?s)(`{1,3}+) ?(.*[^ `]) ?\1|(\*\*|__|\"|\{\{)(.+)(?:\3|\}\})|<(code|b|strong|tt)>(.+)</\5>")
+_TEXTILE = lazy.regex(rb"(?:[_<>=^~]|[\\/][0-9]){1,4}\. ")
+"""The marks with which Textile makes a cell a heading, aligns it, or lets it span others."""
 _EMPHASISED_BYTES_MAX = 4096
 
 
@@ -78,6 +80,8 @@ class _Piped(Table):
 
 def _plain(data: bytes, start: int, end: int) -> Span:
     """Return the span of a cell's text without the marks of code or emphasis."""
+    if mark := _TEXTILE.match(data, start, end):
+        start = mark.end()
     start, end = stripped(data, start, end)
     for _ in range(2):
         found = _EMPHASIS.fullmatch(data, start, end) if end - start <= _EMPHASISED_BYTES_MAX else None

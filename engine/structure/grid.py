@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import lru_cache
-from itertools import takewhile
+from itertools import count, takewhile
 
 from gossip.engine.structure.names import may_name_secret, read_name
 from gossip.schemas import lazy
@@ -23,6 +23,8 @@ _NAME = lazy.regex(
     rb"""(?:\([^()]*\)|\[[^\[\]]*\])?[ *:]*"""
 )
 """A name, which may be followed by a remark in brackets."""
+_ALTERNATIVE = lazy.regex(rb"(?i)(?<=[a-z])(?: ?/ ?| or )(?:pin(?:[ -]?code)?|code|key)\Z")
+"""The end of a heading such as `Password / PIN`."""
 WIDE_CHARACTER = lazy.regex(rb"[\x80-\xff][@-~]?")
 """In Shift JIS, GBK and Big5, the second byte of a character can be ASCII."""
 _ENGLISH = lazy.regex(rb"(?i)pass(?!wort)|pw|secret\b|token|key")
@@ -70,6 +72,7 @@ def is_secret_name(cell: bytes) -> bool:
 
 @lru_cache(maxsize=4096)
 def _is_secret_name(cell: bytes) -> bool:
+    cell = _ALTERNATIVE.sub(b"", cell)
     found = _NAME.fullmatch(cell) if may_name_secret(cell) else None
     if found is None or _SENTENCE.search(found[1]) or found[1].strip().count(b" ") > _NAME_SPACES_MAX:
         return False
@@ -117,6 +120,8 @@ class Grid:
         """False if the heading may instead be a name with its value."""
         self._sentences: int | None = None
         """How many more sentences than other cells the columns have had; None if the heading is not in doubt."""
+        self._headed: frozenset[int] = frozenset()
+        """The columns that have a heading, if that was the last row."""
         self._after_gap = False
         self._widths = (0, 0)
         """The number of cells in the last two rows."""
@@ -140,6 +145,8 @@ class Grid:
 
     def named(self, cells: Cells, *, may_head: bool = True) -> Named:
         """Return the named cells of the next row. `may_head` is False if the format says that the row is data."""
+        if self._headed:
+            self._spread(cells)
         named = self._named(cells, may_head=may_head)
         self._after_gap = not cells
         self.follow(len(cells))
@@ -149,6 +156,15 @@ class Grid:
             if self._sentences >= _SENTENCES_MAX:
                 self.columns, self._sentences = {}, None
         return kept
+
+    def _spread(self, cells: Cells) -> None:
+        """Give a name to all columns over which its cell is merged, if this row has a second heading for each."""
+        headed, self._headed = self._headed, frozenset()
+        if (headed <= cells.keys() and len(headed) > 1) or not all(map(is_label, cells.values())):
+            return
+        for column, name in list(self.columns.items()):
+            following = takewhile(lambda at: at in cells and at not in headed, count(column + 1))
+            self.columns.update(dict.fromkeys(following if column in cells else (), name))
 
     def _named(self, cells: Cells, *, may_head: bool) -> Named:
         below = [(column, name) for column, name in self.columns.items() if column in cells]
@@ -165,6 +181,7 @@ class Grid:
             familiar = self._familiar(cells)
             earlier = self.columns if self._sure and not familiar else {}
             self.head(cells)
+            self._headed = frozenset(cells)
             self._sentences = None if familiar or earlier else 0
             self.columns, self._sure = earlier | self.columns, not beside
             return beside

@@ -13,6 +13,7 @@ _ROW = lazy.regex(rb"(?is).*(<tr[\s>])")
 _SPANNING = lazy.regex(rb"""(?i)\b(col|row)span=["']?([0-9]{1,3})""")
 _MARKUP = lazy.regex(rb"<[A-Za-z/!?][^<>]*+>")
 _BLANK = lazy.regex(rb"(?:\s++|&nbsp;|&#160;|\xc2\xa0|<[A-Za-z/!?][^<>]*+>)*")
+_SPANNED_MAX = 16
 _DEPTH_MAX = 4
 """A row ends at a table that is nested more deeply in it."""
 
@@ -38,6 +39,7 @@ class HtmlTable(Table):
     def row(self, data: bytes, end: int) -> list[Placed]:
         """See `Table.row`."""
         spans: dict[int, Span] = {}
+        ends: dict[int, int] = {}
         covered, self._spanned = self._spanned, {at: left - 1 for at, left in self._spanned.items() if left > 1}
         column = following = depth = 0
         begun, start, self.at, self.nested = -1, self.at, end, False
@@ -56,10 +58,12 @@ class HtmlTable(Table):
                     following += 1
                 column, begun = following, tag.end()
                 following += self._width(column, tag[3])
-        else:
-            self.open = False
+                ends[column] = min(following, column + _SPANNED_MAX)
         texts = {column: _text(data, *span) for column, span in spans.items()}
         found = self.entries({at: text for at, (text, _) in texts.items() if text}, lambda at: texts[at][1])
+        for at, name in list(self.grid.columns.items()):
+            if at in texts and texts[at][0] == name:  # a heading names all columns that it spans
+                self.grid.columns.update(dict.fromkeys(range(at, ends[at]), name))
         self.open = self.open and bool(self.grid.columns)
         return found
 
@@ -68,7 +72,7 @@ class HtmlTable(Table):
         sizes = {axis.lower(): int(size) for axis, size in _SPANNING.findall(attributes)}
         width = max(1, sizes.get(b"col", 1))
         if sizes.get(b"row", 1) > 1:
-            self._spanned.update(dict.fromkeys(range(column, column + min(width, 16)), sizes[b"row"] - 1))
+            self._spanned.update(dict.fromkeys(range(column, column + min(width, _SPANNED_MAX)), sizes[b"row"] - 1))
         return width
 
 

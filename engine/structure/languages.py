@@ -5,6 +5,7 @@ from __future__ import annotations
 import unicodedata
 from collections.abc import Iterator
 from functools import cache, lru_cache
+from html.entities import codepoint2name
 from itertools import groupby
 
 from gossip.engine.structure.vocabulary import LANGUAGES, NOUNS, Language
@@ -37,6 +38,11 @@ def _unaccented(text: str) -> str:
     return _ACCENTS.sub("", unicodedata.normalize("NFKD", text)).translate(_STROKES)
 
 
+def _padded(word: str, *gaps: str) -> list[str]:
+    """Return a word of two Chinese characters with gaps between them, as forms have it to align their labels."""
+    return [gap.join(word) for gap in gaps] if len(word) == 2 and "\u4e00" <= word < "\ua000" else []
+
+
 def _script(char: str) -> int:
     """Return 0 for a separator, 1 for a letter of a script with spaces, and 2 for any other letter."""
     return (1 + (char >= _UNSPACED)) * (unicodedata.category(char)[0] in "LM")
@@ -59,7 +65,7 @@ def _dictionary() -> dict[str, str]:
             plain = (word if word.isascii() else _unaccented(word)).casefold()
             unspaced = plain[-1] >= _UNSPACED
             start = "" if unspaced or (meaning in NOUNS and len(plain) >= _COMPOUND_CHARS_MIN) else " "
-            for form in (plain, plain.replace(" ", "")):
+            for form in (plain, plain.replace(" ", ""), *_padded(plain, " ")):
                 meanings[start + form.replace("'", " ") + " " * (not unspaced)] = meaning
     return dict(sorted(meanings.items(), key=lambda item: -len(item[0])))
 
@@ -152,6 +158,7 @@ def _variants(word: str, *, turkish: bool) -> set[str]:
         joined.update(text.replace(" ", joint) for text, joints in cases for joint in joints)
         camel = form.title().replace(" ", "")
         joined |= {form.replace(" ", ""), camel, camel[0].lower() + camel[1:]}
+    joined.update(_padded(word, " ", "  ", "\u3000"))
     return joined | {text.replace("Api", "API").replace("api", "API") for text in joined}
 
 
@@ -160,6 +167,8 @@ def _encoded(text: str, encodings: list[str]) -> Iterator[bytes]:
     yield unicodedata.normalize("NFD", text).encode()
     for digits in ("04x", "04X"):
         yield "".join(char if char.isascii() else f"\\u{ord(char):{digits}}" for char in text).encode()
+    if all(char.isascii() or "\xc0" <= char <= "\xff" for char in text):
+        yield "".join(char if char.isascii() else f"&{codepoint2name[ord(char)]};" for char in text).encode()
     for encoding in encodings:
         if (raw := text.encode(encoding, "ignore")).decode(encoding) == text:
             yield raw

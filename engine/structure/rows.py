@@ -24,6 +24,8 @@ class Table(ABC):
         self.at = at
         """The offset of the next row."""
         self.open = True
+        self.cut = False
+        """Whether the table was closed because a row was too long."""
         self.grid = Grid()
 
     @abstractmethod

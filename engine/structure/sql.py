@@ -18,12 +18,20 @@ FORM = b"sql"
 KEYWORD = lazy.regex(rb"(?i)(?:insert|replace|upsert|create)\s|(?-i:COPY )")
 _QUOTED_NAME = rb'"[^"\n]{1,128}+"|`[^`\n]{1,128}+`|\[[^\]\n]{1,128}+\]'
 _TABLE = rb"(?:(?:[\w$-]++|" + _QUOTED_NAME + rb")\.){0,3}(?P<table>" + _QUOTED_NAME + rb"|[^\s(]{1,256}+)"
+_COMMENT = rb"(?:--|#)[ \t][^\n]*+|/\*(?:[^*/]++|\*(?!/)|/(?!\*))*\*/"
+_GAP = rb"(?:\s++|--(?![ \t])[^\n]*+|" + _COMMENT + rb")*"
+_HEAD_GAP = rb"(?:(?:--|#)[^\n]{0,400}+\n\s*+|/\*(?:[^*]|\*(?!/)){0,2000}\*/\s*+){0,32}"
+"""Bounded, because it is tried after each `insert` in a comment, too."""
 _NAMES = rb"\s*+(?:\((?P<names>[^()]*+)\))?"
 _INSERT = lazy.regex(
     rb"(?i)(?:insert|replace|upsert)\s++(?:(?:ignore|delayed|low_priority|or\s++\w++|into)\s++){0,3}"
     + _TABLE
     + _NAMES
-    + rb"""[\s"'+\\]*+(?:overriding \w+ value\s++)?values?\s*+\("""
+    + rb"""[\s"'+\\]*+"""
+    + _HEAD_GAP
+    + rb"(?:overriding \w+ value\s++)?(?:values?\s*+"
+    + _HEAD_GAP
+    + rb"(?:row\s*+)?\(|(?P<select>select\s))"
 )
 _CREATE = lazy.regex(rb"(?i)create\s++(?:\w++\s++){0,2}?table\s++(?:if not exists\s++)?" + _TABLE + rb"\s*+\(")
 _COPY = lazy.regex(rb"(?i)copy " + _TABLE + _NAMES + rb"\s*+from stdin(?P<options>[^\r\n]{0,256}+)\r?\n")
@@ -35,20 +43,23 @@ _NAMES_BYTES_MAX, _BEFORE_NAMES_BYTES = 512, 320
 """The rule finds an INSERT with a longer list of names by that length."""
 _HEAD_BYTES_MAX = 256 * 1024
 """More than the names of a table's columns can take: no database has over 4,096 columns."""
-_COMMENT = rb"(?:--|#)[ \t][^\n]*+|/\*(?:[^*/]++|\*(?!/)|/(?!\*))*\*/"
 _DEFINITION_TOKEN = lazy.regex(
     _COMMENT + rb"""|'[^'\n]*+'|"[^"\n]*+"|`[^`\n]*+`|\[[^\[\]\n]*+\]|[\w\x80-\xff$]++|[(),;]"""
 )
-_TOKEN = lazy.regex(_COMMENT + rb"""|\\(["'])([^\\\n]*+)\\\1|[(),;'"]""")
+_TOKEN_TEXT = _COMMENT + rb"""|\\(["'])([^\\\n]*+)\\\1|[(),;'"]"""
+_TOKEN = lazy.regex(_TOKEN_TEXT)
 _STANDARD = {b"'": lazy.regex(rb"((?:[^']++|'')*)'(?!')"), b'"': lazy.regex(rb'((?:[^"]++|"")*)"(?!")')}
 _BACKSLASHED = {
     b"'": lazy.regex(rb"(?s)((?:[^'\\]++|\\.|'')*)'(?!')"),
     b'"': lazy.regex(rb'(?s)((?:[^"\\]++|\\.|"")*)"(?!")'),
 }
+_LINE_COMMENT = lazy.regex(rb"--[^\n]*+")
 _ITEM_END = lazy.regex(rb"\s*+(?:[,)]|::)")
 _BEFORE_LITERAL = lazy.regex(rb"(?s)(?:[\s+]++|" + _COMMENT + rb")*(?:[\w.]++\s*+\(\s*+)?(?:[NnEe]|_\w++ ?)?")
 """The text that may precede the quote of a value: a function such as `crypt(`, and a prefix for its character set."""
-_NEXT_ROW = lazy.regex(rb"(?:\s++|" + _COMMENT + rb")*(?:,(?:[\s+]++|" + _COMMENT + rb")*(?:ROW)?(\()?)?")
+_NEXT_ROW = lazy.regex(_GAP + rb"(?:,[\s+]*+" + _GAP + rb"(?:ROW)?(\()?)?")
+_SELECT_TOKEN = lazy.regex(_TOKEN_TEXT + rb"|(?i:\b(?:from|where|union|on|insert|go)\b)")
+_NEXT_SELECT = lazy.regex(rb"(?i)(?:from dual\s++)?union\s++(?:all\s++)?(select\s)")
 _END_OF_COPY = lazy.regex(rb"[-+\s]*+(?:\\\.\s*\Z|```|COPY .* (?i:from stdin))")
 _ESCAPE = lazy.regex(rb"(?s)\\(.)")
 _CONTROLS = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"0": b"\0", b"b": b"\b", b"Z": b"\x1a"}
@@ -102,8 +113,8 @@ class Statements:
         columns = () if head is None else _listed(head["names"]) if head["names"] else self._schemas.get(_key(head), ())
         if head is None or not columns:
             return None, at
-        if head[0].endswith(b"("):
-            table: Table = _Inserted(head.end(), backslashes=b"`" in head[0])
+        if "select" in head.re.groupindex:
+            table: Table = _Inserted(head.end(), backslashes=b"`" in head[0], selected=bool(head["select"]))
         else:
             table = _Copied(b"," if b"csv" in head["options"].lower() else b"\t", head.end())
         table.grid.head(dict(enumerate(columns)))
@@ -130,7 +141,7 @@ def _wanted(columns: Columns) -> bool:
 
 @lru_cache(maxsize=64)
 def _listed(names: bytes) -> Columns:
-    columns = tuple(name.strip(_QUOTES) for name in names.split(b","))
+    columns = tuple(name.strip(_QUOTES) for name in _LINE_COMMENT.sub(b"", names).split(b","))
     return columns if _wanted(columns) else ()
 
 
@@ -156,8 +167,10 @@ def _unescaped(text: bytes) -> bytes:
 
 
 class _Inserted(Table):
-    def __init__(self, at: int, *, backslashes: bool) -> None:
+    def __init__(self, at: int, *, backslashes: bool, selected: bool) -> None:
         super().__init__(FORM, at)
+        self._selected = selected
+        """Whether the rows are the constants of a SELECT, or of several that are joined by UNION."""
         self._backslashes = backslashes
         """Whether a backslash escapes the next character, as in MySQL."""
 
@@ -166,20 +179,23 @@ class _Inserted(Table):
         spans: dict[int, Span] = {}
         column, depth, item, at = 0, 1, self.at, self.at
         while 0 < depth < _DEPTH_MAX:
-            token = _TOKEN.search(data, at, end)
+            token = (_SELECT_TOKEN if self._selected else _TOKEN).search(data, at, end)
             text, at = (token[0], token.end()) if token else (b";", end)
             if token is None or text == b";":
                 break
-            if text == b"," and depth == 1:
+            if text.isalpha() and depth == 1:
+                depth, at = 0, token.start()
+            elif text == b"," and depth == 1:
                 column, item = column + 1, at
             elif text in _STANDARD or token[1]:
                 value, span, at = (token[2], token.span(2), at) if token[1] else self._string(data, token, end)
-                if value and item >= 0 and _BEFORE_LITERAL.fullmatch(data, item, token.start()):
+                quoted_name = self._selected and text != b"'"
+                if value and item >= 0 and not quoted_name and _BEFORE_LITERAL.fullmatch(data, item, token.start()):
                     cells[column], spans[column] = value, span
                 item = -1
             else:
                 depth += (text == b"(") - (text == b")")
-        gap = None if depth else _NEXT_ROW.match(data, at, end)
+        gap = None if depth else (_NEXT_SELECT if self._selected else _NEXT_ROW).match(data, at, end)
         if gap or at - self.at > _RETRIED_BYTES_MAX:
             self.at = gap.end() if gap else at
         self.open = bool(gap and gap[1])

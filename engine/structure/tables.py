@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gossip.engine.structure import html_tables, sql
+from gossip.engine.structure import decorated, html_tables, json_columns, sql
 from gossip.engine.structure.delimited import delimited_at
 from gossip.engine.structure.drawn import drawn_at
 from gossip.engine.structure.entry import Placed, Span, placed
@@ -18,6 +18,8 @@ _SEPARATOR = lazy.regex(rb"[,;\t|]")
 _CODE_LINE = lazy.regex(rb'\(\?[:i]|\A[ \t].*",\Z')
 """A regex with its bars, or an indented list of strings. Most matches in source code are in such lines."""
 _OPEN_TABLES_MAX = 12
+_DECORATED_LINE_BYTES_MAX = 16 * 1024
+"""A longer line with markup is minified code or a whole page, and no heading."""
 _LINES = b"lines"
 
 
@@ -32,8 +34,9 @@ def named_cell(name: bytes, value: bytes) -> bytes:
 class Tables(Walk):
     """The tables of one text. Several can be open at once, because a cell may hold a table of another form."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, undecorates: bool = True) -> None:
         super().__init__()
+        self._undecorates = undecorates
         self._open: list[Table] = []
         self._read: dict[bytes, int] = {}
         """The offset up to which each form was read. A match before it needs no table of its own."""
@@ -69,7 +72,7 @@ class Tables(Walk):
             while table.open and table.at <= limit and table.at < len(data):
                 start, end, named = table.at, reach(data, table.at), bool(table.grid.columns)
                 found = table.row(data, end)
-                if table.at >= end and end < len(data):
+                if table.cut or (table.at >= end and end < len(data)):
                     self.lost += named or bool(table.grid.columns) or table.form == sql.FORM
                     table.open = False
                     found = [one for one in found if one[1][1] < end]
@@ -89,7 +92,9 @@ class Tables(Walk):
             elif data.find(b"\x1e", at + 1, reach(data, at)) < 0 and data.startswith(b"\x1f\n", match[1] - 2):
                 self.lost += reach(data, at) < len(data)
             return
-        self._begin(self._table_at(data, at, match[1]))
+        if at >= self._read.get(decorated.ESCAPED, 0):
+            self._begin(decorated.escaped_at(data, (at, match[1]), _plain_table))
+        self._begin(self.table_at(data, at, match[1]))
 
     def _begin(self, table: Table | None) -> None:
         if table is not None and len(self._open) < _OPEN_TABLES_MAX:
@@ -105,13 +110,16 @@ class Tables(Walk):
         self.lost += self._statements.forgotten - forgotten
         return table
 
-    def _table_at(self, data: bytes, at: int, end: int) -> Table | None:
+    def table_at(self, data: bytes, at: int, end: int) -> Table | None:
+        """Return the table at a match, unless it was read already."""
         if sql.KEYWORD.match(data, at, end):
             table = self._statement_at(data, at)
             if table is not None or not _SEPARATOR.search(data, at, end):  # else it may be a cell, as `Create token,`
                 return table
         elif (insert := sql.insert_around(data, at)) >= 0 and (table := self._statement_at(data, insert)):
             return table
+        if data.endswith(b'":', at, end) and (column := json_columns.column_at(data, at)):
+            return column
         if _HTML_CELL_END.search(data, at, end):
             floor = self._read.get(html_tables.FORM, 0)
             start = html_tables.row_start(data, at, floor) if at >= floor else -1
@@ -124,11 +132,35 @@ class Tables(Walk):
         start, end = line_start(data, at), reach(data, at)
         rest = line_at(data, at, end)
         self._read[_LINES] = rest.end()
-        following = line_at(data, rest.end(), end)
         if start < 0:
             return None
         line = data[start : rest.end(1)]
         if at < self._read.get(sql.FORM, 0) or _CODE_LINE.search(line):
             return None
-        table = drawn_at(data, start, line, following[1]) or delimited_at(data, start, line, following[1])
+        hidden = self._undecorates and _needs_undecorating(data, start, line)
+        table = decorated.decorated_at(data, start, _plain_table) if hidden else _line_table(data, start)
         return table if table is not None and at >= self._read.get(table.form, 0) else None
+
+
+def _plain_table(text: bytes, at: int, end: int) -> Table | None:
+    """Return the table at a match in a text whose decoration was removed."""
+    return Tables(undecorates=False).table_at(text, at, end)
+
+
+def _line_table(data: bytes, start: int) -> Table | None:
+    end = reach(data, start)
+    line = line_at(data, start, end)
+    following = line_at(data, line.end(), end)[1]
+    return drawn_at(data, start, line[1], following) or delimited_at(data, start, line[1], following)
+
+
+def _needs_undecorating(data: bytes, start: int, line: bytes) -> bool:
+    """Whether decoration keeps a line from being read. If not, what looks like markup may be part of a value."""
+    if len(line) > _DECORATED_LINE_BYTES_MAX:
+        return False
+    if decorated.has_log_marks(line):
+        return True
+    if not decorated.may_be_decorated(line):
+        return False
+    trial = _line_table(data, start)
+    return trial is None or not (trial.row(data, reach(data, start)) or trial.grid.columns)

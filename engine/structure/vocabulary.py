@@ -105,7 +105,7 @@ LANGUAGES = {
         "private: privée, chiffrement; public: publique; name: id de, id du, nom de la, nom du; path: chemin",
     ),
     "Spanish, Catalan, Galician, Basque": Language(
-        "cp1252",
+        "cp1252 cp850 mac_roman",
         "password: contraseña, contrasenya, contrasinal, pasahitza, clave; secret: secreto; "
         "access token: token de acceso; key: llave; access: acceso; private: secreta, privada; public: pública; "
         "name: nombre de la, nombre del",
@@ -121,7 +121,7 @@ LANGUAGES = {
         "private: segreta, privata; public: pubblica",
     ),
     "Swedish, Danish, Norwegian, Icelandic": Language(
-        "cp1252",
+        "cp1252 cp850 mac_roman",
         "password: lösenord, lösenordet, lösenfras, adgangskode, adgangskoden, kodeord, passord, passordet, "
         "lykilorð; secret: hemlighet, hemmelighed, hemmelighet; key: nyckel, nøgle, nøkkel; "
         "access: åtkomst, adgangs, tilgangs; private: hemlig, hemmelig; public: offentlig, publik",
@@ -132,7 +132,7 @@ LANGUAGES = {
         "private: salainen, salaus; public: julkinen",
     ),
     "Polish": Language(
-        "cp1250 iso8859_2",
+        "cp1250 iso8859_2 cp852",
         "password: hasło; secret: sekret; access token: token dostępu; key: klucz; access: dostępu; "
         "private: tajny, prywatny; public: publiczny",
     ),
@@ -142,7 +142,7 @@ LANGUAGES = {
         "access: přístupový, prístupový; private: soukromý, súkromný; public: veřejný, verejný",
     ),
     "Hungarian": Language(
-        "cp1250",
+        "cp1250 cp852",
         "password: jelszó, jelszava, jelmondat; secret: titok; key: kulcs; access: hozzáférési; private: titkos; "
         "public: nyilvános",
     ),

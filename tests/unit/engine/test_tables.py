@@ -32,7 +32,7 @@ def detector() -> Detector:
     """A detector of the rules whose readers walk, with small segments."""
     builtin = load_builtin()
     rules = replace(builtin, rules=tuple(r for r in builtin.rules if r.reader in {"table", "kubernetes-secret"}))
-    return Detector(rules, compile_rules(rules, "off"), segment_bytes=1 << 20)
+    return Detector(rules, compile_rules(rules), segment_bytes=1 << 20)
 
 
 def scanned(data: bytes) -> tuple[list[str], Counter[str]]:
@@ -98,6 +98,28 @@ FORMS = {
     + f"INSERT INTO log VALUES (1); INSERT INTO u VALUES ('{A}');\nreplace into u values ('{B}');\n",
     "settings in SQL": f"INSERT INTO o (id, name, value) VALUES (1,'smtp_pass','{A}'),(2,'x','{OTHER}'),(3,'token','{B}')",
     "COPY": f'COPY public."U" (id, api_key) FROM stdin;\n1\t{A}\n2\t\\N\n3\t{B}\n\\.\n4\t{OTHER}\n',
+    "a comment after VALUES": f"INSERT INTO u (id, -- who\n pwd) /* all */ VALUES\n-- a (b)\n(1,'{A}'),\n--c\n(2,'{B}');",
+    "INSERT with SELECT": (
+        f"INSERT INTO u (id, pwd) SELECT '{OTHER}', '{A}' UNION ALL SELECT f(1, 2), '{B}' AS p WHERE x = '{OTHER}';\n"
+        f"INSERT INTO u (id, pwd) SELECT id, pwd FROM old WHERE x = '{OTHER}';\n"
+        f'INSERT INTO u (id, pwd) SELECT 1, "{OTHER}" FROM old;\n'
+    ),
+    "last heading of two lines": f'Host,User,"Initial\nPassword"\r\na,{OTHER},{A}\r\nb,c,{B}\r\n',
+    "two names in a heading": f"Host,Password / PIN\n{OTHER},{A}\nb,{B}\n",
+    "a merged heading": f"System,Password,,Id\n,Test,Prod,\nSAP,{A},{B},{OTHER}\n",
+    "a merged heading in HTML": f'<tr><th colspan="2">Password</th><th>Id<tr><td>{A}<td>{B}<td>{OTHER}</table>',
+    "bold by tags": f"| <b>Id</b> | <b>Password</b> |\n|-|-|\n| {OTHER} | {A} |\n| 2 | {B} |\n",
+    "TSV and quotes in JSON": json.dumps([f"id\tpassword\n{OTHER}\t{A}\n", f'"password","id"\n"{B}","{OTHER}"\n']),
+    "aligned, with time stamps": f"10:00:01Z Id Password\n10:00:01Z -- --------\n10:00:01Z 1  {A}\n10:00:02Z 2  {B}\n",
+    "a column without a heading": f"System,Password,\nSAP,none,old\nCRM,{A},{OTHER}\nERP,{B},\n",
+    "a padded Chinese heading": f"用户,密 码\n{OTHER},{A}\n\n| 用户 | 密\u3000码 |\n|-|-|\n| a | {B} |\n",
+    "a named entity": f"<tr><th>Id<th>Contrase&ntilde;a</th><tr><td>{OTHER}<td>{A}<tr><td>2<td>{B}</table>",
+    "single quotes": f"'Host','Password'\r\n'a,''b','{A}'\r\n'{OTHER}','{B}'\r\n",
+    "Textile": f"|_. Host |_. Password |\n|<. {OTHER} |<. {A} |\n|=. b |>. {B} |\n",
+    "pandas": json.dumps({"Password": {"0": A, "1": None, "2": B}, "Id": {"0": OTHER}, "next_token": {"0": OTHER}}),
+    "two strings in JSON": json.dumps(
+        [f"Logins:\n\nid,password\r\n{OTHER},{A}", f"1,{OTHER}", f"INSERT INTO u (id, pwd)\nVALUES\n(1, '{B}')"]
+    ),
     "Secret in JSON": json.dumps(
         {
             "stringData": {"config": '{"a": "}\\"}', "signer": A},
@@ -121,6 +143,9 @@ def test_forms(form: str) -> None:
         ("Benutzer", "Passwort", "cp1252"),
         ("Identifiant", "Mot de passe", "utf-8"),
         ("Użytkownik", "Hasło", "cp1250"),
+        ("Użytkownik", "Hasło", "cp852"),
+        ("Usuario", "Contraseña", "cp850"),
+        ("Usuario", "Contraseña", "mac_roman"),
         ("Логин", "ПАРОЛЬ администратора", "cp1251"),
         ("用户名", "数据库密码", "gbk"),
         ("帳號", "密碼", "big5"),
@@ -273,3 +298,36 @@ def test_a_secret_is_read_past_large_certificates(dump: str) -> None:
     signer = base64.b64encode(A.encode()).decode()
     assert scanned(manifest(1_400_000)) == ([signer], Counter())
     assert scanned(manifest(STEP_BYTES_MAX)) == ([], Counter({"reader-reach": 1}))
+
+
+STAMP = "2026-03-01T10:00:01.1234567Z "
+DECORATED = {
+    "bold": ("| \x1b[1mId\x1b[0m | \x1b[1mPassword\x1b[0m |\n|--+--|\n", "| 1 | § |\n", ""),
+    "written codes": ("^[[1mId,Password^[[0m\n", "1,§\n", ""),
+    "coloured rows": ("\x1b[1mPassword\x1b[0m,Id\n", "\x1b[32m§\x1b[0m,1\n", ""),
+    "aligned": ("\x1b[32;1mId  Password\x1b[0m\n\x1b[32;1m--  --------\x1b[0m\n", "1   §\n", ""),
+    "Rich": ("┏━┳━┓\n┃ Id ┃\x1b[1m \x1b[0m\x1b[1mPassword \x1b[0m┃\n┡━╇━┩\n", "│ 1 │ § │\n", "└─┴─┘\n"),
+    "Rich in HTML": ('<pre>┏━┳━┓\n┃ Id ┃<span class="r1"> Password  </span>┃\n┡━╇━┩\n', "│ 1 │ § │\n", "</pre>"),
+    "entities": ("<tr><th>Id<th>&#1055;&#1072;&#1088;&#1086;&#1083;&#1100;</th>\n", "<tr><td>1<td>§</tr>\n", ""),
+    "time stamps": (f"{STAMP}+-+-+\n{STAMP}| Id | Password |\n{STAMP}|-+-|\n", f"{STAMP}| 1 | § |\n", ""),
+    "CSV with time stamps": (f"{STAMP}Password,Id\n", f"{STAMP}§,1\n", ""),
+    "Markdown in JSON": ('{"body": "Logins:\\n\\n| Id | Password |\\n|-|-|', "\\n| 1 | § |", '"}'),
+    "CSV in JSON": ('{"body": "Id,Password,Note\\r\\n', '1,\\"§\\",\\u00e4\\r\\n', '"}'),
+}
+
+
+@pytest.mark.parametrize("form", DECORATED)
+def test_decorated_table_is_read_to_its_end(form: str) -> None:
+    """The rows go far beyond the copy of the heading's lines, and beyond one rewritten piece."""
+    heading, row, end = DECORATED[form]
+    values = [f"{A}{number}" for number in range(300)]
+    text = heading + "".join(row.replace("§", value) for value in values) + end
+    assert secrets(text) == values
+    data = text.encode()
+    assert [data[match.start : match.end].decode() for match in detector().scan([data]).matches] == values
+
+
+def test_long_row_of_decorated_table_is_a_loss() -> None:
+    """As in a plain table."""
+    text = f"{STAMP}Id,Password,Note\n1,{A},\n2,,{' ' * STEP_BYTES_MAX}\n3,{B},\n"
+    assert scanned(text.encode()) == ([A], Counter({"reader-reach": 1}))
