@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 
 from gossip.engine.decode.transforms.decoration import VISIBLE, WRITTEN_ESCAPE
 from gossip.engine.decode.transforms.rewriting import Rewrite, Rewritten
+from gossip.engine.structure import html_tables, sql
 from gossip.engine.structure.entry import Placed, Span
 from gossip.engine.structure.rows import Table, line_at
 from gossip.engine.structure.walks import line_start, reach
@@ -19,7 +20,8 @@ ESCAPED = b"escaped"
 Recognise = Callable[[bytes, int, int], Table | None]
 """Returns the table of a plain text, given the start and the end of a match in it."""
 
-_PIECE_BYTES = 8192
+_FIRST_PIECE_BYTES, _PIECE_BYTES = 64, 8192
+"""Most matches begin no table, so pieces are short at first."""
 _HEADING_BYTES_MAX = 2048
 """How far the line of a heading inside a string may extend on each side of the match."""
 _TIME = (
@@ -30,6 +32,8 @@ _CERTAIN = lazy.regex(rb"\A" + _TIME + rb"|(?:\x1b|" + WRITTEN_ESCAPE + rb")\[[0
 _POSSIBLE = lazy.regex(rb"</[A-Za-z]|&#?\w++;|[\xc2\xe2\xef]|\[[0-9;]++m|\*\*")
 _OPENING = lazy.regex(rb'(?s).*(?:\\n|(?<!\\)")')
 _TO_BREAK = lazy.regex(rb'(?:[^"\\\r\n]|\\[^n\r\n])*\\n')
+_NEXT_LINES = lazy.regex(rb'(?:(?:[^"\\\r\n]|\\[^n\r\n])*\\n){6}')
+"""Enough for the ruler below a heading, and for the words between the names and the values of an INSERT."""
 _STRING = lazy.regex(rb'[^"\\\r\n]*+(?:\\[^\r\n][^"\\\r\n]*+)*')
 _CONTROLS = {b"n": b"\n", b"r": b"\r", b"t": b"\t"}
 
@@ -83,7 +87,9 @@ def escaped_at(data: bytes, match: Span, recognise: Recognise) -> Table | None:
     if opening is None:
         return None
     start = opening.end()
-    stop = _string_end(data, rest.end(), rest.end() + _HEADING_BYTES_MAX)
+    ceiling = rest.end() + _HEADING_BYTES_MAX
+    lines = _NEXT_LINES.match(data, rest.end(), ceiling)
+    stop = lines.end() if lines else _string_end(data, rest.end(), ceiling)
     passes = (ESCAPES, *VISIBLE, _STAMPS) if has_log_marks(data[start:stop]) else (ESCAPES,)
     found = _recognised(data, (start, stop), (max(start, at), match[1]), passes, recognise)
     return found and _Rewriting(ESCAPED, *found, passes)
@@ -114,6 +120,7 @@ class _Rewriting(Table):
         self.grid = plain.grid
         self._plain = plain
         self._passes = passes
+        self._size = _FIRST_PIECE_BYTES
 
     def row(self, data: bytes, end: int) -> list[Placed]:
         """Read the rows that begin in the first half of a piece. The second half lets the last of them end."""
@@ -133,12 +140,22 @@ class _Rewriting(Table):
 
     def _piece(self, data: bytes, end: int) -> tuple[Rewritten, int, bool]:
         """Return the next few lines, their stored end, and whether the string or the text ends there."""
-        size = _PIECE_BYTES
+        size, self._size = self._size, min(_PIECE_BYTES, 4 * self._size)
         while True:
             ceiling = min(end, self.at + size)
             stop = _string_end(data, self.at, ceiling) if self.form == ESCAPED else ceiling
             last = stop < ceiling - 1 or ceiling == len(data)  # the ceiling may split an escape
             text = Rewritten(data[self.at : stop], self.at).through(self._passes)
-            if last or ceiling == end or text.data.count(b"\n") > 2:
+            if last or ceiling == end or self._suffices(text.data, size):
                 return text, stop, last
             size *= 4
+
+    def _suffices(self, text: bytes, size: int) -> bool:
+        """Whether a piece has a few lines and, if it is short, no row in its first half can reach its end."""
+        if size >= _PIECE_BYTES or text.count(b"\n") <= 2:
+            return text.count(b"\n") > 2
+        if self._plain.form == sql.FORM:
+            return b");" in text[len(text) // 2 :]
+        if self._plain.form == html_tables.FORM:
+            return b"<tr" in text[len(text) // 2 :]
+        return b'"' not in text and b"'" not in text

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import html
 import json
 import unicodedata
 from functools import cache
@@ -132,7 +133,12 @@ def test_labels_and_other_names_are_no_findings(text: str) -> None:
 
 def test_every_spelling_that_is_searched_is_understood() -> None:
     """The regexes and `read_name` agree."""
-    assert [spelling for spelling in spellings() if not read_name(spelling).kind] == []
+    # The readers of tables undo entities before they read a name.
+    names = (
+        html.unescape(spelling.decode("latin-1")).encode() if spelling.isascii() else spelling
+        for spelling in spellings()
+    )
+    assert [name for name in names if not read_name(name).kind] == []
 
 
 @pytest.mark.parametrize(("regex", "scorer"), [("(?&secret-name)=", False), ("(?&secret-name)=|pin=", True)])
