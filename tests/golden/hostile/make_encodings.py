@@ -18,8 +18,8 @@ WORD = b"gh" + b"p_"
 """A literal that rules look for."""
 _STOPPED = {
     "runs of eyJ": "decoded-bytes",
-    "eyJ on lines": "decoded-bytes",
     "short eyJ words": "decoded-items",
+    "H4sI runs": "encoded-file",
     "H4sI words": "decoded-items",
     "zlib marks": "decoded-items",
     "words in base64, spaced": "decoded-items",
