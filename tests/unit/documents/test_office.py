@@ -135,7 +135,7 @@ def test_repeated_and_covered_cells_of_opendocument() -> None:
         ("sheet S, cell A1000002", "x"),
         ("sheet S, cell B1000002", "x"),
         ("sheet S, cell C1000002", NAMED),
-        ("sheet S, cell C1000003", 'Password = "83920174"'),
+        ("sheet S, cell C1000003", 'Password = "83920174"'),  # gossip:allow
         ("sheet S, cell C1000002, comment", "a  b"),
     ]
 
@@ -200,7 +200,7 @@ def test_the_kinds_of_cells_in_a_workbook(prefix: str) -> None:
     assert workbook(office.workbook_members(sheet, strings)) == [
         ("sheet Servers, cell A1", "Port"),
         ("sheet Servers, cell B1", "Password"),
-        ("sheet Servers, cell B2", 'Password = "83920174"'),
+        ("sheet Servers, cell B2", 'Password = "83920174"'),  # gossip:allow
         ("sheet Servers, cell B3", NAMED),
         ("sheet Servers, cell B3", 'T("a")'),
         ("sheet Servers, message of A9", "Ask first"),

@@ -56,7 +56,7 @@ def test_numbers_formulas_and_comments_of_excel() -> None:
     )
     assert read(compound({"Workbook": excel_stream(["Password", "unused"], b"".join(records))})) == [
         ("sheet Servers, cell B1", "Password"),
-        ("sheet Servers, cell B2", 'Password = "83920174"'),
+        ("sheet Servers, cell B2", 'Password = "83920174"'),  # gossip:allow
         ("sheet Servers, cell D2", "result"),
         ("sheet Servers, cell D2", "literal"),
         ("sheet Servers, comment on cell A2", "note"),

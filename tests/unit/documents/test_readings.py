@@ -8,7 +8,7 @@ from gossip.engine.detect.match import Match
 from gossip.engine.detect.readings import located, without_repeats
 
 GENERIC = frozenset({0, 1})
-SECRET = b"Zq9Xw8&u=7Ts6"
+SECRET = b"Zq9Xw8&u=7Ts6"  # gossip:allow
 
 
 def match(secret: bytes, start: int, end: int, *steps: str, rule: int = 0) -> Match:

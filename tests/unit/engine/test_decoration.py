@@ -17,7 +17,7 @@ from gossip.engine.detect.prefilter import Prefilter
 from tests.support.decorations import LINE_DECORATIONS
 from tests.support.scanning import builtin_detector
 
-PASSWORD = "Vq7mKz2x" + "Rtw9Lp4"
+PASSWORD = "Vq7mKz2x" + "Rtw9Lp4"  # gossip:allow
 BEGIN, END = (f"-----{word} PRIVATE KEY-----" for word in ("BEGIN", "END"))
 
 
