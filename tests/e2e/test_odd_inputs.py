@@ -83,10 +83,12 @@ def test_targets_of_any_bytes(jobs: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("stdin", "findings"), [(b"", 0), (b"\0" + plain_token(1), 0), (b"\n" * 9_000_000 + plain_token(1), 1)]
+    ("stdin", "findings"),
+    [(b"", 0), (b"\0\1\2\3" + plain_token(1), 0), (b"\0" + plain_token(1), 1), (b"\n" * 9_000_000 + plain_token(1), 1)],
+    ids=["empty", "binary", "stray NUL", "large"],
 )
 def test_standard_input_of_any_kind(stdin: bytes, findings: int, rules: str) -> None:
-    """Empty, binary, and larger than every buffer; also when more processes are asked for."""
+    """Empty, binary, text with a NUL, and larger than every buffer; also when more processes are asked for."""
     for jobs in ("1", "2"):
         ran = scan("-", "--rules", rules, "-j", jobs, stdin=stdin)
         assert (ran.code, len(ran.findings), ran.err) == (1 if findings else 0, findings, b"")

@@ -191,7 +191,9 @@ def test_damaged_loose_object_is_lost_once(revision: str, tmp_path: Path, rules:
     name = str(open_any(repo).revparse_single(revision).id)
     cut_short(repo / ".git" / "objects" / name[:2] / name[2:])
     ran = scan(str(repo), "--rules", rules)
-    assert (ran.code, ran.err, named(ran)) == (3, b"", [name])
+    # A blob is named with the first of its paths in the history.
+    where = f"app/config.ini ({name})" if revision.endswith(".ini") else name
+    assert (ran.code, ran.err, named(ran)) == (3, b"", [where])
 
 
 @pytest.mark.usefixtures("impatient")
@@ -205,7 +207,7 @@ def test_attributes_that_are_cut_short(tmp_path: Path, rules: str) -> None:
     lost = w.id_of(b"* text\n")
     cut_short(w.loose(lost))
     ran = scan(str(w.built().path), "--rules", rules)
-    assert (ran.code, ran.err, named(ran)) == (3, b"", [lost])
+    assert (ran.code, ran.err, named(ran)) == (3, b"", [f".gitattributes ({lost})"])
     assert [f["path"] for f in ran.findings] == ["a.ini"]
 
 
