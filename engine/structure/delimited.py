@@ -93,6 +93,8 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
         if mark in _RARE_MARKS and not all(is_label(text) for text in record.texts):
             return None
         spaced = mark + b" " in line and all(text[:1] in b" " for text in record.bare[1:])
+        if spaced and mark == b":":
+            return None  # a setting, as in YAML
         values = {record.texts[column + 1] for column in names if column + 1 < len(record.texts) and not spaced}
         if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
             return None

@@ -72,6 +72,8 @@ def is_secret_name(cell: bytes) -> bool:
 
 @lru_cache(maxsize=4096)
 def _is_secret_name(cell: bytes) -> bool:
+    if b"--BEGIN " in cell or b"--END " in cell:  # the first or last line of an armoured key
+        return False
     cell = _ALTERNATIVE.sub(b"", cell)
     found = _NAME.fullmatch(cell) if may_name_secret(cell) else None
     if found is None or _SENTENCE.search(found[1]) or found[1].strip().count(b" ") > _NAME_SPACES_MAX:

@@ -111,6 +111,7 @@ FORMS = {
     "bold by tags": f"| <b>Id</b> | <b>Password</b> |\n|-|-|\n| {OTHER} | {A} |\n| 2 | {B} |\n",
     "TSV and quotes in JSON": json.dumps([f"id\tpassword\n{OTHER}\t{A}\n", f'"password","id"\n"{B}","{OTHER}"\n']),
     "aligned, with time stamps": f"10:00:01Z Id Password\n10:00:01Z -- --------\n10:00:01Z 1  {A}\n10:00:02Z 2  {B}\n",
+    "before YAML": f"id,pwd\n1,{A}\n2,{B}\n```\n\nPasswort: §\n- data:\n  kind: Token\n    build: {OTHER}\n",
     "a column without a heading": f"System,Password,\nSAP,none,old\nCRM,{A},{OTHER}\nERP,{B},\n",
     "a padded Chinese heading": f"用户,密 码\n{OTHER},{A}\n\n| 用户 | 密\u3000码 |\n|-|-|\n| a | {B} |\n",
     "a named entity": f"<tr><th>Id<th>Contrase&ntilde;a</th><tr><td>{OTHER}<td>{A}<tr><td>2<td>{B}</table>",
@@ -138,19 +139,19 @@ def test_forms(form: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("user", "password", "encoding"),
+    ("encoding", "user", "password"),
     [
-        ("Benutzer", "Passwort", "cp1252"),
-        ("Identifiant", "Mot de passe", "utf-8"),
-        ("Użytkownik", "Hasło", "cp1250"),
-        ("Użytkownik", "Hasło", "cp852"),
-        ("Usuario", "Contraseña", "cp850"),
-        ("Usuario", "Contraseña", "mac_roman"),
-        ("Логин", "ПАРОЛЬ администратора", "cp1251"),
-        ("用户名", "数据库密码", "gbk"),
-        ("帳號", "密碼", "big5"),
-        ("ユーザー名", "パスワード", "shift_jis"),
-        ("아이디", "비밀번호", "euc_kr"),
+        ("cp1252", "Benutzer", "Passwort"),
+        ("utf-8", "Identifiant", "Mot de passe"),
+        ("cp1250", "Użytkownik", "Hasło"),
+        ("cp852", "Użytkownik", "Hasło"),
+        ("cp850", "Usuario", "Contraseña"),
+        ("mac_roman", "Usuario", "Contraseña"),
+        ("cp1251", "Логин", "ПАРОЛЬ администратора"),
+        ("gbk", "用户名", "数据库密码"),
+        ("big5", "帳號", "密碼"),
+        ("shift_jis", "ユーザー名", "パスワード"),
+        ("euc_kr", "아이디", "비밀번호"),
     ],
 )
 def test_headings_in_other_languages(user: str, password: str, encoding: str) -> None:
