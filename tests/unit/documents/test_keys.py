@@ -9,6 +9,7 @@ from random import Random
 import pytest
 
 from tests.support.carriers import pdf_document
+from tests.support.office import xlsx
 from tests.support.scanning import scan_bytes
 
 # The start of an RSA key in PKCS #8, and random bytes in place of its numbers.
@@ -55,3 +56,16 @@ def test_a_key_in_a_pdf(name: str, tmp_path) -> None:
 def test_a_shortened_example_on_two_pages(tmp_path) -> None:
     """The dots at the end of a page are not taken for a footer."""
     assert found(tmp_path, "a.pdf", pdf_document([[*LINES[:2], "..."], LINES[-3:]])) == []
+
+
+SHEETS = {
+    "alone": [[line] for line in LINES],
+    "below a name": [["Private key"], *([line] for line in LINES)],
+    "beside a name": [["" if number else "Private key", line] for number, line in enumerate(LINES)],
+}
+
+
+@pytest.mark.parametrize("name", SHEETS)
+def test_a_key_with_one_line_in_each_row(name: str, tmp_path) -> None:
+    """Its BEGIN line is not the heading of a column of secrets."""
+    assert [one[:2] for one in found(tmp_path, "a.xlsx", xlsx(rows=SHEETS[name]))] == [("private-key-pkcs8", KEY)]
