@@ -93,8 +93,6 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
         if mark in _RARE_MARKS and not all(is_label(text) for text in record.texts):
             return None
         spaced = mark + b" " in line and all(text[:1] in b" " for text in record.bare[1:])
-        if spaced and mark == b":":
-            return None  # a setting, as in YAML
         values = {record.texts[column + 1] for column in names if column + 1 < len(record.texts) and not spaced}
         if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
             return None
@@ -155,7 +153,8 @@ class _Delimited(Table):
         if not cells:
             self.grid.gap()
             return []
-        if not self._first and len(texts) not in self._widths and not self._is_ragged_row(texts):
+        setting = self.form == b":" and texts[-1].startswith(b" ")  # as in YAML, where `kind: Secret` is no heading
+        if setting or (not self._first and len(texts) not in self._widths and not self._is_ragged_row(texts)):
             self.grid.gap()
             self._allowed_strays, self._after_stray = self._allowed_strays - 1, True
             self.open = self._allowed_strays >= 0 and not _CLOSER.match(data, start, self.at)

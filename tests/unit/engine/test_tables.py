@@ -111,7 +111,6 @@ FORMS = {
     "bold by tags": f"| <b>Id</b> | <b>Password</b> |\n|-|-|\n| {OTHER} | {A} |\n| 2 | {B} |\n",
     "TSV and quotes in JSON": json.dumps([f"id\tpassword\n{OTHER}\t{A}\n", f'"password","id"\n"{B}","{OTHER}"\n']),
     "aligned, with time stamps": f"10:00:01Z Id Password\n10:00:01Z -- --------\n10:00:01Z 1  {A}\n10:00:02Z 2  {B}\n",
-    "before YAML": f"id,pwd\n1,{A}\n2,{B}\n```\n\nPasswort: §\n- data:\n  kind: Token\n    build: {OTHER}\n",
     "a column without a heading": f"System,Password,\nSAP,none,old\nCRM,{A},{OTHER}\nERP,{B},\n",
     "a padded Chinese heading": f"用户,密 码\n{OTHER},{A}\n\n| 用户 | 密\u3000码 |\n|-|-|\n| a | {B} |\n",
     "a named entity": f"<tr><th>Id<th>Contrase&ntilde;a</th><tr><td>{OTHER}<td>{A}<tr><td>2<td>{B}</table>",
@@ -332,3 +331,9 @@ def test_long_row_of_decorated_table_is_a_loss() -> None:
     """As in a plain table."""
     text = f"{STAMP}Id,Password,Note\n1,{A},\n2,,{' ' * STEP_BYTES_MAX}\n3,{B},\n"
     assert scanned(text.encode()) == ([A], Counter({"reader-reach": 1}))
+
+
+@pytest.mark.parametrize("first", ["Пароль: §", "密码\uff1a§", "user:password"])
+def test_settings_with_colons_are_no_table(first: str) -> None:
+    """The value `Secret` is not a heading for the values below it."""
+    assert secrets(f"{first}\n- data:\n  kind: Secret\n    build: {A}\n") == []
