@@ -61,8 +61,8 @@ class ZipMember:
 
 
 def archive_comment(record: bytes) -> bytes:
-    """Return the comment after an end record, unless it is only the commit id that `git archive` writes there."""
-    comment = record[END_BYTES : END_BYTES + int.from_bytes(record[20:END_BYTES], "little")]
+    """Return the comment after an end record, with anything appended to it, or nothing for `git archive`'s commit."""
+    comment = record[END_BYTES:].rstrip(b"\0")
     return b"" if len(comment) in {40, 64} and not comment.strip(b"0123456789abcdef") else comment
 
 

@@ -47,6 +47,11 @@ def test_comments_of_a_zip(archive: bytes, member: bytes, text: bytes, held: int
     assert found == (CONTENT + [(("<comment>",), text)] * bool(text), [])
 
 
+def test_text_that_is_appended_to_a_zip() -> None:
+    """The length of the comment does not cover it."""
+    assert expanded(commented(b"", b"") + b"more") == ([*CONTENT, (("<comment>",), b"more\n")], [])
+
+
 def test_comments_of_a_gzip_file() -> None:
     """Each of its members may have one, and so may a compressed tar."""
     data = with_comment(gz(b"te"), b"one") + with_comment(gz(b"xt"), b"two")
