@@ -246,7 +246,12 @@ def test_what_may_not_be_read(what: str, tmp_path: Path, rules: str) -> None:
         denied.chmod(0o755)
     assert (ran.code, ran.err) == (3, b"")
     named = {loss["where"] for loss in ran.summary["losses_named"]}
-    wanted = {"object": {lost}, "folder": {lost, str(denied)}, "packs": {str(denied)}, "branch": {"refs/heads/odd"}}
+    wanted = {
+        "object": {f"d/f5.ini ({lost})"},
+        "folder": {lost, str(denied)},
+        "packs": {str(denied)},
+        "branch": {"refs/heads/odd"},
+    }
     assert named >= wanted.get(what, {str(denied.with_suffix(".pack"))})
     some = [0, 1, 2, 3, 4, SIDE]
     assert numbers(ran) == {"object": some, "folder": some, "branch": [*some[:5], 5, SIDE]}.get(what, [])
@@ -301,7 +306,7 @@ def test_verify_packs(tmp_path: Path, rules: str) -> None:
     checked(path, rules, 0, 1, 2, 3, 4, 5, SIDE)
     ran = scan(str(path), "--rules", rules, "--show-secrets", "--verify-packs")
     assert (ran.code, numbers(ran)) == (3, [0, 1, 2, 3, 4, 5])
-    assert {loss["where"] for loss in ran.summary["losses_named"]} == {str(pack), name.hex()}
+    assert {loss["where"] for loss in ran.summary["losses_named"]} == {str(pack), f"side.ini ({name.hex()})"}
     assert all("CRC" in loss["detail"] or "checksum" in loss["detail"] for loss in ran.summary["losses_named"])
     assert json.dumps(ran.summary["losses"]) == '{"damaged-object": 2}'
 
