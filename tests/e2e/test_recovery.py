@@ -58,7 +58,7 @@ class World:
 
     def check(self, ran: Ran, lake: Path) -> None:
         """Assert that a scan has reported and stored what the undisturbed one has."""
-        assert (ran.code, ran.err, ran.findings) == (1, b"", self.calm.findings)
+        assert (ran.code, ran.err, ran.findings) == (1, b"", self.calm.findings), ran.err
         assert tables(lake) == self.tables
 
 
@@ -218,10 +218,10 @@ def small_disk(tmp_path: Path) -> Iterator[Callable[..., SmallDisk]]:
 
 
 def test_a_disk_that_is_nearly_full_at_the_start(world: World, tmp_path: Path, small_disk: Any) -> None:
-    """The scan does without snapshots."""
+    """The scan does without snapshots. It still needs room for the findings that no output has yet."""
     state = tmp_path / "disk/state"
     disk = small_disk(state.parent, [*world.line(state, 2), "--lake", str(tmp_path / "lake")])
-    disk.fill(left=1 << 15)
+    disk.fill(left=1 << 20)
     disk.start()
     world.check(ended(disk.process), tmp_path / "lake")
 
