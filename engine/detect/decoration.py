@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 from gossip.engine.decode.transforms import DECORATIONS, TRANSFORMS
 from gossip.engine.decode.transforms.base import DECORATION, DECORATION_STEPS, LINE_PREFIX
-from gossip.engine.decode.transforms.decoration import WRITTEN_ESCAPE, undecorated
 from gossip.engine.detect import nested
 from gossip.engine.rules.model import GENERIC_TAG
+from gossip.engine.structure.visible import WRITTEN_ESCAPE, undecorated
 from gossip.schemas import lazy
 
 if TYPE_CHECKING:

@@ -47,7 +47,7 @@ _RULE_SOURCES = ("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py", "synt
 _PROGRAM_SOURCES = (
     *("anchors.py", "compiler.py", "decorated.py", "patterns.py", "probes.py", "program.py", "syntax/*.py"),
     *("../decode/transforms/*.py", "../limits.py", "../structure/readers.py"),
-    *("../structure/languages.py", "../structure/vocabulary.py"),
+    *("../structure/languages.py", "../structure/visible.py", "../structure/vocabulary.py"),
 )
 """The code that decides what rules compile to."""
 

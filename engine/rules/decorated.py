@@ -11,11 +11,12 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from gossip.engine.decode.transforms import Form, decoration
+from gossip.engine.decode.transforms import Form
 from gossip.engine.limits import LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.rules.anchors import beginnings, derive
 from gossip.engine.rules.syntax.forms import breaks, render, widths, within
 from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Group, Look, Node, concat
+from gossip.engine.structure import visible
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Rule
@@ -45,7 +46,7 @@ def _characters(chars: Iterable[str]) -> bytes:
     return _either(*(_literal(char.encode()) for char in chars))
 
 
-_SEPARATOR = _characters(decoration.SEPARATORS)
+_SEPARATOR = _characters(visible.SEPARATORS)
 _INVISIBLE = (
     *(rb"\xc2\xad", rb"\xe2\x80[\x8b-\x8f\xaa-\xae]", rb"\xe2\x81[\xa0\xa6-\xa9]", rb"\xef\xbb\xbf"),
     rb"&shy;|&zwn?j;|&ZeroWidthSpace;|\\u200[bB]|\\u00[aA][dD]|<wbr|</mark>",
@@ -59,7 +60,7 @@ _TYPOGRAPHY = (
 """Typography in UTF-8, as entities and as escapes. Each has an expression of its own: with one for all, Vectorscan
 finds no literal, and runs an automaton over every byte.
 """
-_WINDOWS_1252 = b"[" + _literal(decoration.WINDOWS_1252) + b"]"
+_WINDOWS_1252 = b"[" + _literal(visible.WINDOWS_1252) + b"]"
 _TAG_NAME = rb"(?:span|b|i|u|em|strong|code|tt|kbd|samp|var|font|label|B|STRONG|FONT|SPAN|CODE)"
 _CLOSING = _either(rb"<\\?/" + _TAG_NAME + b">", rb"\\u003[cC]/" + _TAG_NAME + rb"\\u", b"&lt;/" + _TAG_NAME + b"&gt;")
 _BREAKING = rb"<(?:br|BR|/p>|/div>|/pre>|/li>|/d[dt]>)"
@@ -77,7 +78,7 @@ _ALWAYS = (
     Form(rb"\x1b\[[0-9;:?]{0,40}[A-Za-z]", 43),
     Form(rb"\x1b\]8;", 4),
     Form(rb"\xc2\x9b[0-9;]{0,40}m", 43),
-    Form(decoration.WRITTEN_ESCAPE + _either(decoration.WRITTEN_CODE, rb"\]8;"), 52),
+    Form(visible.WRITTEN_ESCAPE + _either(visible.WRITTEN_CODE, rb"\]8;"), 52),
     Form(rb"(?:\[0m|\[1m|\[00m|\[[39][0-79]m|\[0?[01];[39][0-7]m)[!-9;-\\^-~]", 8),
     Form(rb"(?:%0A|%0D|%09|%250A|%0a)[^\s\"d]", 6),
     Form(rb"&#(?:0?9|0?1[03]|x0?[9aAdD]);", 6),

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from gossip.engine.decode.transforms.decoration import VISIBLE, WRITTEN_ESCAPE
-from gossip.engine.decode.transforms.rewriting import Rewrite, Rewritten
 from gossip.engine.structure import html_tables, sql
 from gossip.engine.structure.entry import Placed, Span
+from gossip.engine.structure.rewriting import Rewrite, Rewritten
 from gossip.engine.structure.rows import Table, line_at
+from gossip.engine.structure.visible import VISIBLE, WRITTEN_ESCAPE
 from gossip.engine.structure.walks import line_start, reach
 from gossip.schemas import lazy
 

@@ -12,8 +12,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from gossip.engine.decode.transforms import DECORATIONS
-from gossip.engine.decode.transforms.rewriting import Rewrite, Rewritten
 from gossip.engine.detect.prefilter import Prefilter
+from gossip.engine.structure.rewriting import Rewrite, Rewritten
 from tests.support.decorations import LINE_DECORATIONS
 from tests.support.scanning import builtin_detector
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     import re
 
-    from gossip.engine.decode.transforms.base import Origin
-
+Origin = Callable[[int, int], tuple[int, int]]
+"""Maps a half-open span of a text to the bytes that it was made from."""
 Edit = tuple[int, int, int]
 """A half-open span that was replaced, and the length of its replacement."""
 
