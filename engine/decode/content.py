@@ -80,6 +80,14 @@ def _needs_conversion(data: bytes) -> bool:
     return text_reader(data) is not None or not (needs_no_conversion(data) or is_binary(data))
 
 
+def _is_of_workbook(name: str) -> bool:
+    if "xl" not in name[:3].lower():  # spares other archives the loading of the reader
+        return False
+    from gossip.engine.decode.documents.workbook import is_workbook_member
+
+    return is_workbook_member(name)
+
+
 class _File(NamedTuple):
     """The name and position of a file within the stored document."""
 
@@ -173,9 +181,7 @@ class _Reader:
         self, file: _File, chunks: Iterator[bytes], workbooks: dict[Container, dict[str, bytes]]
     ) -> Iterator[Content]:
         """Yield the contents of an archive's member, or hold it in `workbooks` until the others that it needs came."""
-        from gossip.engine.decode.documents.workbook import is_workbook_member
-
-        if is_workbook_member(file.name):
+        if _is_of_workbook(file.name):
             members = workbooks.setdefault(file.container[:-1], {})
             room = WORKBOOK_BYTES_MAX - sum(map(len, members.values())) if len(members) < WORKBOOK_MEMBERS_MAX else -1
             data = chunks if file.name in members else gather(chunks, room)

@@ -8,8 +8,8 @@ import os
 import sys
 from pathlib import Path
 
-_GARBAGE_OBJECTS = 50_000
-"""Net allocations between two collections of the youngest generation; Python's default is 700."""
+_GARBAGE_OBJECTS = 150_000
+"""Net allocations between two collections of the youngest generation. Loading the dataflow stays below it."""
 _SWITCH_SECONDS = 0.25
 _SLACK_NANOSECONDS = 20_000_000
 _STREAM_GARBAGE_OBJECTS = 2_000
