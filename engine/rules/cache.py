@@ -9,6 +9,7 @@ Vectorscan trusts a database as code.
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import platform
@@ -154,15 +155,19 @@ def _source_digest(patterns: tuple[str, ...]) -> bytes:
     return digest.digest()
 
 
+@functools.cache
+def _compiler_digest() -> bytes:
+    """The digest of the compiler's code, which is read once, like the code itself."""
+    return _source_digest(_PROGRAM_SOURCES)
+
+
 def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -> bytes:
     # Order matters here, unlike in the rules' digest: a program names rules by their index.
     fingerprints = b"".join(rule.fingerprint for rule in rule_set.rules)
     others = b"" if beside is None else beside.digest
     shared = repr([allowlist.canonical() for allowlist in rule_set.allowlists]).encode()
     machine = f"{PROGRAM_FORMAT} {decode} {getattr(hyperscan, '__version__', '')} {platform.machine()}".encode()
-    return derive(
-        TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others), _source_digest(_PROGRAM_SOURCES)
-    )
+    return derive(TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others), _compiler_digest())
 
 
 def _digest(key: bytes, header: bytes, database: bytes) -> bytes:
