@@ -54,7 +54,7 @@ class Skipped(NamedTuple):
     where: str
     """Display form of the path or object id."""
     detail: str = ""
-    """What the file is, if that is known."""
+    """The kind of file, if that is known."""
 
 
 def _first_named(named: Iterable[Skipped]) -> list[Skipped]:
