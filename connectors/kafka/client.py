@@ -89,8 +89,9 @@ class Client:
     def producer(self, transactional_id: str) -> Any:
         """Open a transactional producer, which ends any open transaction with the same id. Raises GossipError."""
         with kafka_errors(self.address, self.security), _library(self) as kafka:
-            from gossip.connectors.kafka.quirks import AsItIs, outlast_coordinators
+            from gossip.connectors.kafka.quirks import AsItIs, outlast_coordinators, retry_unexplained_commits
 
+            retry_unexplained_commits()
             producer = kafka.KafkaProducer(
                 **self._common(),
                 transactional_id=transactional_id,

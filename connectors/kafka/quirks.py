@@ -6,12 +6,16 @@ import ssl
 import time
 from typing import Any
 
-from kafka.errors import KafkaConnectionError
+from kafka.errors import KafkaConnectionError, UnknownError
 from kafka.net.transport import KafkaSSLTransport
+from kafka.producer.transaction_manager import EndTxnHandler
 from kafka.record.default_records import DefaultRecordBatch
 from kafka.serializer import Serializer
 
 from gossip.schemas.stream import Outgoing
+
+COMMIT_RETRIES_MAX = 5
+"""How often a commit is repeated after an unknown error. The library waits 100 ms before each retry."""
 
 
 class AsItIs(Serializer):
@@ -54,6 +58,27 @@ def outlast_coordinators(producer: Any) -> None:
             return False
 
     client.await_ready = await_ready
+
+
+_handle_end_once = EndTxnHandler.handle_response
+
+
+def _handle_end(handler: Any, response: Any) -> None:
+    retries = getattr(handler, "unknown_errors", 0)
+    if response.error_code == UnknownError.errno and retries < COMMIT_RETRIES_MAX:
+        handler.unknown_errors = retries + 1
+        handler.reenqueue()
+    else:
+        _handle_end_once(handler, response)
+
+
+def retry_unexplained_commits() -> None:
+    """Repeat a commit that the broker answers with UNKNOWN_SERVER_ERROR. The request is idempotent.
+
+    A broker gives that answer while it is fencing the producer, and PRODUCER_FENCED to the retry. Without the retry,
+    the fenced execution would start again and fence its successor.
+    """
+    EndTxnHandler.handle_response = _handle_end
 
 
 def limit_handshakes(seconds: float) -> None:
