@@ -53,7 +53,7 @@ RELOAD_SECONDS = 30.0
 GAUGES_SECONDS = 60.0
 """Time between two measurements of the lake for metrics; each costs a process and a query."""
 FIRST_GAUGES_SECONDS = 2.0
-"""The same interval until the first measurement succeeds: a new lake exists only after its first commit."""
+"""The same interval until a measurement finds files: a new lake is missing or empty before its first commit."""
 VACUUM_SECONDS = 86400.0
 _END_SECONDS = 60.0
 
@@ -190,9 +190,9 @@ class Watch(Service):
             if self._verifier.tick(now, found, self._scanned, self._state, to):
                 self._gauges_due = now
         if maintains_lake and self.page is not None and now >= self._gauges_due:
-            measured = self.metrics.gauges.get()[0]
-            self._gauges_due = now + (GAUGES_SECONDS if measured else FIRST_GAUGES_SECONDS)
-            self._gauges.start("measure the lake", lambda: measure_lake(self._state, self.metrics.gauges))
+            _, _, files, _ = self.metrics.gauges.get()
+            if self._gauges.start("measure the lake", lambda: measure_lake(self._state, self.metrics.gauges)):
+                self._gauges_due = now + (GAUGES_SECONDS if files else FIRST_GAUGES_SECONDS)
         if self.draining:
             return
         if self._unparked():

@@ -60,7 +60,7 @@ def test_metrics_of_a_watch(tmp_path: Path) -> None:
         url = address(watch)
         assert url.startswith("http://127.0.0.1:")
         watch.until(lambda w: len(w.findings) == 2)
-        watch.until(lambda _: samples(url).get(("gossip_parked_units", "")) == 0)
+        watch.until(lambda _: samples(url).get(("gossip_lake_files", ""), 0) > 0)  # measured in the background
         world.write("two", 502)
         watch.until(lambda w: len(w.findings) == 3)
         labels = [label_of(str(tmp_path / name)) for name in ("repo", "tree")]
@@ -75,6 +75,7 @@ def test_metrics_of_a_watch(tmp_path: Path) -> None:
             ("gossip_documents_total", ""): 4,  # files are scanned in batches
             ("gossip_findings_total", "high"): 3,
             ("gossip_restarts_total", ""): 0,
+            ("gossip_parked_units", ""): 0,
             ("gossip_settings_rejected_total", ""): 0,
             ("gossip_target_rounds_total", labels[0]): 1,
             ("gossip_target_lag_seconds", labels[0]): 0,
@@ -84,7 +85,7 @@ def test_metrics_of_a_watch(tmp_path: Path) -> None:
         assert {key[1] for key in found if key[0].startswith("gossip_target_")} == set(labels)
         assert found["gossip_commits_total", ""] >= 2
         assert found["gossip_commit_seconds_total", ""] > 0
-        assert found["gossip_lake_files", ""] > 0
+        assert found["gossip_lake_bytes", ""] > 0
         text = ask(url + "/metrics")[1]
         assert not any(word in text for word in (str(tmp_path), "repo", "tree", "GSPTOKEN"))
         assert ask(url + "/healthz") == (200, "ok\n")
