@@ -32,7 +32,8 @@ from gossip.engine.decode.documents.limits import (
 from gossip.engine.decode.documents.recognise import binary_kind, text_kind
 from gossip.engine.decode.encodings import Converter, needs_no_conversion, text_reader, wide_strings
 from gossip.engine.decode.extracted import Original, gaps_of, in_utf8, without_encoded
-from gossip.engine.decode.items import Container, Content, Gap, Left, Span, Text
+from gossip.engine.decode.items import Container, Content, Gap, Left, Text
+from gossip.engine.structure.entry import Span
 from gossip.schemas.summary import MEDIA
 
 __all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary", "is_plain"]

@@ -7,8 +7,9 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from gossip.engine.decode.items import Container, Gap, Left, Span, Text
+from gossip.engine.decode.items import Container, Gap, Left, Text
 from gossip.engine.decode.segment import Segment
+from gossip.engine.structure.entry import Span
 from gossip.schemas import lazy
 from gossip.schemas.summary import UNNAMED_COLUMNS
 

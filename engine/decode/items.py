@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from gossip.engine.decode.segment import Spot
+from gossip.engine.structure.entry import Span
 
-Span = tuple[int, int]
 Container = tuple[str, ...]
 """The names of archive members and embedded files, from the outermost to the innermost."""
 

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.engine.decode.transforms.base import DECORATION_STEPS
 
 if TYPE_CHECKING:
-    from gossip.engine.decode.transforms.base import Decoded, Origin
+    from gossip.engine.decode.transforms.base import Decoded
+    from gossip.engine.structure.rewriting import Origin
 
 _LINE_FEED = 0x0A
 _BEFORE_BYTES, _AFTER_BYTES = 128, 4

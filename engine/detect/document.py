@@ -11,9 +11,10 @@ from gossip.engine.redact import preview
 from gossip.schemas.finding import LOCATION
 
 if TYPE_CHECKING:
-    from gossip.engine.decode.items import Container, Span, Text
+    from gossip.engine.decode.items import Container, Text
     from gossip.engine.detect.detector import Detector
     from gossip.engine.detect.match import Match
+    from gossip.engine.structure.entry import Span
 
 
 class DocumentMatches:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Protocol
 
-Origin = Callable[[int, int], tuple[int, int]]
-"""Maps a half-open span of decoded bytes to the half-open span of the buffer that they were decoded from."""
+from gossip.engine.structure.rewriting import Origin
 
 DECORATION, LINE_PREFIX = "decoration", "line-prefix"
 DECORATION_STEPS = frozenset({DECORATION, LINE_PREFIX})

@@ -8,9 +8,10 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
 
-from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin, run_start
+from gossip.engine.decode.transforms.base import Decoded, Form, Hit, run_start
 from gossip.engine.decode.transforms.compressed import BASE64_FORMS, is_read_whole, packed_kind
 from gossip.engine.limits import DECODE_REACH_BYTES, ENCODED_MIN_CHARS
+from gossip.engine.structure.rewriting import Origin
 from gossip.schemas import lazy
 
 _ALPHABET = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_"

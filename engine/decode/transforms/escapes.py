@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from html.entities import name2codepoint
 
-from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin
+from gossip.engine.decode.transforms.base import Decoded, Form, Hit
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
-from gossip.engine.structure.rewriting import Edit, edited_origin
+from gossip.engine.structure.rewriting import Edit, Origin, edited_origin
 from gossip.schemas import lazy
 
 _SIMPLE = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b'"': b'"', b"'": b"'", b"\\": b"\\", b"/": b"/"}

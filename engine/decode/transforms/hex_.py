@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from gossip.engine.decode.transforms.base import Decoded, Form, Hit, Origin, run_start
+from gossip.engine.decode.transforms.base import Decoded, Form, Hit, run_start
 from gossip.engine.decode.transforms.compressed import HEX_FORMS, is_read_whole
 from gossip.engine.limits import DECODE_REACH_BYTES, ENCODED_MIN_CHARS
+from gossip.engine.structure.rewriting import Origin
 
 _DIGITS = b"0123456789abcdefABCDEF"
 _RUN = re.compile(rb"[0-9a-fA-F]*")

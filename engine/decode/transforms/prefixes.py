@@ -16,11 +16,10 @@ from typing import NamedTuple
 from gossip.engine.decode.transforms.base import DECORATION, LINE_PREFIX, Decoded, Form, Hit
 from gossip.engine.decode.transforms.decoration import line_end, line_start
 from gossip.engine.limits import DECODE_REACH_BYTES
+from gossip.engine.structure.entry import Span
 from gossip.engine.structure.rewriting import Rewrite, Rewritten
 from gossip.engine.structure.visible import VISIBLE, WHITE_SPACE
 from gossip.schemas import lazy
-
-Span = tuple[int, int]
 
 _PREFIX_BYTES_MAX = 1024
 _TOKENS_MAX = 160
