@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-import struct
 
 from gossip.engine.decode.documents.codepages import WESTERN, codec
 from gossip.engine.decode.documents.compound import Storage
-from gossip.engine.decode.documents.limits import OUTPUT_BYTES_MAX
+from gossip.engine.decode.documents.compressed_rtf import decompress_rtf
 from gossip.engine.decode.documents.parts import Output
 
 _PROPERTY = re.compile(r"__substg1\.0_([0-9a-f]{4})[01](01e|01f|102)(?:-[0-9a-f]{8})?")
@@ -20,14 +19,6 @@ _FILE_NAMES = ("3707", "3704", "3001")
 
 _ENVELOPED = bytes.fromhex("06092a864886f70d010703")
 """The object identifier with which an encrypted S/MIME message begins."""
-
-_RTF_DICTIONARY = (
-    rb"{\rtf1\ansi\mac\deff0\deftab720{\fonttbl;}{\f0\fnil \froman \fswiss \fmodern \fscript \fdecor MS Sans Serif"
-    rb"SymbolArialTimes New RomanCourier{\colortbl\red0\green0\blue0"
-    b"\r\n"
-    rb"\par \pard\plain\f0\fs20\b\i\u\tab\tx"
-)
-_RTF_WINDOW_BYTES = 4096
 
 
 def read_msg(storage: Storage, out: Output, place: str) -> None:
@@ -51,34 +42,10 @@ def read_msg(storage: Storage, out: Output, place: str) -> None:
     out.add("".join(f"{text}\n" for values in texts.values() for text in values if text), place or "properties")
     # The plain body has lost the tables and the addresses of links.
     out.attach(html, "body.html", place)
-    if not html and b"\\fromtext" not in (rich := _rtf(files.get(_RTF, b"")))[:100]:
+    if not html and b"\\fromtext" not in (rich := decompress_rtf(files.get(_RTF, b""), out))[:100]:
         out.attach(rich, "body.rtf", place)
     content = files.get(_CONTENT, b"")
     if _ENVELOPED in content[:20] or file_name.endswith(".rpmsg"):
         out.encrypted("the message is encrypted")
     else:
         out.attach(content, file_name)
-
-
-def _rtf(data: bytes) -> bytes:
-    """Decompress a body as [MS-OXRTFCP] specifies."""
-    if len(data) <= 16 or data[8:12] != b"LZFu":
-        return data[16:]
-    size = min(struct.unpack_from("<I", data, 4)[0], OUTPUT_BYTES_MAX + 1)
-    text, at = bytearray(_RTF_DICTIONARY), 16
-    while at < len(data) and len(text) - len(_RTF_DICTIONARY) < size:
-        flags = data[at]
-        at += 1
-        for bit in range(8):
-            if not flags >> bit & 1:
-                text += data[at : at + 1]
-                at += 1
-                continue
-            token = int.from_bytes(data[at : at + 2], "big")
-            distance, length = (len(text) - (token >> 4)) % _RTF_WINDOW_BYTES, (token & 15) + 2
-            if not distance or at + 2 > len(data):
-                return bytes(text[len(_RTF_DICTIONARY) :])
-            at += 2
-            start = max(len(text) - distance, 0)
-            text += (text[start : start + length] * (length // distance + 1))[:length]
-    return bytes(text[len(_RTF_DICTIONARY) :])

@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 
-from gossip.engine.decode.documents.limits import OUTPUT_BYTES_MAX
+from gossip.engine.decode.documents.compressed_rtf import decompress_rtf
 from gossip.engine.decode.documents.parts import Output
 
 VALUES_MAX = 200_000
@@ -19,14 +19,6 @@ _NEW_FILE, _MESSAGE_PROPERTIES, _FILE_PROPERTIES = 0x9002, 0x9003, 0x9005
 _RTF_BODY, _HTML_BODY, _CONTENT, _LONG_NAME = 0x1009, 0x1013, 0x3701, 0x3707
 _OBJECT, _STRING, _UNICODE, _BINARY, _MULTIPLE = 0x0D, 0x1E, 0x1F, 0x102, 0x1000
 _FIXED_BYTES = {1: 4, 2: 4, 3: 4, 4: 4, 5: 8, 6: 8, 7: 8, 0x0A: 4, 0x0B: 4, 0x14: 8, 0x40: 8, 0x48: 16}
-
-_RTF_DICTIONARY = (
-    rb"{\rtf1\ansi\mac\deff0\deftab720{\fonttbl;}{\f0\fnil \froman \fswiss \fmodern \fscript \fdecor MS Sans Serif"
-    rb"SymbolArialTimes New RomanCourier{\colortbl\red0\green0\blue0"
-    b"\r\n"
-    rb"\par \pard\plain\f0\fs20\b\i\u\tab\tx"
-)
-_RTF_WINDOW = 4096
 
 
 def extract_tnef(data: bytes, out: Output, _name: str) -> None:
@@ -134,33 +126,3 @@ def _u32(data: bytes, at: int) -> int:
 
 def _padded(length: int) -> int:
     return (length + 3) // 4 * 4
-
-
-def decompress_rtf(data: bytes, out: Output) -> bytes:
-    """Return the body of an Outlook message from its compressed form, which MS-OXRTFCP specifies."""
-    if data[8:12] != b"LZFu":
-        return data[16:]
-    text = bytearray(bytes(_RTF_WINDOW) + _RTF_DICTIONARY)
-    first = len(text)
-    at, flags = 16, 1
-    while at < len(data):
-        if len(text) - first > OUTPUT_BYTES_MAX:
-            out.cut()
-            break
-        if flags == 1:
-            flags = data[at] | 0x100
-            at += 1
-        if flags & 1:
-            offset, length = divmod(int.from_bytes(data[at : at + 2], "big"), 16)
-            distance = (len(text) - offset) % _RTF_WINDOW
-            if distance == 0:
-                break
-            # A copy may overlap its own output, and then repeats it.
-            source = text[len(text) - distance : len(text) - distance + length + 2]
-            text += (source * (length + 2))[: length + 2]
-            at += 2
-        else:
-            text += data[at : at + 1]
-            at += 1
-        flags >>= 1
-    return bytes(text[first:]).rstrip(b"\0")

@@ -8,8 +8,8 @@ import binascii
 import pytest
 
 from gossip.engine.decode.documents import extract
+from gossip.engine.decode.documents.compressed_rtf import decompress_rtf
 from gossip.engine.decode.documents.parts import Output
-from gossip.engine.decode.documents.tnef import decompress_rtf
 from tests.support.carriers import mail_with
 from tests.support.documents import winmail
 

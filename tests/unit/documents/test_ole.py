@@ -80,6 +80,13 @@ def test_a_message_with_attachments() -> None:
     assert attached(data) == [("body.rtf", b"{\\rtf1\\ansi\\ansicpg1252\\pard hello world}\r\n"), ("a.env", b"A=b")]
 
 
+def test_a_compressed_body_is_read_past_its_declared_size() -> None:
+    """Its header gives the size as 0."""
+    rich = bytes(8) + b"LZFu" + bytes(4) + b"\x61\x00\x04WXYZ\x0d\x56\x0e\x10"
+    data = compound(message_streams({"0037": "Hello"}, {"1009": rich}))
+    assert attached(data) == [("body.rtf", b"{\\rtf1" + b"WXYZ" * 3)]
+
+
 def test_embedded_objects() -> None:
     """A dragged-in file, a newer office file, an older one, and the compressed object of a presentation."""
     native = build.package("a.env", b"A=b")
