@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import bz2
 import lzma
+import sys
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -161,7 +162,10 @@ def streams(
 
 def unzstd(budget: Budget, source: Source) -> Iterator[bytes]:
     """Yield the output of consecutive Zstandard frames (RFC 8878, 3.1). Raises Fault on a damaged or truncated one."""
-    from backports.zstd import DecompressionParameter, ZstdDecompressor, ZstdError
+    if sys.version_info >= (3, 14):
+        from compression.zstd import DecompressionParameter, ZstdDecompressor, ZstdError
+    else:
+        from backports.zstd import DecompressionParameter, ZstdDecompressor, ZstdError
 
     window: dict[int, int] = {DecompressionParameter.window_log_max: budget.window().bit_length() - 1}
     try:
