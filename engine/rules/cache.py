@@ -95,7 +95,7 @@ def cached_builtin(folder: Path | None) -> RuleSet:
     """Return the built-in rules with their fingerprints from the cache `folder`; on a miss, load and store them."""
     key = _builtin_key()
     path = None if folder is None else folder / f"{key.hex()}.rules"
-    rules = None if path is None else _read(path, key, lambda header, _: restored_rules(header))
+    rules = None if path is None else _read(path, key, lambda header, *_: restored_rules(header))
     if rules is None:
         from gossip.engine.rules.loader import load_builtin
 
@@ -125,7 +125,7 @@ def cached_program(
     if program is None:
         program = _compiled(rule_set, decode, beside, compiling)
         with contextlib.suppress(OSError):
-            _write(path, key, program.header(), program.database)
+            _write(path, key, program.header(), program.database, program.other)
     return program
 
 
@@ -136,8 +136,8 @@ def _compiled(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None, com
         return compile_rules(rule_set, decode, beside)
 
 
-def _program(header: bytes, database: bytes) -> Program:
-    program = Program.from_parts(header, database)
+def _program(header: bytes, database: bytes, other: bytes) -> Program:
+    program = Program.from_parts(header, database, other)
     preload_database(program.database or program.other)
     return program
 
@@ -170,27 +170,29 @@ def _key(rule_set: RuleSet, decode: DecodeMode, beside: RuleSet | None = None) -
     return derive(TAG_CACHE, var(machine), var(fingerprints), var(shared), var(others), _compiler_digest())
 
 
-def _digest(key: bytes, header: bytes, database: bytes) -> bytes:
+def _digest(key: bytes, header: bytes, database: bytes, other: bytes) -> bytes:
     # The key is included so that a file that was renamed to another entry's name is a miss.
-    return blake3(key + u64(len(header)), derive_key_context=TAG_CACHE).update(header).update(database).digest()
+    digest = blake3(key + u64(len(header)) + u64(len(other)), derive_key_context=TAG_CACHE)
+    return digest.update(header).update(other).update(database).digest()
 
 
-def _read(path: Path, key: bytes, make: Callable[[bytes, bytes], T]) -> T | None:
-    """Return `make(header, database)` for a cache file, or None for a miss."""
+def _read(path: Path, key: bytes, make: Callable[[bytes, bytes, bytes], T]) -> T | None:
+    """Return `make(header, database, other)` for a cache file, or None for a miss."""
     try:
         with path.open("rb") as file:
             status = os.fstat(file.fileno())
             if not _is_trusted(status) or file.read(len(_MAGIC)) != _MAGIC:
                 return None
-            digest, length = file.read(HASH_BYTES), int.from_bytes(file.read(8), "little")
+            digest, lengths = file.read(HASH_BYTES), [int.from_bytes(file.read(8), "little") for _ in range(2)]
+            header, other = (file.read(min(length, status.st_size)) for length in lengths)
             # Passing the size reads the database into its final buffer and saves a copy.
-            header, database = file.read(min(length, status.st_size)), file.read(status.st_size)
+            database = file.read(status.st_size)
     except OSError:
         return None
-    if digest != _digest(key, header, database) or length != len(header):
+    if digest != _digest(key, header, database, other) or lengths != [len(header), len(other)]:
         return None
     try:
-        return make(header, database)
+        return make(header, database, other)
     except (ValueError, LookupError, TypeError, hyperscan.error):
         return None  # another version's layout, or another processor's code
 
@@ -200,14 +202,15 @@ def _is_trusted(file: os.stat_result) -> bool:
     return not hasattr(os, "geteuid") or (file.st_uid in {0, os.geteuid()} and not file.st_mode & _OTHERS_WRITE)
 
 
-def _write(path: Path, key: bytes, header: bytes, database: bytes = b"") -> None:
+def _write(path: Path, key: bytes, header: bytes, database: bytes = b"", other: bytes = b"") -> None:
     import tempfile
 
     path.parent.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(dir=path.parent, prefix=".program-")
     try:
         with os.fdopen(handle, "wb") as file:
-            file.writelines((_MAGIC, _digest(key, header, database), u64(len(header)), header, database))
+            lengths = u64(len(header)) + u64(len(other))
+            file.writelines((_MAGIC, _digest(key, header, database, other), lengths, header, other, database))
         Path(name).replace(path)
     except OSError:
         Path(name).unlink(missing_ok=True)

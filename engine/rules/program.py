@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import hyperscan
 
-PROGRAM_FORMAT = 13
+PROGRAM_FORMAT = 14
 """Part of the cache key: raise it when a program's fields change meaning, or the same rules compile differently."""
 _PRELOADED: list[tuple[bytes, Any]] = []
 """At most one loaded database that is not yet in use, with the bytes that it was loaded from."""
@@ -67,21 +67,21 @@ class Program:
     """The database of the other expressions, which are few."""
 
     def header(self) -> bytes:
-        """Return every field except `database` as JSON."""
+        """Return every field except the databases."""
         # Most expressions for encoded literals share a few distinct probes, so each is stored once.
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
         numbers = array("I", map(kinds.__getitem__, self.probes)).tobytes().hex()
         plans = [astuple(plan) for plan in self.plans]
-        return json.dumps([plans, list(kinds), numbers, self.near, self.other.hex()], separators=(",", ":")).encode()
+        return json.dumps([plans, list(kinds), numbers, self.near], separators=(",", ":")).encode()
 
     @classmethod
-    def from_parts(cls, header: bytes, database: bytes) -> Program:
+    def from_parts(cls, header: bytes, database: bytes, other: bytes) -> Program:
         """The inverse of `header`. Raises ValueError, LookupError or TypeError for malformed data."""
-        rows, kinds, numbers, near, other = json.loads(header)
+        rows, kinds, numbers, near = json.loads(header)
         plans = tuple(RulePlan(*[tuple(x) if type(x) is list else x for x in row]) for row in rows)  # type: ignore[arg-type]
         probes = [Probe(*kind) for kind in kinds]
         every = tuple(map(probes.__getitem__, array("I", bytes.fromhex(numbers))))
-        return cls(plans, every, database, near, bytes.fromhex(other))
+        return cls(plans, every, database, near, other)
 
 
 def preload_database(serialized: bytes) -> None:

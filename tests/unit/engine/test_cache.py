@@ -110,8 +110,8 @@ def test_damaged_file_is_a_miss_and_is_replaced(tmp_path: Path, compiled: list[R
 
 def rest_of(header: bytes, database: bytes) -> bytes:
     """A file's content with a right digest, whatever it holds."""
-    rest = len(header).to_bytes(8, "little") + header + database
-    return b"GOSSIPDB" + cache._digest(cache._key(RULES, "anchors"), header, database) + rest
+    rest = len(header).to_bytes(8, "little") + bytes(8) + header + database
+    return b"GOSSIPDB" + cache._digest(cache._key(RULES, "anchors"), header, database, b"") + rest
 
 
 @pytest.mark.parametrize(
@@ -184,7 +184,7 @@ def write_often(folder: Path) -> None:
     program = compile_rules(RULES)
     path = folder / f"{cache._key(RULES, 'anchors').hex()}.program"
     for _ in range(150):
-        cache._write(path, cache._key(RULES, "anchors"), program.header(), program.database)
+        cache._write(path, cache._key(RULES, "anchors"), program.header(), program.database, program.other)
 
 
 def test_two_writers_and_a_reader(tmp_path: Path) -> None:
