@@ -9,7 +9,6 @@ in the tests pin every derivation.
 
 from __future__ import annotations
 
-import hmac
 from enum import IntEnum
 from typing import TYPE_CHECKING, NoReturn
 
@@ -110,6 +109,8 @@ class TenantKey:
         self._raw = raw
 
     def __eq__(self, other: object) -> bool:
+        import hmac
+
         return hmac.compare_digest(self._raw, other._raw) if isinstance(other, TenantKey) else NotImplemented
 
     def __repr__(self) -> str:

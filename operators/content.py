@@ -7,12 +7,12 @@ from array import array
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from gossip.engine.decode.content import Gap, Left, Text, contents, is_plain
 from gossip.engine.decode.documents import extract
 from gossip.engine.decode.documents.recognise import needs_name
 from gossip.engine.decode.standins import stand_in
-from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Base, Detector, Scanned
 from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.detect.match import Match
@@ -25,6 +25,9 @@ from gossip.schemas.protocols import Document, Lineage, Skip
 from gossip.schemas.results import UnitResult
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import RedactedMatch, ScanUnit
+
+if TYPE_CHECKING:
+    from gossip.engine.detect.delta import DeltaDetector
 
 
 def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:

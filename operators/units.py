@@ -7,8 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from gossip.operators.content import scan_unit
-from gossip.operators.git_messages import scan_messages
-from gossip.operators.worker import Worker
+from gossip.operators.worker import Tools, Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
 from gossip.schemas.observer import CONTENT
@@ -106,12 +105,18 @@ def unreadable(name: str, err: Exception) -> Loss:
     return Loss("unreadable", name, reason.removeprefix(f"{name}: "))
 
 
+def _scan_messages(tools: Tools, unit: ScanUnit) -> UnitResult:
+    from gossip.operators.git_messages import scan_messages  # only a scan of commits needs it
+
+    return scan_messages(tools, unit)
+
+
 def scanned(worker: Worker, unit: ScanUnit, known: UnitResult | None = None) -> UnitResult:
     """The result of a unit, with a ledger record in an incremental scan. A `known` result spares the scan."""
     started = worker.clock()
     worker.tools.follow(unit.target, unit.round, unit.item)
     with worker.observer.phase(CONTENT):
-        scan = scan_messages if unit.kind in _MESSAGE_KINDS else scan_unit
+        scan = _scan_messages if unit.kind in _MESSAGE_KINDS else scan_unit
         result = known or scan(worker.tools, unit)
         result.pathless = unit.kind in ("pack", "objects") and has_history(worker.config.targets[unit.target])
         if worker.incremental:

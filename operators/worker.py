@@ -11,7 +11,6 @@ from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
 
 from gossip.engine.decode.content import Policy
-from gossip.engine.detect.delta import DeltaDetector
 from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import item_of
 from gossip.operators.authors import AuthorRedactingMaker, RedactedHead
@@ -23,6 +22,7 @@ from gossip.schemas.protocols import Head, HistorySource, IncrementalSource, Sou
 from gossip.schemas.units import Place
 
 if TYPE_CHECKING:
+    from gossip.engine.detect.delta import DeltaDetector
     from gossip.engine.incremental.records import Records
     from gossip.operators.rounds import Rounds
     from gossip.schemas.memory import LedgerState, Memory
@@ -39,7 +39,7 @@ def steady_now() -> datetime:
     return datetime.min.replace(tzinfo=UTC) + timedelta(seconds=time.monotonic())
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(repr=False, eq=False)
 class Worker:
     """Everything that the steps of one run share. `flows.run.scan.Scan` builds it.
 
@@ -160,6 +160,8 @@ class Tools:
 
     def delta(self, again: frozenset[int]) -> DeltaDetector:
         """The detector for content that was scanned before, and that only the rules in `again` have yet to see."""
+        from gossip.engine.detect.delta import DeltaDetector
+
         if again not in self._deltas:
             self._deltas[again] = DeltaDetector(self.detector, lambda: self._precheck(again), again)
         return self._deltas[again]

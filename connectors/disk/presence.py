@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Iterator
 
 from gossip.connectors.disk.reading import open_file
 from gossip.engine.identity import object_version_id, occurrence_id
+from gossip.schemas import lazy
 from gossip.schemas.errors import GossipError
 from gossip.schemas.protocols import Document, Opened, Seen
 from gossip.schemas.summary import Loss
 
-_ESCAPED = re.compile(rb"\\x([0-9a-f]{2})")
+_ESCAPED = lazy.regex(rb"\\x([0-9a-f]{2})")
 
 
 def raw_paths(shown: str) -> Iterator[bytes]:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import os
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
 from io import BytesIO
 from typing import BinaryIO, NamedTuple
 
@@ -39,8 +38,7 @@ from gossip.schemas.summary import MEDIA
 __all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary", "is_plain"]
 
 
-@dataclass(frozen=True, slots=True)
-class Policy:
+class Policy(NamedTuple):
     """The kinds of content that are scanned besides plain text."""
 
     archives: bool = True

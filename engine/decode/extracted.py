@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING
@@ -94,6 +93,8 @@ def without_encoded(data: bytes, files: Sequence[Part]) -> bytes:
 
     They are read as files. Decoding them from the raw text too would take twice the time, and exceed its budgets.
     """
+    from base64 import b64encode
+
     pieces: list[bytes] = []
     at = searched = 0
     for part in sorted(files, key=lambda part: part.start):

@@ -29,7 +29,7 @@ class Spot(NamedTuple):
     """Both columns, counted in characters."""
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False, eq=False)
 class Segment:
     """A part of a document. Positions can be requested in any order; the bytes before them are counted only once."""
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import Literal
 
-LFS_POINTER = re.compile(rb"version [^\n]+\n((?:ext-[^\n]+\n)*)oid sha256:([0-9a-f]{64})\nsize ([0-9]{1,18})\n?")
+from gossip.schemas import lazy
+
+LFS_POINTER = lazy.regex(rb"version [^\n]+\n((?:ext-[^\n]+\n)*)oid sha256:([0-9a-f]{64})\nsize ([0-9]{1,18})\n?")
 """See https://github.com/git-lfs/git-lfs/blob/main/docs/spec.md. The groups are extension lines, hash and size."""
 GIT_CRYPT = b"\0GITCRYPT\0"
 """The first bytes of git-crypt's output."""

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Rule
@@ -14,8 +13,7 @@ _LOCKED_MAX = 3
 _ENTROPY, _KEYWORD, _ASSIGNMENT, _VALID = 1, 2, 2, 5
 
 
-@dataclass(frozen=True, slots=True)
-class Evidence:
+class Evidence(NamedTuple):
     """The evidence that a match is a real secret."""
 
     entropy: bool = False

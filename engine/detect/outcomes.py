@@ -53,7 +53,7 @@ class Kept(NamedTuple):
         return Kept(self.rule, span, full, self.judged, self.secret, self.steps, self.escaped, self.inner)
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False, eq=False)
 class Outcome:
     """The complete result of scanning one window or decoded text."""
 

@@ -12,7 +12,7 @@ from gossip.engine.detect.match import Match
 from gossip.schemas import lazy
 from gossip.schemas.finding import LOCATION
 
-_PUNCTUATION = re.compile(rb'[\s",\\]+')
+_PUNCTUATION = lazy.regex(rb'[\s",\\]+')
 """The characters that JSON puts between and inside the pieces of a text."""
 _ESCAPE = lazy.regex(rb"&#?\w{1,8};|\\u([0-9A-Fa-f]{4})|(?:=|\\')([0-9A-Fa-f]{2})")
 """A character as XML, JSON, quoted-printable or RTF writes it."""

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import string
-
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
 from gossip.schemas import lazy
@@ -98,7 +96,7 @@ _KIND = lazy.regex(rb"""["'](?:[A-Z]\w*::)+\Z|\barn:\S*\Z""")
 """The text before the last part of a resource name, such as `"AWS::IAM::AccessKey"`."""
 _PASSWORD_BYTES_MAX, _MARKS_MAX = 160, 4
 """A longer value with more kinds of punctuation, besides that of tokens, is text, code or a table."""
-_TOKEN_BYTES = (string.ascii_letters + string.digits + "+/=-_.").encode()
+_TOKEN_BYTES = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=-_."
 _NO_TOKEN = lazy.regex(rb"[0-9]{1,10}|[A-Za-z]{1,6}[0-9]?|[^\d ]+ [^\d]+")
 """Values that could be passwords, but under a token's name are a one-time code, a coin or a description."""
 _KEY_ID = lazy.regex(rb"(?:0x)?(?:[0-9A-F]{8}|[0-9A-F]{16}|[0-9A-F]{40})")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from functools import cache, lru_cache
-from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
@@ -93,4 +92,6 @@ def load_scorer() -> Scorer:
 @cache
 def scorer_version() -> str:
     """Return a hash of the weights and the vocabulary of names. It is part of the identity of every scored rule."""
+    from hashlib import blake2b
+
     return blake2b(_shipped() + _VOCABULARY_FILE.read_bytes(), digest_size=_DIGEST_BYTES).hexdigest()

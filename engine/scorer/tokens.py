@@ -7,19 +7,19 @@ token, and words have 3 to 8.
 
 from __future__ import annotations
 
-import re
 from functools import cache
 from typing import TYPE_CHECKING
 
 from gossip.engine.scorer.model import load_scorer
 from gossip.engine.scorer.words import UNSEEN
+from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 WORDS_RATIO = 2.5
 """The ratio from which Betterleaks treats a text as words."""
-_PIECE = re.compile(r"([A-Z]+(?![a-z])|[A-Z]?[a-z]+)|([0-9]{1,3})|[^A-Za-z0-9]+")
+_PIECE = lazy.regex(r"([A-Z]+(?![a-z])|[A-Z]?[a-z]+)|([0-9]{1,3})|[^A-Za-z0-9]+")
 _TOKEN_BITS = 12.0
 _LETTER_TOKENS_MAX = 0.7
 """The most tokens that one letter adds, however surprising it is."""

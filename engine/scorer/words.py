@@ -16,7 +16,7 @@ _MEAN_CHARS_MIN = 3.2
 """The minimum mean length of words that are written together. Random letters split into shorter ones."""
 
 
-@dataclass
+@dataclass(repr=False, eq=False)
 class Lexicon:
     """The words that the scorer knows. The lists are split when the first value needs them."""
 

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from functools import wraps
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 from gossip.schemas.errors import Interruption
 
@@ -16,8 +15,7 @@ INPUT_BYTES_MAX: Final = 64 * 1024
 """Longer input is indeterminate: no format here needs more, and a validator's work must be bounded."""
 
 
-@dataclass(frozen=True, slots=True)
-class Verdict:
+class Verdict(NamedTuple):
     """The result of validating a secret.
 
     `valid`: it has a checksum or structure that only a real secret would have. `invalid`: it provably is not one.

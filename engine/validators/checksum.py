@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64 as b64
-import hashlib
 import zlib
 from typing import Final
 
@@ -75,6 +74,8 @@ def github_fine_grained(secret: bytes) -> Verdict:
     GitHub has not published the checksum algorithm. Scanners are known to use two: the CRC-32 of the first 87
     characters as six base-62 digits, and eight base32 characters of the SHA-256 of the first 77.
     """
+    import hashlib
+
     if _FINE_GRAINED.fullmatch(secret) is None:
         return INDETERMINATE
     if base62(secret[87:]) == zlib.crc32(secret[:87]):

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import binascii
-import hashlib
 import json
-from datetime import UTC, datetime
 from functools import cache
 from typing import Final
 
@@ -49,6 +47,8 @@ def base64(data: bytes, *, url: bool = False) -> bytes | None:
 
 def base58check(data: bytes) -> bytes | None:
     """Decode base58check and return the payload, if the last four bytes match its double SHA-256."""
+    import hashlib
+
     if len(data) > BASE58_CHARS_MAX:
         return None
     number = 0
@@ -106,6 +106,8 @@ def json_object(data: bytes) -> dict[str, object] | None:
 
 def utc(seconds: object) -> str | None:
     """Format seconds since 1970 as `2026-01-01T00:00:00Z`. Returns None unless it is a time in the years 1 to 9999."""
+    from datetime import UTC, datetime
+
     if not isinstance(seconds, int | float) or isinstance(seconds, bool):
         return None
     try:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import sys
 
 from gossip.connectors.report.display import shell_line
@@ -20,6 +19,8 @@ def _shown(word: str) -> str:
 
 
 def _program() -> tuple[str, ...]:
+    import shutil
+
     started, on_path = sys.argv[0], shutil.which("gossip")
     if started.endswith(".py"):
         return ("gossip",) if on_path else (sys.executable, "-m", "gossip")

@@ -6,7 +6,6 @@ import contextlib
 import gc
 import os
 import sys
-from pathlib import Path
 
 _GARBAGE_OBJECTS = 150_000
 """Net allocations between two collections of the youngest generation. Loading the dataflow stays below it."""
@@ -73,6 +72,8 @@ def release_free_memory() -> None:
 
 def _set_slack(nanoseconds: int) -> None:
     """Set how late Linux may wake the main thread and the threads that it starts later; 0 restores the default."""
+    from pathlib import Path
+
     with contextlib.suppress(OSError):
         Path("/proc/self/timerslack_ns").write_text(str(nanoseconds))
 

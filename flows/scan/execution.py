@@ -9,7 +9,6 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from gossip.flows.process.errors import ClusterError, RecoveryError, interruptible
-from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.stdio import say
 from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
@@ -23,6 +22,7 @@ from gossip.schemas.units import HistoryUnit, ScanUnit
 if TYPE_CHECKING:
     from bytewax.dataflow import Dataflow
 
+    from gossip.flows.process.recovery import Recovery
     from gossip.flows.run.scan import Scan
     from gossip.flows.scan.profile import Profiles
     from gossip.operators.units import LedgerAnswer, Planned
@@ -65,6 +65,8 @@ def execute(
     if scan.session is None:
         _run_flow(scan, report, processes, started, profiles, None)
         return
+    from gossip.flows.process.recovery import Recovery
+
     recovery = Recovery(scan.session.state.folder, "scan")
     # A scan that was left to one process because it is small ends before its first snapshot.
     small = processes == 1 and jobs is None and usable_cpus() > 1

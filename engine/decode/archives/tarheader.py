@@ -8,7 +8,7 @@ BLOCK = 512
 ZEROS = b"\0" * BLOCK
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False, eq=False)
 class Header:
     """The header fields that the reader needs."""
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from gossip.engine.decode.documents.limits import (
     LABEL_CHARS_MAX,
@@ -14,12 +14,13 @@ from gossip.engine.decode.documents.limits import (
     PROBLEM_CHARS_MAX,
     SWEEP_RUN_BYTES_MIN,
 )
+from gossip.schemas import lazy
 
 # ASCII alone: taking bytes from 0x80 as letters too would glue runs to the noise around them.
-_RUN = re.compile(rb"[\t\n\r\x20-\x7e]{%d,}+" % SWEEP_RUN_BYTES_MIN)
+_RUN = lazy.regex(rb"[\t\n\r\x20-\x7e]{%d,}+" % SWEEP_RUN_BYTES_MIN)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Part:
     """One readable unit of a document."""
 
@@ -40,8 +41,7 @@ class Part:
         return self.label if self.locate is None else _printable(self.locate(offset))
 
 
-@dataclass(frozen=True, slots=True)
-class Extracted:
+class Extracted(NamedTuple):
     """The result of running one extractor on one document."""
 
     kind: str

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import binascii
-import re
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import accumulate
@@ -15,12 +14,12 @@ from gossip.engine.structure.rewriting import Origin
 from gossip.schemas import lazy
 
 _ALPHABET = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_"
-_RUN = re.compile(rb"[A-Za-z0-9+/_-]*")
+_RUN = lazy.regex(rb"[A-Za-z0-9+/_-]*")
 _STANDARD = bytes.maketrans(b"-_", b"+/")
 _LINE_MIN = 16
 """The shortest line that is treated as part of a wrapped block. Encoders wrap at 57 characters or more."""
-_BREAK = re.compile(rb"\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"']")
-_BREAK_BEFORE = re.compile(rb"(?:\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"'])\Z")
+_BREAK = lazy.regex(rb"\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"']")
+_BREAK_BEFORE = lazy.regex(rb"(?:\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"'])\Z")
 _BREAK_ENDS = b"\n \t\"'n"
 """The bytes with which a match of `_BREAK` can end."""
 _BREAK_BYTES_MAX = 64

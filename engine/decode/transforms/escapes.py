@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from functools import lru_cache
-from html.entities import name2codepoint
+from functools import cache, lru_cache
 
 from gossip.engine.decode.transforms.base import Decoded, Form, Hit
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
@@ -17,13 +16,19 @@ from gossip.engine.structure.rewriting import Edit, Origin, edited_origin
 from gossip.schemas import lazy
 
 _SIMPLE = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b'"': b'"', b"'": b"'", b"\\": b"\\", b"/": b"/"}
-_QP_BYTE = re.compile(rb"=[0-9A-F]{2}")
-_QP_BREAK = re.compile(rb"=(?<=[^\r\n]{60}=)(?<![^A-Za-z0-9+/][A-Za-z0-9+/]{43}=)\r?\n")
+_QP_BYTE = lazy.regex(rb"=[0-9A-F]{2}")
+_QP_BREAK = lazy.regex(rb"=(?<=[^\r\n]{60}=)(?<![^A-Za-z0-9+/][A-Za-z0-9+/]{43}=)\r?\n")
 """A soft break in a long line. An `=` after exactly 43 base64 digits is excluded: it ends a hash in a lock file."""
 _FORM_KEY = lazy.regex(rb"""(?:-----BEGIN|PuTTY-User-Key-File-[0-9]%3[Aa])\+[^\s&"']*""")
 """A key in the value of a form field. Its first line shows that `+` stands for a space there."""
 _ESCAPES_KNOWN_MAX = 4096
-_NAMED = {name.encode(): chr(code).encode() for name, code in name2codepoint.items()} | {b"apos": b"'"}
+
+
+@cache
+def _named_entities() -> dict[bytes, bytes]:
+    from html.entities import name2codepoint
+
+    return {name.encode(): chr(code).encode() for name, code in name2codepoint.items()} | {b"apos": b"'"}
 
 
 class _Escape:
@@ -123,7 +128,7 @@ class Percent(_Escape):
         Form(rb"-----BEGIN(?:\+|%20)", 13),
         Form(rb"-----END(?:\+|%20)", 11),
     )
-    _pattern = re.compile(rb"%([0-9a-fA-F]{2})")
+    _pattern = lazy.regex(rb"%([0-9a-fA-F]{2})")
 
     def replaced(self, stored: bytes) -> bytes:
         """Undo the escapes. A space has the length of its `+`, so the offsets do not depend on it."""
@@ -149,7 +154,7 @@ class BackslashEscape(_Escape):
         Form(rb"(?:\\x\{?[2-7][0-9a-fA-F]\}?){3}", 18),
         Form(rb"(?:\\[01][0-7][0-7]){3}", 12),
     )
-    _pattern = re.compile(
+    _pattern = lazy.regex(
         rb"\\(?:u\{0{0,6}([0-9a-fA-F]{1,6})\}|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})"
         rb"|x\{([0-9a-fA-F]{1,6})\}|x([0-9a-fA-F]{2})|([0-3][0-7]{2})|([nrt\"'\\/]))"
     )
@@ -171,13 +176,13 @@ class HtmlEntity(_Escape):
 
     name = "html-entity"
     forms: tuple[Form, ...] = (Form(rb"&#(?:0{0,4}[0-9]{2,3}|[xX]0{0,4}[0-9a-fA-F]{2})", 9),)
-    _pattern = re.compile(rb"&(?:#[xX]([0-9a-fA-F]{1,8});?|#([0-9]{1,9});?|([A-Za-z]{2,8});)")
+    _pattern = lazy.regex(rb"&(?:#[xX]([0-9a-fA-F]{1,8});?|#([0-9]{1,9});?|([A-Za-z]{2,8});)")
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes | None:
         """Return the bytes that one escape stands for, or None to leave it unchanged."""
         if match[3] is not None:
-            return _NAMED.get(match[3])
+            return _named_entities().get(match[3])
         return _char(int(match[1], 16) if match[1] is not None else int(match[2]))
 
 
@@ -191,7 +196,7 @@ class QuotedPrintable(_Escape):
         Form(rb"(?:\A|\n)[^\r\n]{0,74}[^\s=]=\r?\n[^\s=]", 80, breaks=2),
         Form(rb"(?:=[2-7][0-9A-F]){3}", 9),
     )
-    _pattern = re.compile(rb"=(?:([0-9A-F]{2})|[ \t]{0,8}\r?\n)")
+    _pattern = lazy.regex(rb"=(?:([0-9A-F]{2})|[ \t]{0,8}\r?\n)")
 
     def plausible(self, data: bytes, low: int, high: int) -> bool:
         """Require an encoded byte or a soft break in a long line: lines of configuration can end with `=` too."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cache, cached_property
 
 from gossip.engine.detect.buffer import Buffer
@@ -33,20 +33,20 @@ class Instruments:
         return load_scorer()
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False, eq=False)
 class Candidate:
     """A match of a rule's pattern that is being judged. The gates fill in the fields with defaults."""
 
     number: int
     """Index of the rule in its set."""
     rule: Rule
-    buffer: Buffer = field(repr=False)
+    buffer: Buffer
     full: tuple[int, int]
     """The half-open span of the whole match in the buffer."""
     span: tuple[int, int]
     """The half-open span of the secret in the buffer."""
     instruments: Instruments
-    entry: Entry | None = field(default=None, repr=False)
+    entry: Entry | None = None
     """The name and value, for a scored rule."""
     pending: tuple[int, ...] = ()
     """The allowlists that cannot be decided until the document's path and commit are known."""
@@ -55,7 +55,7 @@ class Candidate:
     facts: tuple[tuple[str, str], ...] = ()
     locked: bool = False
     """Whether the secret is unusable without a separate passphrase."""
-    unescaped: bytes = field(default=b"", repr=False)
+    unescaped: bytes = b""
     """The secret, if its reader removed the escapes of its format."""
 
     @property

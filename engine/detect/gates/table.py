@@ -26,7 +26,6 @@ from gossip.engine.detect.gates.safelist import documented, is_uuid, placeholder
 from gossip.engine.entropy import min_entropy_bits, shannon_bits
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, WINDOW_RADIUS_BYTES
 from gossip.engine.rules.model import GENERIC_TAG, EntropyGate, Rule
-from gossip.engine.scorer.reasons import reasons
 
 _DIGIT_PENALTY = 1.2
 
@@ -79,6 +78,8 @@ def _scored(one: Candidate) -> bool:
 
 
 def _score_text(one: Candidate) -> str:
+    from gossip.engine.scorer.reasons import reasons
+
     assert one.entry is not None, "else the gate does not apply"
     score = reasons(one.instruments.scorer, one.entry)
     early = "; dropped before all was weighed" if not one.confidence and score.total >= score.needed else ""
