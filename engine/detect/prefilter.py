@@ -28,7 +28,7 @@ import hyperscan
 from gossip.engine.detect.windows import HIT_BITS, Hits
 from gossip.engine.limits import HITS_HELD_MAX, LINE_MEMORY_BYTES, LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.native import in_c
-from gossip.engine.rules.program import load_database
+from gossip.engine.rules.databases import load_database
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:

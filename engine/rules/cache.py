@@ -23,8 +23,9 @@ import hyperscan
 from blake3 import blake3
 
 from gossip.engine.identity import HASH_BYTES, TAG_CACHE, derive, u64, var
+from gossip.engine.rules.databases import preload_database
 from gossip.engine.rules.model import Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet
-from gossip.engine.rules.program import PROGRAM_FORMAT, Program, preload_database
+from gossip.engine.rules.program import PROGRAM_FORMAT, Program
 from gossip.engine.scorer.model import scorer_version
 
 if TYPE_CHECKING:

@@ -1,19 +1,19 @@
-"""A compiled rule set, and the loading of its databases. A scan that finds it in the cache needs no compiler."""
+"""A compiled rule set. A scan that finds it in the cache needs no compiler."""
 
 from __future__ import annotations
 
 import json
 from array import array
-from contextlib import suppress
 from dataclasses import astuple, dataclass
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-import hyperscan
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
-PROGRAM_FORMAT = 14
+PROGRAM_FORMAT = 15
 """Part of the cache key: raise it when a program's fields change meaning, or the same rules compile differently."""
-_PRELOADED: list[tuple[bytes, Any]] = []
-"""At most one loaded database that is not yet in use, with the bytes that it was loaded from."""
+DROPPED = -1
+"""In `Part.numbers`: the hits of this expression are ignored."""
 
 
 class Probe(NamedTuple):
@@ -52,55 +52,52 @@ class RulePlan:
     """Bytes after a match that the rule's reader may read."""
 
 
-@dataclass(frozen=True, slots=True)
-class Program:
+class Part(NamedTuple):
+    """The two databases of a compiled program, as another program uses them."""
+
+    database: bytes
+    other: bytes
+    numbers: Sequence[int]
+    """For each expression id, the index of its probe in the program that uses it, or DROPPED."""
+
+
+class Program(NamedTuple):
     """A compiled rule set, as plain data: it can be cached on disk and shared by workers."""
 
     plans: tuple[RulePlan, ...]
     probes: tuple[Probe, ...]
-    """Indexed by expression id."""
+    """Indexed by expression id. Those of rules come first."""
     database: bytes
     """Serialized Vectorscan database of the expressions whose hits span few lines; empty if there are none."""
     near: bool = True
     """No hit that counts exceeds NEAR_BYTES_MAX, so the new matches of a change are found by scanning around it."""
     other: bytes = b""
     """The database of the other expressions, which are few."""
+    causes: bytes = b""
+    """The rules that need each expression for encoded text or decoration; see `causes`."""
+    parts: tuple[Part, ...] = ()
+    """Only in a program that is combined from others. It has no databases of its own, and is never stored."""
 
     def header(self) -> bytes:
-        """Return every field except the databases."""
+        """Serialize every field except the databases, as a line of JSON that is followed by binary data."""
         # Most expressions for encoded literals share a few distinct probes, so each is stored once.
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
-        numbers = array("I", map(kinds.__getitem__, self.probes)).tobytes().hex()
-        plans = [astuple(plan) for plan in self.plans]
-        return json.dumps([plans, list(kinds), numbers, self.near], separators=(",", ":")).encode()
+        fields = [list(map(astuple, self.plans)), list(kinds), len(self.probes), self.near]
+        numbers = array("I", map(kinds.__getitem__, self.probes))
+        return json.dumps(fields, separators=(",", ":")).encode() + b"\n" + numbers.tobytes() + self.causes
 
     @classmethod
     def from_parts(cls, header: bytes, database: bytes, other: bytes) -> Program:
         """The inverse of `header`. Raises ValueError, LookupError or TypeError for malformed data."""
-        rows, kinds, numbers, near = json.loads(header)
-        plans = tuple(RulePlan(*[tuple(x) if type(x) is list else x for x in row]) for row in rows)  # type: ignore[arg-type]
-        probes = [Probe(*kind) for kind in kinds]
-        every = tuple(map(probes.__getitem__, array("I", bytes.fromhex(numbers))))
-        return cls(plans, every, database, near, other)
-
-
-def preload_database(serialized: bytes) -> None:
-    """Load a database for the next `load_database`. Raises hyperscan.error if this machine cannot run it."""
-    if serialized:
-        _PRELOADED[:] = [(serialized, load_database(serialized))]
-
-
-def load_database(serialized: bytes) -> Any:
-    """Return a Vectorscan database with a scratch space of its own, or None if `serialized` is empty.
-
-    Raises hyperscan.error if this machine cannot run it.
-    """
-    if not serialized:
-        return None
-    with suppress(IndexError):  # a single pop, so that no two threads get it
-        origin, ready = _PRELOADED.pop()
-        if origin is serialized:
-            return ready
-    database = hyperscan.loadb(serialized, mode=hyperscan.HS_MODE_BLOCK)
-    database.scratch = hyperscan.Scratch(database)
-    return database
+        start = header.index(b"\n") + 1
+        rows, kinds, count, near = json.loads(header[:start])
+        plans = tuple(
+            [
+                RulePlan(pattern, width, everywhere, worded, loose, tuple(most), breaks and tuple(breaks), ahead)
+                for pattern, width, everywhere, worded, loose, most, breaks, ahead in rows
+            ]
+        )
+        end = start + count * array("I").itemsize
+        distinct = [Probe(*kind) for kind in kinds]
+        probes = tuple([distinct[number] for number in array("I", header[start:end])])
+        return cls(plans, probes, database, near, other, header[end:])

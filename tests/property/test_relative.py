@@ -168,7 +168,7 @@ def test_a_chain_of_versions_is_scanned_as_if_each_were_alone(
 def test_rules_that_want_every_document_whole(steps: list[Step]) -> None:
     """Rules that no expression stands for, next to others, in detectors that have seen nothing."""
     plans = tuple(replace(plan, everywhere=number in (0, 4)) for number, plan in enumerate(PROGRAM.plans))
-    program = replace(PROGRAM, plans=plans)
+    program = PROGRAM._replace(plans=plans)
     check(Detector(RULES, program), Detector(RULES, program), steps)
 
 

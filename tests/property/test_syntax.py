@@ -11,10 +11,11 @@ from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
 from gossip.engine.rules.compiler import compile_rules
+from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import Rule, RuleSet
 from gossip.engine.rules.patterns import LoosePattern, Pattern, PatternError, byte_form, compile_bytes, read_pattern
-from gossip.engine.rules.program import Program, load_database
+from gossip.engine.rules.program import Program
 from gossip.engine.rules.syntax import forms
 from gossip.engine.rules.syntax.forms import render, unbounded, widths, within
 from gossip.schemas.errors import MisuseError

@@ -11,9 +11,10 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.rules import cache, compiler, loader
 from gossip.engine.rules.cache import cached_builtin, cached_program
 from gossip.engine.rules.compiler import compile_rules
+from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin, load_selected
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
-from gossip.engine.rules.program import Program, load_database
+from gossip.engine.rules.program import Program
 from gossip.schemas.detection import DecodeMode
 from gossip.schemas.errors import MisuseError
 
