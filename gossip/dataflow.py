@@ -7,6 +7,12 @@
 `detect` scans the documents of any other source. The guide is docs/use/dataflow.md.
 """
 
+# ruff: noqa: E402 - the imports fail without Bytewax, so that is checked first
+
+from gossip.schemas.packages import require
+
+require("gossip.dataflow", "bytewax")
+
 from gossip.flows.library import Scanner
 from gossip.flows.parts.documents import Detected, detect
 from gossip.flows.parts.lake import LakeSink

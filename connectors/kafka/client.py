@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from gossip.schemas.errors import FencedError, GossipError, MisuseError, PermanentError, RetryableError
+from gossip.schemas.packages import install_advice, missing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -31,7 +32,6 @@ POLL_MESSAGES_MAX = 4_000
 REQUEST_BYTES_MAX = 64 << 20
 SEND_BATCH_BYTES = 256 << 10
 
-_INSTALL = "run: pip install 'gossip-scan[kafka]'"
 _NO_TLS = "it does not speak TLS there"
 _CONNECTED: set[tuple[str, ...]] = set()
 """Broker lists of the clusters that this process has connected to successfully."""
@@ -124,7 +124,8 @@ class Client:
         with kafka_errors(self.address, self.security), _library(self, first=first) as kafka:
             compression = self.security.compression
             if compression and not getattr(kafka.codec, f"has_{compression}")():
-                raise MisuseError(f"compression={compression}: its package is not installed; {_INSTALL}")
+                advice = install_advice(["kafka"])
+                raise MisuseError(f"compression={compression}: its package is not installed. {advice}")
             admin = kafka.KafkaAdminClient(**self._common())
         _CONNECTED.add(self.address.brokers)
         return admin
@@ -248,7 +249,7 @@ def _library(client: Client, *, first: bool = False) -> Iterator[Any]:
     try:
         import kafka
     except ImportError as err:
-        raise MisuseError(f"kafka-python is not installed; {_INSTALL}") from err
+        raise missing("Kafka", ["kafka"]) from err
     from gossip.connectors.kafka.quirks import limit_handshakes
 
     limit_handshakes(BOOTSTRAP_MS / 1000)
@@ -316,7 +317,7 @@ def _converted(err: Exception, address: Address, user: str | None) -> GossipErro
     if isinstance(err, errors.UnknownTopicOrPartitionError):
         return NoTopicError(address)
     if isinstance(err, errors.UnsupportedCodecError):
-        return PermanentError(f"{address}: {' '.join(map(str, err.args))}; {_INSTALL}")
+        return PermanentError(f"{address}: {' '.join(map(str, err.args))}. {install_advice(['kafka'])}")
     if isinstance(err, errors.KafkaTimeoutError | errors.KafkaConnectionError | errors.NodeNotReadyError):
         return RetryableError(f"{brokers}: no answer from the broker; is it running, and is this its address?")
     if isinstance(err, errors.KafkaError):

@@ -24,6 +24,7 @@ from urllib.parse import unquote, urlsplit
 from gossip.engine.durations import parse_duration
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
+from gossip.schemas.packages import missing
 
 NO_KEYS = re.compile(r"AWS profile \S+ gives no keys \(\w+\)")
 """Finds a credential provider's error in obstore's, which keeps only its text."""
@@ -260,7 +261,7 @@ def _by_botocore(name: str) -> Callable[[], dict[str, Any]]:
     try:
         from botocore.session import Session
     except ImportError as err:
-        raise MisuseError(f"AWS profile {name}: it needs botocore; install gossip-scan[s3], or give keys") from err
+        raise missing(f"without keys, the AWS profile {name}", ["botocore"], "s3") from err
     session = Session(profile=name)
 
     def keys() -> dict[str, Any]:

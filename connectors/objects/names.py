@@ -33,19 +33,19 @@ _ALIASES = MappingProxyType(
 """Maps protocol aliases to one name, so that a place has one identity."""
 _SHOWN = MappingProxyType({"abfs": "az", "gcs": "gs"})
 """The usual spellings of protocols, used in findings and messages."""
-EXTRAS = MappingProxyType(
+LIBRARIES = MappingProxyType(
     {
-        "abfs": "azure",
-        "ftp": "http",
-        "gcs": "gcs",
-        "github": "github",
-        "http": "http",
-        "https": "http",
-        "s3": "s3",
-        "sftp": "sftp",
+        "abfs": "adlfs",
+        "ftp": "aiohttp",
+        "gcs": "gcsfs",
+        "github": "requests",
+        "http": "aiohttp",
+        "https": "aiohttp",
+        "s3": "s3fs",
+        "sftp": "paramiko",
     }
 )
-"""The package extra that installs each protocol's library."""
+"""The module that reads each protocol. An extra installs it."""
 _NO_STORES = frozenset(
     {"asynclocal", "blockcache", "cached", "data", "dir", "file", "filecache", "generic", "git", "hg", "local"}
     | {"reference", "simplecache"}
@@ -148,7 +148,7 @@ def _login(protocol: str, url: Url) -> tuple[str, tuple[str, str] | None]:
         return "", None
     user, colon, password = url.login.partition(":")
     if protocol not in _LOGINS:
-        unknown = protocol not in EXTRAS and not (colon or is_token(user))
+        unknown = protocol not in LIBRARIES and not (colon or is_token(user))
         if not unknown and public_part(protocol, url.login) != url.login:
             where = f"{_SHOWN.get(protocol, protocol)}://{url.place}"
             raise MisuseError(f"{where}: no login fits into its URL; use the environment or --storage-option")
@@ -171,8 +171,11 @@ def check_protocol(place: Place) -> None:
                 raise ValueError
             get_filesystem_class(name)
         except ImportError as err:
-            extra = EXTRAS.get(_ALIASES.get(name, name))
-            how = f"pip install 'gossip-scan[{extra}]'" if extra else f"install what fsspec needs for it: {err}"
+            if library := LIBRARIES.get(_ALIASES.get(name, name)):
+                from gossip.schemas.packages import missing
+
+                raise missing(f"{place.shown}: {name}://", [library]) from err
+            how = f"install what fsspec needs for it: {err}"
             raise MisuseError(f"{place.shown}: the library that reads {name}:// is not installed; {how}") from err
         except ValueError as err:
             raise MisuseError(

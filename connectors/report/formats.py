@@ -31,17 +31,21 @@ class Format:
     """A file name with this lower-case ending selects the format, whatever its extension."""
     streamed: bool = False
     """A file of this format is written in place as findings arrive, instead of being replaced as a whole."""
+    needs: tuple[str, ...] = ()
+    """The modules that it needs and that an installation may lack."""
 
 
 FORMATS: Final[Mapping[str, Format]] = MappingProxyType(
     {
         "csv": Format("gossip.connectors.report.csv_:CsvReporter", (".csv",)),
         "gitlab": Format("gossip.connectors.report.gitlab:GitlabReporter", name="gl-secret-detection-report.json"),
-        "html": Format("gossip.connectors.report.html_:HtmlReporter", (".html", ".htm")),
+        "html": Format(
+            "gossip.connectors.report.html_:HtmlReporter", (".html", ".htm"), needs=("duckdb", "jinja2", "pyarrow")
+        ),
         "json": Format("gossip.connectors.report.json_:JsonReporter", (".json",)),
         "jsonl": Format("gossip.connectors.report.json_:JsonlReporter", (".jsonl", ".ndjson"), streamed=True),
         "junit": Format("gossip.connectors.report.junit:JunitReporter", (".xml",)),
-        "parquet": Format("gossip.connectors.report.parquet:ParquetReporter", (".parquet",)),
+        "parquet": Format("gossip.connectors.report.parquet:ParquetReporter", (".parquet",), needs=("pyarrow",)),
         "sarif": Format("gossip.connectors.report.sarif:SarifReporter", (".sarif",)),
         "text": Format("gossip.connectors.report.text:TextReporter", (".txt",)),
     }
@@ -52,11 +56,21 @@ FORMATS: Final[Mapping[str, Format]] = MappingProxyType(
 def format_of(fmt: str | None, path: str | None) -> str:
     """Return the format to use: `fmt` if given, else the one that the file name implies.
 
-    Standard output gets text on a terminal and jsonl otherwise. Raises a MisuseError that lists the valid choices.
+    Standard output gets text on a terminal and jsonl otherwise. Raises a MisuseError that lists the valid choices,
+    and MissingPackageError.
 
     >>> format_of(None, "leaks.sarif"), format_of("csv", "leaks.sarif")
     ('sarif', 'csv')
     """
+    name = _chosen(fmt, path)
+    if needs := FORMATS[name].needs:
+        from gossip.schemas.packages import require
+
+        require(f"the format {name}", *needs)
+    return name
+
+
+def _chosen(fmt: str | None, path: str | None) -> str:
     if fmt is not None:
         if fmt not in FORMATS:
             raise MisuseError(f"unknown output format '{visible(fmt)}'; choose one of {', '.join(FORMATS)}")

@@ -16,6 +16,7 @@ import click
 
 import gossip
 from gossip.flows.cli.habits import translated
+from gossip.flows.cli.needs import checked
 from gossip.flows.process.errors import resend_after_return, signal_behind
 from gossip.flows.process.stdio import hold_streams, reader_may_leave, say, silence, tell
 from gossip.schemas.credentials import without_credentials
@@ -81,7 +82,7 @@ class LazyGroup(click.Group):
                 return None
             raise click.NoSuchCommand(cmd_name, possibilities=COMMANDS, ctx=ctx)
         module, _, name = COMMANDS[cmd_name][0].partition(":")
-        command: click.Command = getattr(import_module(module), name)
+        command = checked(cmd_name, getattr(import_module(module), name))
         if VARIABLE in os.environ:
             from gossip.flows.cli.completion import complete_paths
 
@@ -141,12 +142,21 @@ def main() -> None:
     except Exception as err:
         if (received := signal_behind(err)) is not None:
             sys.exit(128 + received)
+        if isinstance(err, ModuleNotFoundError) and _is_package(err.name):
+            from gossip.schemas.packages import missing
+
+            fail(missing("this command", [str(err.name).partition(".")[0]]), EXIT_MISUSE, debug=debug)
         where = "" if debug else "; run again with --debug for where"
         fail(f"internal failure: {type(err).__name__}{where}", EXIT_INTERNAL, debug=debug)
     finally:
         # All output is written. During shutdown Python would only print an exception from a handler and continue.
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, signal.SIG_DFL)
+
+
+def _is_package(module: str | None) -> bool:
+    """Whether a module belongs to a package that an installer can add, and not to Gossip or Python."""
+    return module is not None and module.partition(".")[0] not in {"gossip", *sys.stdlib_module_names}
 
 
 def end_by_signals() -> None:

@@ -20,6 +20,8 @@ from pathlib import Path
 from typing import TypeVar, cast
 
 from gossip.flows.process.errors import ClusterError, error_of
+from gossip.flows.process.platforms import can_fork, require_fork
+from gossip.schemas.errors import Interruption
 
 X = TypeVar("X")
 
@@ -29,7 +31,11 @@ _SETTLE_SECONDS, _POLL_SECONDS = 2.0, 0.0005
 
 
 def start_child(name: str, work: Callable[[], object], failed: Callable[[BaseException], None]) -> BaseProcess:
-    """Run `work` in a new process. If it raises, the child passes the exception to `failed` and exits with 1."""
+    """Run `work` in a new process. If it raises, the child passes the exception to `failed` and exits with 1.
+
+    Raises MisuseError where forking is unsafe.
+    """
+    require_fork("this command")
     arguments = (work, failed, _lifeline(os.getpid()))
     process = multiprocessing.get_context("fork").Process(target=_main, args=arguments, name=name, daemon=True)
     _let_threads_end()
@@ -69,8 +75,16 @@ def run_in_child(work: Callable[[], X], meanwhile: Callable[[], object] = lambda
     """Run `work` in a child while `meanwhile` runs here, and return the child's result.
 
     Use it for work that starts library threads, which a process must not have if it forks workers later. Raises
-    ClusterError if the work raises.
+    ClusterError if the work raises. Where forking is unsafe, no workers are forked either, so the work runs here.
     """
+    if not can_fork():
+        meanwhile()
+        try:
+            return work()
+        except Interruption:
+            raise
+        except Exception as err:
+            raise error_of(err) from err
     ours, theirs = multiprocessing.Pipe(duplex=False)
 
     def succeed() -> None:

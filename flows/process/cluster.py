@@ -27,6 +27,7 @@ from bytewax.dataflow import Dataflow
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.connections import guarded
 from gossip.flows.process.errors import ClusterError, Interrupted, error_of, interruptible, is_of_recovery, root_cause
+from gossip.flows.process.platforms import can_fork
 from gossip.flows.process.tuning import leave_worker_alone, settle_heap
 from gossip.schemas.errors import GossipError
 from gossip.schemas.protocols import ResultWriter
@@ -330,5 +331,5 @@ def supported() -> bool:
     """Whether this system can fork workers safely, and has a /dev/shm with room for their two locks."""
     with contextlib.suppress(OSError):
         lock = multiprocessing.get_context("fork").Lock
-        return sys.platform == "linux" and bool((lock(), lock()))
+        return can_fork() and bool((lock(), lock()))
     return False

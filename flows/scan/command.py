@@ -11,7 +11,7 @@ from gossip.flows.process.errors import Interrupted
 from gossip.flows.process.stdio import say, say_compiling, tell
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
-from gossip.flows.scan.execution import execute
+from gossip.flows.scan.execution import execute, has_bytewax
 from gossip.flows.scan.fetch_progress import fetching
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 def run_scan(options: ScanOptions) -> int:
     """Run a scan and return its exit code. Raises MisuseError before anything is scanned, and the errors of outputs."""
+    _check_packages(options)
     named = config_of_scan(options)
     use_stores(named, options)
     sources = OpenedSources(target for target in named.targets if not is_waiting(target))
@@ -79,6 +80,16 @@ def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
     return report.summary
 
 
+def _check_packages(options: ScanOptions) -> None:
+    """Raise MissingPackageError if a state needs a package that is not installed. Each format checks its own."""
+    if options.state is not None:
+        from gossip.flows.run.lake_names import VARIABLE, usual_state
+        from gossip.schemas.packages import STATE, require
+
+        what = f"the state in ${VARIABLE} (--no-state ignores it)" if options.state == usual_state() else "--state"
+        require(what, *STATE, *(("kafka",) if options.to else ()))
+
+
 def _verifying(config: ScanConfig, options: ScanOptions, session: Session | None, to: EventTopic | None) -> Verifying:
     from gossip.flows.scan.verifying import Verifying
 
@@ -99,6 +110,8 @@ def _scan(
     scan = Scan(config, session, sources=sources, observer=observer, compiling=compiling)
     for warning in () if options.quiet else scan.rules.warnings:
         tell(f"gossip: {visible(warning)}\n")
+    if (options.jobs or 1) > 1 and not options.quiet and not has_bytewax():
+        say(f"gossip: --jobs {options.jobs} is ignored: without the package bytewax, a scan runs in one process\n")
     if session is not None:
         session.send_rest()
     return scan

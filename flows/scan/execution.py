@@ -8,7 +8,7 @@ from importlib import import_module
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from gossip.flows.process.errors import ClusterError, RecoveryError, interruptible
+from gossip.flows.process.errors import ClusterError, RecoveryError, interruptible, signal_behind
 from gossip.flows.process.stdio import say
 from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
@@ -56,11 +56,14 @@ def execute(
         profiles.started()
     with interruptible():
         processes = jobs or processes_for(scan)
-        if processes == 1 and jobs is None and profiles is None and scan.session is None:
+        if scan.session is None and ((processes == 1 and jobs is None and profiles is None) or not has_bytewax()):
             started()
             settle_heap()
+            write = scan.worker.observer.timed(OUTPUT, report.write)
             for result in scan.results():
-                report.write(result)
+                write(result)
+            if profiles is not None:
+                say(profiles.table())
             return
     if scan.session is None:
         _run_flow(scan, report, processes, started, profiles, None)
@@ -77,6 +80,17 @@ def execute(
             raise
         _run_flow(scan, report, 1, lambda: None, profiles, None)  # `started` may have started threads: no fork
     recovery.folder.discard()
+
+
+def has_bytewax() -> bool:
+    """Whether Bytewax can be imported. Without it, a scan of any size runs in the calling process."""
+    try:
+        import_module("bytewax")
+    except ImportError as err:
+        if signal_behind(err) is not None:
+            raise
+        return False
+    return True
 
 
 def _run_flow(

@@ -8,12 +8,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.engine.native import ENGINE, extension
-from gossip.flows.process.cluster import ExitReport
 from gossip.operators.profile import Profile, Spent
 from gossip.schemas.observer import PHASES, START
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from gossip.flows.process.cluster import ExitReport
 
 RUNTIME = "runtime"
 TOTAL = "total"
@@ -44,6 +45,8 @@ class Profiles:
 
     def exit_report(self) -> ExitReport:
         """The exit report through which each child sends its profile to this process."""
+        from gossip.flows.process.cluster import ExitReport
+
         return ExitReport(lambda number: self.own.spent(f"process {number}"), self._children.append)
 
     def table(self) -> str:

@@ -198,4 +198,4 @@ def test_a_compression_whose_package_is_missing(
         (stream(apache, topic, rules, "--kafka-option", "compression=snappy"), 2),
     ):
         said = (ran.out + ran.err).decode()
-        assert (ran.code, "snappy" in said, "pip install 'gossip-scan[kafka]'" in said) == (code, True, True)
+        assert (ran.code, "snappy" in said, "uv tool install --python 3.12" in said) == (code, True, True)

@@ -65,7 +65,7 @@ def test_a_library_that_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
         raise ImportError("Install s3fs to access S3")
 
     monkeypatch.setattr("fsspec.get_filesystem_class", missing)
-    with pytest.raises(MisuseError, match=r"s3://b: .* pip install 'gossip-scan\[s3\]'"):
+    with pytest.raises(MisuseError, match=r"s3://b: s3:// needs the package s3fs, .* --python 3.12 .*[\[,]s3[],]"):
         check_protocol(parse_url("s3://b"))
 
 

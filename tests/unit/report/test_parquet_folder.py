@@ -188,7 +188,7 @@ def test_a_missing_package_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
         raise ImportError
 
     monkeypatch.setattr("fsspec.get_filesystem_class", missing)
-    with pytest.raises(MisuseError, match=r"pip install 'gossip-scan\[s3\]'"):
+    with pytest.raises(MisuseError, match=r"needs the package s3fs, .* uv tool install .*[\[,]s3[],]"):
         ParquetFolder("s3://bucket/found").check()
 
 
