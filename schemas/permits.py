@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Level
-from gossip.schemas.options import option
+from gossip.schemas.options import option, options_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -26,3 +27,10 @@ class Permits:
     )
     ca: str | None = option(None, "--ca", "Also trust these certificate authorities.", metavar="FILE")
     rate: str | None = option(None, "--rate", "Requests a second to each host; default: 1.", metavar="NUMBER")
+
+
+def refuse_idle_permits(permits: Permits, *, verify: bool) -> None:
+    """Raise MisuseError if a verification option is given without `--verify`."""
+    for name, one in options_of(Permits).items():
+        if not verify and getattr(permits, name) != one.default:
+            raise MisuseError(f"{one.flags} is for verification: give --verify too")

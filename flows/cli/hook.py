@@ -4,35 +4,13 @@ from __future__ import annotations
 
 import os
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
-from gossip.flows.cli.options import detection_options
+from gossip.flows.cli.options import declared
+from gossip.flows.hooks.options import HOOK_OPTIONS, HOOK_TYPES, HookOptions
 from gossip.flows.process.tuning import settle_heap
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-HOOK_TYPES = ("pre-commit", "pre-push", "pre-receive")
-
-_OPTIONS = (
-    detection_options("hook"),
-    click.option("--tenant-key-file", metavar="FILE", help="The key of the secret hashes, as in `gossip scan`."),
-    click.option("--baseline", metavar="FILE", help="Allow the secrets recorded in FILE; see gossip baseline."),
-    click.option("--max-objects", type=click.IntRange(1), help="Most new files to scan in a push; default: 50,000."),
-    click.option("--max-mib", type=click.IntRange(1), help="Most MiB of new files to scan in a push; default: 512."),
-    click.option("--whole-files", is_flag=True, help="Also reject existing secrets in changed files."),
-    click.option("--accept-incomplete", is_flag=True, help="Allow content that could not be scanned in full."),
-    click.option("--report-only", is_flag=True, help="Report findings, but reject nothing."),
-)
-
-
-def hook_options(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Add the options that decide what a hook rejects."""
-    for option in reversed(_OPTIONS):
-        command = option(command)
-    return command
 
 
 class _Hook(click.Command):
@@ -51,7 +29,7 @@ class _Hook(click.Command):
 @click.command(cls=_Hook)
 @click.argument("kind", type=click.Choice(HOOK_TYPES), metavar="TYPE")
 @click.argument("arguments", nargs=-1, metavar="[ARGUMENT]...")
-@hook_options
+@declared(HOOK_OPTIONS)
 def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     """Run as a Git hook. TYPE is pre-commit, pre-push or pre-receive, followed by Git's arguments for that hook.
 
@@ -59,7 +37,6 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     any ref moves. All output goes to stderr. Exit codes are those of `gossip scan`; Git continues only on 0.
     """
     settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
-    from gossip.flows.hooks.options import HookOptions
     from gossip.flows.hooks.run import run_hook
 
     sys.exit(run_hook(kind, arguments, HookOptions(**values), dict(os.environ)))
@@ -71,7 +48,7 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
 @click.option("--append", is_flag=True, help="If another hook exists, run it before Gossip's.")
 @click.option("--force", is_flag=True, help="If another hook exists, move it aside. Also allows a shared folder.")
 @click.option("--remove", is_flag=True, help="Remove Gossip's hook and restore the previous one.")
-@hook_options
+@declared(HOOK_OPTIONS)
 def install_hook(
     repository: str, kinds: tuple[str, ...], *, append: bool, force: bool, remove: bool, **values: Any
 ) -> None:
@@ -93,7 +70,6 @@ def install_hook(
         for line in messages:
             click.echo(line)
     if not remove:
-        from gossip.flows.hooks.options import HookOptions
         from gossip.flows.hooks.run import warm_up
 
         warm_up(HookOptions(**values))

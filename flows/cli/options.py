@@ -10,7 +10,6 @@ import click
 
 from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE, usual_state
 from gossip.schemas.detection import Detection
-from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Function, Option, options_of
 from gossip.schemas.permits import Permits
 
@@ -64,13 +63,6 @@ def detection_options(taker: str) -> Callable[[Function], Function]:
 def permit_options(command: Function) -> Function:
     """Add the options of `Permits` to a command that has `--verify`."""
     return declared(options_of(Permits))(command)
-
-
-def refuse_idle_permits(permits: Permits, *, verify: bool) -> None:
-    """Raise MisuseError if a verification option is given without `--verify`."""
-    for name, one in options_of(Permits).items():
-        if not verify and getattr(permits, name) != one.default:
-            raise MisuseError(f"{one.flags} is for verification: give --verify too")
 
 
 def _kind(one: Option) -> dict[str, Any]:

@@ -6,9 +6,10 @@ import sys
 
 import click
 
-from gossip.flows.cli.options import logged, permit_options, refuse_idle_permits, service_options, state_option
+from gossip.flows.cli.options import logged, permit_options, service_options, state_option
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.watch.options import WatchOptions
+from gossip.schemas.permits import refuse_idle_permits
 
 
 @click.command()

@@ -3,18 +3,34 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from types import MappingProxyType
 
 from gossip.schemas.detection import Detection
+from gossip.schemas.options import option, options_of
+
+HOOK_TYPES = ("pre-commit", "pre-push", "pre-receive")
 
 
 @dataclass(frozen=True)
 class HookOptions(Detection):
     """One field per option; see `gossip hook --help`."""
 
-    tenant_key_file: str | None = None
-    baseline: str | None = None
-    max_objects: int | None = None
-    max_mib: int | None = None
-    whole_files: bool = False
-    accept_incomplete: bool = False
-    report_only: bool = False
+    tenant_key_file: str | None = option(
+        None, "--tenant-key-file", "The key of the secret hashes, as in `gossip scan`.", metavar="FILE"
+    )
+    baseline: str | None = option(
+        None, "--baseline", "Allow the secrets recorded in FILE; see gossip baseline.", metavar="FILE"
+    )
+    max_objects: int | None = option(
+        None, "--max-objects", "Most new files to scan in a push; default: 50,000.", bounds=(1, None)
+    )
+    max_mib: int | None = option(
+        None, "--max-mib", "Most MiB of new files to scan in a push; default: 512.", bounds=(1, None)
+    )
+    whole_files: bool = option(False, "--whole-files", "Also reject existing secrets in changed files.")
+    accept_incomplete: bool = option(False, "--accept-incomplete", "Allow content that could not be scanned in full.")
+    report_only: bool = option(False, "--report-only", "Report findings, but reject nothing.")
+
+
+HOOK_OPTIONS = MappingProxyType(options_of(HookOptions, "hook"))
+"""The options that decide what a hook rejects, by field name."""

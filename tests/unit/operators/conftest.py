@@ -39,6 +39,6 @@ def scans(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         return (scan_messages if unit.kind == MESSAGES else scan_unit)(tools, unit)
 
     monkeypatch.setattr(units, "scan_unit", counted)
-    monkeypatch.setattr(units, "scan_messages", counted)
+    monkeypatch.setattr(units, "_scan_messages", counted)
     monkeypatch.setattr(history, "OBJECTS_PER_UNIT", 1)
     return ids
