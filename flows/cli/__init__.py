@@ -1,1 +1,1 @@
-"""The command line: one module per command, listed in `main.COMMANDS`."""
+"""The command line: one module per command, listed in `group.COMMANDS`."""

@@ -9,7 +9,7 @@ from inspect import cleandoc
 import click
 
 import gossip
-from gossip.flows.cli.main import cli
+from gossip.flows.cli.group import cli
 
 EXIT_CODES = (
     ("0", "Complete and clean, or standard output was closed by its reader."),

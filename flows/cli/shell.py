@@ -24,7 +24,7 @@ def script(shell: str) -> str:
     """Return the completion script for `shell`. It runs `gossip` when the user presses Tab."""
     from click.shell_completion import get_completion_class
 
-    from gossip.flows.cli.main import VARIABLE, cli
+    from gossip.flows.cli.group import VARIABLE, cli
 
     made = get_completion_class(shell)
     assert made is not None, "click knows the shells that the command takes"

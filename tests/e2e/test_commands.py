@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip.flows.cli.main import COMMANDS
+from gossip.flows.cli.group import COMMANDS
 from tests import tiers
 from tests.support.broker import Mesh
 from tests.support.cli import TIMEOUT_SECONDS, TOKEN_RULES, Ran, environment, gossip

@@ -19,7 +19,7 @@ from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.shard import BUFFER_ROWS_MAX, CommitShard
 from gossip.connectors.lake.views import query
-from gossip.flows.cli.main import cli
+from gossip.flows.cli.group import cli
 from tests.support.repo_base import RepoWriter
 
 POOL = {

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 
-from gossip.flows.cli.main import cli
+from gossip.flows.cli.group import cli
 
 RECORDER = """#!/bin/sh
 for word in "$@"; do printf '%s\\n' "$word"; done >>"$RECORD"

@@ -13,7 +13,7 @@ from tests.support.repos import BUILDERS, plain_token
 
 STOP = re.compile(r"^\| \d+ \w+ \| `(.+?)`: `(.+?)` \|", re.MULTILINE)
 TRACED = """
-import atexit, datetime, json, sys
+import datetime, json, sys
 import deltalake, duckdb, pyarrow.dataset, gossip.flows.scan.command
 from gossip.flows.cli.main import main
 from gossip.operators import commit
@@ -26,9 +26,11 @@ def see(frame, event, _value):
     if event == "call" and name in stops and name not in met and frame.f_code.co_filename.endswith(stops[name]):
         met.append(name)
 
-atexit.register(lambda: print(json.dumps(met)))
 sys.settrace(see)
-main()
+try:
+    main()
+finally:
+    print(json.dumps(met))
 """
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import click
 import pytest
 
-from gossip.flows.cli.main import COMMANDS, cli
+from gossip.flows.cli.group import COMMANDS, cli
 from gossip.flows.cli.manual import page, walk
 from gossip.flows.cli.shell import script
 from tests.support.cli import environment, gossip

@@ -44,7 +44,7 @@ def during_the_scan(**_):
 # As on a busy machine, a new thread gets far before the one that started it goes on.
 start = threading.Thread.start
 threading.Thread.start = lambda thread: (start(thread), time.sleep(0.05))
-main.cli.main = {moment}
+main._run = {moment}
 main.main()
 """
 
