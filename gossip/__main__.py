@@ -1,6 +1,26 @@
-"""`python -m gossip` is the `gossip` command."""
+"""The entry point of `gossip` and `python -m gossip`. It imports the command line only when that is needed."""
 
-from gossip.flows.cli.main import main
+import sys
+
+from gossip import WINDOWS
+
+
+def main() -> None:
+    """Run the command in `sys.argv` and exit with its code."""
+    if sys.platform == "win32":
+        sys.stderr.write(f"gossip: {WINDOWS}\n")
+        sys.exit(2)
+    try:
+        if sys.argv[1:3] == ["hook", "pre-commit"]:
+            from gossip.flows.hooks.early import adds_no_secret
+
+            if adds_no_secret(sys.argv[3:]):
+                sys.exit(0)
+        from gossip.flows.cli.main import main as run_command
+    except KeyboardInterrupt:
+        sys.exit(130)
+    run_command()
+
 
 if __name__ == "__main__":
     main()

@@ -12,6 +12,7 @@ from contextlib import suppress
 from gossip.flows.cli.direct import direct_command
 from gossip.flows.process.errors import resend_after_return, signal_behind
 from gossip.flows.process.stdio import hold_streams, reader_may_leave, say, silence, tell
+from gossip.flows.process.tuning import leave_no_core
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
@@ -102,14 +103,6 @@ def end_by_signals() -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, end)
     sys.unraisablehook = end_later
-
-
-def leave_no_core() -> None:
-    """Disable core dumps: the process's memory holds scanned content, and Python cannot erase it."""
-    with suppress(ImportError, OSError, ValueError):
-        import resource
-
-        resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
 
 
 def fail(err: object, code: int, *, debug: bool = False) -> None:

@@ -41,10 +41,10 @@ code=0
 if [ -x "$python" ]; then
     {feed}"$python" -P -E -c 'import sys
 try:
-    from gossip.flows.cli.main import main
+    from gossip.__main__ import main
+    main()
 except ModuleNotFoundError as error:
-    sys.exit({gone} if (error.name or "").startswith("gossip") else str(error))
-main()' hook {words} "$@" || code=$?
+    sys.exit({gone} if (error.name or "").startswith("gossip") else str(error))' hook {words} "$@" || code=$?
     [ "$code" -eq {gone} ] || exit "$code"
 fi
 if command -v gossip >/dev/null 2>&1; then

@@ -1,4 +1,4 @@
-"""Tunes garbage collection, thread switching and memory allocation for scans and streams."""
+"""Settings of the process for scans and streams: garbage collection, thread switching, allocation and core dumps."""
 
 from __future__ import annotations
 
@@ -29,6 +29,14 @@ def settle_heap() -> None:
     """
     gc.freeze()  # there is little garbage yet, and keeping it is cheaper than collecting it
     gc.set_threshold(_GARBAGE_OBJECTS)
+
+
+def leave_no_core() -> None:
+    """Disable core dumps: the process's memory holds scanned content, and Python cannot erase it."""
+    with contextlib.suppress(ImportError, OSError, ValueError):
+        import resource
+
+        resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
 
 
 def leave_worker_alone() -> None:

@@ -8,8 +8,15 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.detect.detector import Detector
-from gossip.engine.rules import cache, compiler, loader
-from gossip.engine.rules.cache import cached_builtin, cached_program
+from gossip.engine.rules import compiler, loader, stored
+from gossip.engine.rules.cache import (
+    cached_builtin,
+    cached_program,
+    program_entry,
+    restored_rules,
+    stored_program,
+    stored_rules,
+)
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin, load_selected
@@ -19,6 +26,14 @@ from gossip.schemas.detection import DecodeMode
 from gossip.schemas.errors import MisuseError
 
 RULES = RuleSet((Rule("a", regex="aaa[0-9]{3}", keywords=("aaa",)), Rule("p", path="x$"), Rule("b", regex="b{4,}")))
+
+
+@pytest.fixture(autouse=True)
+def shipped(monkeypatch, tmp_path_factory):
+    """An empty folder in place of the one that the build of the package has filled."""
+    folder = tmp_path_factory.mktemp("shipped")
+    monkeypatch.setattr(stored, "SHIPPED", str(folder))
+    return folder
 
 
 @pytest.fixture
@@ -109,12 +124,6 @@ def test_damaged_file_is_a_miss_and_is_replaced(tmp_path: Path, compiled: list[R
     assert compiled == [RULES, RULES]
 
 
-def rest_of(header: bytes, database: bytes) -> bytes:
-    """A file's content with a right digest, whatever it holds."""
-    rest = len(header).to_bytes(8, "little") + bytes(8) + header + database
-    return b"GOSSIPDB" + cache._digest(cache._key(RULES, "anchors"), header, database, b"") + rest
-
-
 @pytest.mark.parametrize(
     ("header", "database"),
     [
@@ -134,7 +143,7 @@ def test_sound_file_of_another_layout_is_a_miss(
 ) -> None:
     """Another version of the format, or of Vectorscan, under the same key."""
     program = cached_program(RULES, tmp_path)
-    entry(tmp_path).write_bytes(rest_of(header, database))
+    stored.write(program_entry(RULES), tmp_path, (header, database, b""))
     assert cached_program(RULES, tmp_path) == program
     assert compiled == [RULES, RULES]
 
@@ -143,7 +152,7 @@ def test_program_of_another_rule_set_under_this_name_is_a_miss(tmp_path: Path, c
     """A file that was renamed, or a stale one: its plans do not fit the rules."""
     other = RuleSet(RULES.rules[:1])
     cached_program(other, tmp_path)
-    entry(tmp_path).rename(tmp_path / f"{cache._key(RULES, 'anchors').hex()}.program")
+    entry(tmp_path).rename(tmp_path / program_entry(RULES).name)
     assert cached_program(RULES, tmp_path) == compile_rules(RULES)
     assert compiled == [other, RULES]
 
@@ -165,10 +174,10 @@ def test_folder_without_permission(tmp_path: Path) -> None:
 def test_failed_write_leaves_nothing_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """No temporary file stays where the last step fails."""
 
-    def fails(_self: Path, _target: Path) -> Path:
+    def fails(_source, _target):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr(Path, "replace", fails)
+    monkeypatch.setattr(os, "replace", fails)
     assert cached_program(RULES, tmp_path) == compile_rules(RULES)
     assert list(tmp_path.iterdir()) == []
 
@@ -183,9 +192,8 @@ def test_bad_rules_are_no_cache_matter(tmp_path: Path) -> None:
 def write_often(folder: Path) -> None:
     """Store the same program again and again."""
     program = compile_rules(RULES)
-    path = folder / f"{cache._key(RULES, 'anchors').hex()}.program"
     for _ in range(150):
-        cache._write(path, cache._key(RULES, "anchors"), program.header(), program.database, program.other)
+        stored.write(program_entry(RULES), folder, (program.header(), program.database, program.other))
 
 
 def test_two_writers_and_a_reader(tmp_path: Path) -> None:
@@ -198,7 +206,7 @@ def test_two_writers_and_a_reader(tmp_path: Path) -> None:
         writer.start()
     reads = set()
     while any(writer.is_alive() for writer in writers):
-        reads.add(cache._read(path, cache._key(RULES, "anchors"), Program.from_parts))
+        reads.add(stored_program(program_entry(RULES), tmp_path))
     for writer in writers:
         writer.join()
     assert [writer.exitcode for writer in writers] == [0, 0]
@@ -243,13 +251,15 @@ def test_harmed_rules_are_read_anew(tmp_path: Path, parsed: list[RuleSet], harm:
     assert len(parsed) == (1 if harm == "none" else 2)
 
 
-@pytest.mark.parametrize("changed", ["builtin/*.toml", "loader.py", "filters/split.py"])
+@pytest.mark.parametrize("changed", ["builtin/*.toml", "loader.py", "filters/split.py", "../scorer/weights.json"])
 def test_changed_rule_file_is_noticed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, parsed: list[RuleSet], changed: str
 ) -> None:
     """By its bytes, whatever its size and time say; and so is a change of the code that reads it."""
-    package = shutil.copytree(cache._PACKAGE, tmp_path / "rules")
-    monkeypatch.setattr(cache, "_PACKAGE", package)
+    ignored = shutil.ignore_patterns("__pycache__", "compiled", "decode")
+    package = shutil.copytree(Path(stored.PACKAGE).parent, tmp_path / "engine", ignore=ignored) / "rules"
+    monkeypatch.setattr(stored, "PACKAGE", str(package))
+    monkeypatch.setattr(stored, "rules_digest", stored.rules_digest.__wrapped__)
     cached_builtin(tmp_path / "cache")
     path = next(package.glob(changed))
     before = path.stat()
@@ -257,3 +267,28 @@ def test_changed_rule_file_is_noticed(
     os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
     cached_builtin(tmp_path / "cache")
     assert len(parsed) == 2
+
+
+def test_the_shipped_program_is_used_whoever_owns_it(tmp_path, shipped, compiled):
+    """It is trusted like the code beside it, and nothing is written to the cache."""
+    program = cached_program(RULES, shipped)
+    entry(shipped).chmod(0o666)
+    assert [cached_program(RULES, tmp_path), cached_program(RULES, None)] == [program, program]
+    assert (compiled, list(tmp_path.iterdir())) == ([RULES], [])
+
+
+def test_a_shipped_program_that_cannot_run_here_is_compiled_once(tmp_path, shipped, compiled):
+    """Vectorscan refuses a database of another platform. The cache then takes the place of the package."""
+    program = compile_rules(RULES)
+    foreign = program.database[:12] + b"\xff" * 8 + program.database[20:]
+    stored.write(program_entry(RULES), shipped, (program.header(), foreign, program.other))
+    assert [cached_program(RULES, tmp_path), cached_program(RULES, tmp_path)] == [program, program]
+    assert compiled == [RULES]
+
+
+def test_stored_rules_name_their_files_where_the_package_is_now(monkeypatch):
+    """A wheel is built in one folder and installed in another, and must not reveal the first."""
+    built = stored.PACKAGE
+    data = stored_rules(RuleSet((Rule("a", regex="aaa", source=f"{built}/builtin/a.toml"),)))
+    monkeypatch.setattr(stored, "PACKAGE", "/elsewhere")
+    assert (built.encode() in data, restored_rules(data).rules[0].source) == (False, "/elsewhere/builtin/a.toml")
