@@ -7,7 +7,6 @@ last resort, the rule is run over whole documents.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import hyperscan
@@ -20,6 +19,7 @@ from gossip.engine.limits import (
     SCORED_BYTES_MAX,
 )
 from gossip.engine.rules.anchors import derive
+from gossip.engine.rules.causes import ALWAYS, packed_causes
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.probes import ANCHOR_BYTES_MIN, Expression, decoration_expressions, encoded_expressions
 from gossip.engine.rules.program import Probe, Program, RulePlan
@@ -49,11 +49,16 @@ _PREFIX_BYTES_MIN = 4
 
 
 def compile_rules(
-    rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None, *, decoration: bool = True
+    rule_set: RuleSet,
+    decode: DecodeMode = "anchors",
+    _beside: object = None,
+    *,
+    shared: bool = True,
+    decoration: bool = True,
 ) -> Program:
     """Compile every rule. Raises MisuseError that names source, rule and key of a bad pattern.
 
-    `beside`: rules that are not compiled, but whose literals also trigger the decoding of encoded text.
+    `shared`: whether to include the expressions that are the same for all rule sets in the mode `anchors`.
     `decoration`: whether text is also matched without its decoration, which does not depend on `decode`.
     """
     for allowlist in rule_set.allowlists:
@@ -81,14 +86,13 @@ def compile_rules(
             else _by_keywords(index, rule_set.rules[index], plans[index].width)
         )
     ]
-    others = [] if beside is None else [None if rule.scorer else _plan(rule, beside.source)[0] for rule in beside.rules]
-    more = [None if node is None else derive(node, least=ANCHOR_BYTES_MIN) for node in others]
     # Names such as `key` are too short to say that encoded text is worth decoding.
-    named = rule_set.rules + (() if beside is None else beside.rules)
-    decode_anchors = [None if rule.scorer else one for rule, one in zip(named, [*anchors, *more], strict=True)]
+    decode_anchors = [None if rule.scorer else one for rule, one in zip(rule_set.rules, anchors, strict=True)]
     encoded = encoded_expressions(decode_anchors, decode)
-    trees = [(rule, node) for rule, node in zip(named, [*nodes, *others], strict=True) if node is not None]
+    trees = [(number, rule_set.rules[number], node) for number, node in enumerate(nodes) if node is not None]
     decorated = decoration_expressions(trees) if decoration else []
+    if not shared:
+        encoded, decorated = ([one for one in some if ALWAYS not in one.causes] for some in (encoded, decorated))
     databases = _databases(found + encoded + decorated)
     if databases is None:
         found = [part for one in found for part in _compilable(one, rule_set.rules[one.probe.rule])]
@@ -99,11 +103,12 @@ def compile_rules(
             raise MisuseError(f"{rule_set.source}: {msg}; give fewer rules")
     seen = {one.probe.rule for one in found}
     plans = [
-        replace(p, everywhere=bool(p.pattern) and i not in seen, worded=node is None or bool(own))
-        for i, (p, node, own) in enumerate(zip(plans, nodes, decode_anchors, strict=False))
+        p._replace(everywhere=bool(p.pattern) and i not in seen, worded=node is None or bool(own))
+        for i, (p, node, own) in enumerate(zip(plans, nodes, decode_anchors, strict=True))
     ]
     probes = tuple(one.probe for one in found + encoded + decorated)
-    return Program(tuple(plans), probes, databases[0], all(map(_is_near, found)), databases[1])
+    causes = packed_causes(one.causes for one in found + encoded + decorated)
+    return Program(tuple(plans), probes, databases[0], all(map(_is_near, found)), databases[1], causes)
 
 
 def _is_near(one: Expression) -> bool:
@@ -175,7 +180,7 @@ def _plan(rule: Rule, source: str) -> tuple[Node | None, RulePlan]:
     around = breaks_around(parsed.node) if rule.scorer and reader.lined and not named else None
     plan = RulePlan(pattern.decode("ascii"), width, everywhere=False, breaks=around, ahead=reader.ahead * rule.scorer)
     loose, groups_most = (parsed.node, ()) if named else unbounded(parsed.node)
-    return parsed.node, replace(plan, loose=render(loose, "re2"), most=groups_most) if any(groups_most) else plan
+    return parsed.node, plan._replace(loose=render(loose, "re2"), most=groups_most) if any(groups_most) else plan
 
 
 def rule_problem(rule: Rule, source: str) -> str | None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from gossip.engine.decode.transforms import Form
 from gossip.engine.limits import LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.rules.anchors import beginnings, derive
+from gossip.engine.rules.causes import ALWAYS
 from gossip.engine.rules.syntax.forms import breaks, render, widths, within
 from gossip.engine.rules.syntax.nodes import Alternate, Atom, Concat, Group, Look, Node, concat
 from gossip.engine.structure import visible
@@ -149,23 +150,23 @@ def _after_escape(node: Node) -> Iterator[Form]:
         yield Form(_ESCAPE + _either(render(head, "vectorscan").encode()), most + 2, breaks=count)
 
 
-def decoration_forms(rules: Sequence[tuple[Rule, Node]]) -> Iterator[Form]:
-    """Yield the expressions for decoration within lines, for rules with the trees of their patterns."""
-    yield from _ALWAYS
-    yield from _beside_values()
-    if names := _names(rule for rule, _ in rules):
-        yield from _after_names(names)
+def decoration_forms(rules: Sequence[tuple[int, Rule, Node]]) -> Iterator[tuple[Form, set[int]]]:
+    """Yield the expressions for decoration within lines, each with its causes."""
+    yield from ((form, {ALWAYS}) for form in (*_ALWAYS, *_beside_values()))
+    if names := _names(rule for _, rule, _ in rules):
+        causes = {number for number, rule, _ in rules if _names((rule,))}
+        yield from ((form, causes) for form in _after_names(names))
         # Short names count only at the start of a word. Most names are found after an escape's letter as they are.
-        yield Form(_ESCAPE + _either(*names) + rb" ?[:=]", NEAR_BYTES_MAX)
-    for rule, node in rules:
+        yield Form(_ESCAPE + _either(*names) + rb" ?[:=]", NEAR_BYTES_MAX), causes
+    for number, rule, node in rules:
         if rule.reader != "assignment":
-            yield from _after_escape(node)
+            yield from ((form, {number}) for form in _after_escape(node))
 
 
-def prefix_forms(rules: Sequence[tuple[Rule, Node]]) -> Iterator[Form]:
-    """Yield the literals with which the matches of rules begin, for the rules whose matches can have several lines."""
+def prefix_forms(rules: Sequence[tuple[int, Rule, Node]]) -> Iterator[tuple[Form, set[int]]]:
+    """Yield the literals with which matches of several lines begin, each with its causes."""
     least, most = _BEGINNING_BYTES
-    for rule, node in rules:
+    for number, rule, node in rules:
         count = breaks(node)
         if not rule.scorer and (count is None or count >= _BREAKS_MIN):
             found = beginnings(node)
@@ -173,4 +174,4 @@ def prefix_forms(rules: Sequence[tuple[Rule, Node]]) -> Iterator[Form]:
             # A single word, such as the `machine` of a .netrc file, is too common in prose.
             if not any(len(literal) < least or literal.strip().isalpha() for literal in literals):
                 for literal in sorted(literals):
-                    yield Form(b"(?%s:%s)" % (b"i" * found.caseless, _literal(literal)), len(literal))
+                    yield Form(b"(?%s:%s)" % (b"i" * found.caseless, _literal(literal)), len(literal)), {number}

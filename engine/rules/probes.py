@@ -8,13 +8,14 @@ function applied twice. Every set holds all bytes that can occur there: forms ma
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.transforms import DECORATIONS, TRANSFORMS
 from gossip.engine.decode.transforms.base64_ import Base64
 from gossip.engine.decode.transforms.hex_ import Hex
+from gossip.engine.rules.causes import ALWAYS, DECODING
 from gossip.engine.rules.program import Probe
 
 if TYPE_CHECKING:
@@ -158,6 +159,8 @@ class Expression:
     flags: int = 0
     breaks: int | None = 0
     """Most line breaks in a hit; None: no bound."""
+    causes: set[int] = field(default_factory=set, compare=False)
+    """For encoded text and decoration: the rules that need the expression; see `causes`."""
 
 
 class _Forms:
@@ -165,11 +168,14 @@ class _Forms:
 
     def __init__(self) -> None:
         self.found: dict[tuple[bytes, int, int], Expression] = {}
+        self.causes: set[int] = set()
+        """The causes of the expressions that are added next."""
 
     def add(self, transform: int, text: bytes, width: int, phase: int, breaks: int = 0) -> None:
         """Add one expression of at most `width` bytes."""
         probe = Probe(-1, width, 0, transform, phase)
-        self.found.setdefault((text, transform, phase), Expression(text, probe, width, breaks=breaks))
+        one = self.found.setdefault((text, transform, phase), Expression(text, probe, width, breaks=breaks))
+        one.causes.update(self.causes)
 
     def add_base64(self, sets: ByteSets, layers: int = 1, longest: int = _FORM_BYTES_MAX[0]) -> None:
         """Add the forms of a sequence in exactly `layers` layers of base64."""
@@ -190,22 +196,27 @@ def encoded_expressions(anchors: Iterable[Anchors | None], mode: DecodeMode) -> 
     forms = _Forms()
     for number, transform in enumerate(TRANSFORMS):
         for form in transform.forms + (transform.thorough if mode == "thorough" else ()):
+            forms.causes = {DECODING, ALWAYS} if form in transform.forms else {DECODING}
             forms.add(number, form.expression, form.width, form.phase, form.breaks)
-    for literal, caseless in [*sorted(_literals(anchors)), *((literal, False) for literal in _ALWAYS)]:
+    always = [((literal, False), {ALWAYS}) for literal in _ALWAYS]
+    for (literal, caseless), causes in [*sorted(_literals(anchors).items()), *always]:
+        forms.causes = {DECODING, *causes}
         for variant in _variants(literal) if caseless else (literal,):
             _add_literal(forms, variant, 1 if variant != literal else _CASELESS_LAYERS if caseless else _CASED_LAYERS)
+    forms.causes = {DECODING, ALWAYS}
     for sets in _ALWAYS_SETS:
         forms.add_base64(tuple(map(frozenset, sets)), longest=_ALWAYS_BYTES_MAX)
     return list(forms.found.values())
 
 
-def decoration_expressions(rules: Sequence[tuple[Rule, Node]]) -> list[Expression]:
-    """The probes for decoration that may hide a match of these rules, which are given with their patterns' trees."""
+def decoration_expressions(rules: Sequence[tuple[int, Rule, Node]]) -> list[Expression]:
+    """The probes for decoration that may hide a match of these rules, given with their indexes and trees."""
     from gossip.engine.rules.decorated import decoration_forms, prefix_forms  # only needed to compile
 
     forms = _Forms()
     for number, found in zip(DECORATIONS, (decoration_forms(rules), prefix_forms(rules)), strict=True):
-        for form in found:
+        for form, causes in found:
+            forms.causes = causes
             forms.add(number, form.expression, form.width, form.phase, form.breaks)
     return list(forms.found.values())
 
@@ -224,13 +235,14 @@ def _add_literal(forms: _Forms, literal: bytes, layers: int) -> None:
             forms.add_hex(_trimmed(form, _FORM_BYTES_MAX[0]).sets)
 
 
-def _literals(anchors: Iterable[Anchors | None]) -> set[tuple[bytes, bool]]:
-    return {
-        (literal[: _LITERAL_BYTES_MAX[0]], one.caseless)
-        for one in anchors
-        if one is not None
-        for literal in one.literals
-    }
+def _literals(anchors: Iterable[Anchors | None]) -> dict[tuple[bytes, bool], set[int]]:
+    """Return each literal, and whether it is caseless, with the indexes of the rules that have it."""
+    rules: dict[tuple[bytes, bool], set[int]] = {}
+    for number, one in enumerate(anchors):
+        if one is not None:
+            for literal in one.literals:
+                rules.setdefault((literal[: _LITERAL_BYTES_MAX[0]], one.caseless), set()).add(number)
+    return rules
 
 
 def _variants(literal: bytes) -> tuple[bytes, ...]:

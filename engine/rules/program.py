@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from array import array
-from dataclasses import astuple, dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -30,8 +29,7 @@ class Probe(NamedTuple):
     """See `decode.transforms.base.Form`."""
 
 
-@dataclass(frozen=True, slots=True)
-class RulePlan:
+class RulePlan(NamedTuple):
     """The data that RE2 needs to confirm the hits of one rule."""
 
     pattern: str
@@ -82,7 +80,7 @@ class Program(NamedTuple):
         """Serialize every field except the databases, as a line of JSON that is followed by binary data."""
         # Most expressions for encoded literals share a few distinct probes, so each is stored once.
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
-        fields = [list(map(astuple, self.plans)), list(kinds), len(self.probes), self.near]
+        fields = [self.plans, list(kinds), len(self.probes), self.near]
         numbers = array("I", map(kinds.__getitem__, self.probes))
         return json.dumps(fields, separators=(",", ":")).encode() + b"\n" + numbers.tobytes() + self.causes
 

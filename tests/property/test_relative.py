@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 from collections import Counter
-from dataclasses import replace
 from typing import NamedTuple
 
 import pytest
@@ -167,7 +166,7 @@ def test_a_chain_of_versions_is_scanned_as_if_each_were_alone(
 @given(chains())
 def test_rules_that_want_every_document_whole(steps: list[Step]) -> None:
     """Rules that no expression stands for, next to others, in detectors that have seen nothing."""
-    plans = tuple(replace(plan, everywhere=number in (0, 4)) for number, plan in enumerate(PROGRAM.plans))
+    plans = tuple(plan._replace(everywhere=number in (0, 4)) for number, plan in enumerate(PROGRAM.plans))
     program = PROGRAM._replace(plans=plans)
     check(Detector(RULES, program), Detector(RULES, program), steps)
 
