@@ -134,7 +134,7 @@ class Confirmer:
     ) -> None:
         self._plans = program.plans
         self._suppressed = suppressed
-        self._patterns: dict[int, Pattern | LoosePattern] = {}
+        self._patterns: dict[int, Pattern] = {}
         self._everywhere = [i for i, plan in enumerate(program.plans) if plan.everywhere]
         # The matches of an unreported rule are needed only if it is a component of another rule.
         self._unneeded = frozenset(i for i, r in enumerate(rule_set.rules) if r.skip_report and i not in components)
@@ -351,7 +351,7 @@ class Confirmer:
         return kept
 
 
-def pattern_of(plan: RulePlan) -> Pattern | LoosePattern:
+def pattern_of(plan: RulePlan) -> Pattern:
     """Return the compiled pattern that confirms a rule's matches."""
     pattern = plan.pattern.encode()
     return LoosePattern(pattern, plan.loose.encode(), plan.most) if plan.loose else Pattern(pattern)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import re2
 
+from gossip.engine.native import in_c
 from gossip.schemas import lazy
 
 if TYPE_CHECKING:
@@ -96,66 +98,89 @@ class Found:
         return self.spans[0]
 
 
-class Pattern:
-    """A compiled pattern for the detector's inner loop. It calls RE2 directly, because the Python wrapper takes longer
-    than the search (a third of the time of a scan that confirms many hits).
-    """
+Spans = list[tuple[int, int]]
+"""Half-open spans of a whole match and of every group; (-1, -1) for a group that took no part."""
+Matcher = Callable[[bytes, int, int, bool], Spans | None]
+"""Returns the leftmost match in data[start:end], or None. If the last argument is true, it must begin at `start`."""
 
-    __slots__ = ("_at", "_call", "_from")
+
+def re2_matcher(pattern: bytes) -> Matcher:
+    """Return RE2's matcher for a pattern, which is compiled on first use.
+
+    It calls RE2 directly, because the Python wrapper takes longer than most searches.
+    """
+    call = None
+    anchors = re2._Anchor.UNANCHORED, re2._Anchor.ANCHOR_START  # noqa: SLF001 no public name
+
+    def spans(data: bytes, start: int, end: int, anchored: bool) -> Spans | None:  # noqa: FBT001
+        nonlocal call
+        call = call or compile_bytes(pattern)._regexp.Match  # noqa: SLF001
+        found: Spans = call(anchors[anchored], data, start, end)
+        return None if found[0][0] < 0 else found
+
+    return spans
+
+
+@in_c
+def matcher(_pattern: bytes, fallback: Matcher) -> Matcher:
+    """Return the fastest matcher for a pattern, given one that uses RE2.
+
+    The C implementation searches short windows by backtracking, which spares RE2's compilation and the construction of
+    its automata. It calls `fallback` for long windows, for rare syntax, and when it has used up its linear budget.
+    """
+    return fallback
+
+
+class Pattern:
+    """A valid pattern, for the detector's inner loop."""
+
+    __slots__ = ("spans",)
 
     def __init__(self, pattern: bytes) -> None:
-        """Raises PatternError."""
-        self._call = compile_bytes(pattern)._regexp.Match  # noqa: SLF001 no public name
-        self._from, self._at = re2._Anchor.UNANCHORED, re2._Anchor.ANCHOR_START  # noqa: SLF001
+        self.spans = matcher(pattern, re2_matcher(pattern))
 
     def search(self, data: bytes, start: int, end: int) -> Found | None:
         """The leftmost match in data[start:end], 0 <= start <= end <= len(data)."""
-        spans = self._call(self._from, data, start, end)
-        return None if spans[0][0] < 0 else Found(spans)
+        spans = self.spans(data, start, end, False)
+        return None if spans is None else Found(spans)
 
     def match(self, data: bytes, start: int, end: int) -> Found | None:
         """A match that begins at `start`."""
-        spans = self._call(self._at, data, start, end)
-        return None if spans[0][0] < 0 else Found(spans)
+        spans = self.spans(data, start, end, True)
+        return None if spans is None else Found(spans)
 
     def holds(self, data: bytes) -> bool:
         """Whether the pattern matches anywhere."""
-        return bool(self._call(self._from, data, 0, len(data))[0][0] >= 0)
+        return self.spans(data, 0, len(data), False) is not None
 
 
-class LoosePattern:
-    """A pattern with long repetitions that is first tried without their bounds. Every count of a bounded repetition is
+class LoosePattern(Pattern):
+    """A pattern with long repetitions that RE2 first tries without their bounds. Every count of a bounded repetition is
     a state of its own, and building those takes RE2 longer than all searches of a small scan.
     """
 
-    __slots__ = ("_exact", "_loose", "_most", "_own", "_pattern")
+    __slots__ = ()
 
     def __init__(self, pattern: bytes, loose: bytes, most: Sequence[int | None]) -> None:
         """`loose` and `most` are the results of `forms.unbounded`."""
-        self._pattern, self._loose = pattern, Pattern(loose)
-        self._most = [(group, size) for group, size in enumerate(most, 1) if size is not None]
-        self._own = [0, *(group for group, size in enumerate(most, 1) if size is None)]
-        self._exact: Pattern | None = None
+        self.spans = matcher(pattern, loose_matcher(pattern, loose, most))
 
-    @property
-    def exact(self) -> Pattern:
-        """The pattern with its bounds, compiled on first use."""
-        if self._exact is None:
-            self._exact = Pattern(self._pattern)
-        return self._exact
 
-    def search(self, data: bytes, start: int, end: int) -> Found | None:
-        """Return the same match as `Pattern.search`."""
-        found = self._loose.search(data, start, end)
+def loose_matcher(pattern: bytes, loose: bytes, most: Sequence[int | None]) -> Matcher:
+    """Return RE2's matcher for a `LoosePattern`."""
+    exact, unbounded = re2_matcher(pattern), re2_matcher(loose)
+    limits = [(group, size) for group, size in enumerate(most, 1) if size is not None]
+    own = [0, *(group for group, size in enumerate(most, 1) if size is None)]
+
+    def spans(data: bytes, start: int, end: int, anchored: bool) -> Spans | None:  # noqa: FBT001
+        if anchored:
+            return exact(data, start, end, anchored)
+        found = unbounded(data, start, end, anchored)
         if found is None:
             return None
-        spans = found.spans
-        for group, most in self._most:
-            first, last = spans[group]
-            if last - first > most:
-                return self.exact.search(data, found.start(), end)
-        return Found([spans[group] for group in self._own])
+        for group, size in limits:
+            if found[group][1] - found[group][0] > size:
+                return exact(data, found[0][0], end, anchored)
+        return [found[group] for group in own]
 
-    def match(self, data: bytes, start: int, end: int) -> Found | None:
-        """Return the same match as `Pattern.match`."""
-        return self.exact.match(data, start, end)
+    return spans

@@ -13,6 +13,7 @@ from gossip.engine.detect.confirm import Reach, sifted
 from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.detect.windows import HIT_BITS
 from gossip.engine.native import ENGINE, IN_PYTHON
+from gossip.engine.rules.patterns import matcher, re2_matcher
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -95,4 +96,42 @@ def check_sifted(data: bytes) -> None:
         answers(sifted, *call, {text[low:high]: rng.randint(-2, 3) for low, high, _, _ in first[1]})
 
 
-CHECKS = {"searched": check_searched, "sifted": check_sifted}
+ATOMS = (
+    *rb"a a b b A k - ] } { . \. \n \x61 \xe9 \w \W \s \S \d \D ^ $ \A \z \b \B (?i) (?-i) (?m) (?s)".split(),
+    *rb"[ab] [^a] [Aa] []a] [a-] [\w-.] [^\Wb] [Z-b] [^\x00-\x60] [\x80-\xff] [^\s-]".split(),
+)
+RARE_ATOMS = rb"\pL [[:alpha:]] \101 \x{61} \Qa\E \C (?U) [b-a] \ ( ) [ * a{1001} a{2,1} a{01} a{,2} \y (?-)".split()
+"""Syntax that is left to RE2, or that is invalid."""
+REPEATS = (*[b""] * 12, *b"? ? * + ?? *? +? {0} {2} {0,2} {1,3} {2,} {1,2}?".split())
+OPENINGS = b"( ( (?: (?: (?i: (?-i: (?ms: (?P<name>".split()
+SUBJECTS = bytes(b"aaaaabbbAkK1 \n-\xe9"[byte % 16] for byte in range(256))
+
+
+def random_regex(rng: Random, depth: int = 2) -> bytes:
+    """Return a pattern of alternatives, groups and repetitions. A few are invalid."""
+
+    def item() -> bytes:
+        if depth and rng.random() < 0.3:
+            return rng.choice(OPENINGS) + random_regex(rng, depth - 1) + b")" + rng.choice(REPEATS)
+        return rng.choice(ATOMS if rng.random() < 0.99 else RARE_ATOMS) + rng.choice(REPEATS)
+
+    branches = range(rng.choice((1, 1, 2, 3)))
+    return b"|".join(b"".join(item() for _ in range(rng.choice((0, 1, 1, 2, 2, 3, 3)))) for _ in branches)
+
+
+def check_matcher(data: bytes) -> None:
+    """A random pattern has the same matches and groups as in RE2 in any window. An invalid one is left to RE2."""
+    rng = Random(data)
+    pattern = random_regex(rng) if rng.random() < 0.95 else data
+    reference = re2_matcher(pattern)
+    ours = matcher(pattern, reference)
+    if ours is reference:
+        return
+    for _ in range(8):
+        text = rng.randbytes(rng.choice((0, 2, 8, 30))).translate(SUBJECTS)
+        start, end = sorted(rng.choice((limit, rng.randint(0, len(text)))) for limit in (0, len(text)))
+        call = text, start, end, rng.random() < 0.3
+        assert ours(*call) == reference(*call), (pattern, call)
+
+
+CHECKS = {"matcher": check_matcher, "searched": check_searched, "sifted": check_sifted}

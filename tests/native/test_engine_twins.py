@@ -9,6 +9,7 @@ from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 
@@ -16,6 +17,7 @@ from gossip.engine.decode.transforms import TRANSFORMS
 from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.limits import LINED_BREAKS_MAX
 from gossip.engine.native import ENGINE, IN_PYTHON, extension
+from gossip.engine.rules.patterns import matcher, re2_matcher
 from gossip.engine.rules.syntax.forms import breaks
 from gossip.engine.rules.syntax.parser import parse
 from tests.native.engine_cases import CHECKS, LETTERS, LINED, OTHER, answers, scan, whole
@@ -45,12 +47,27 @@ def test_every_twin_is_compared() -> None:
     assert in_c == {name for where, name in IN_PYTHON if where == ENGINE} == set(CHECKS)
 
 
-@pytest.mark.parametrize(("name", "count"), [("searched", 400), ("sifted", 5000)])
+@pytest.mark.parametrize(("name", "count"), [("matcher", 2000), ("searched", 400), ("sifted", 5000)])
 def test_twins_answer_alike(name: str, count: int) -> None:
     """For random texts, sound calls and others."""
     for seed in range(count):
         rng = Random(seed)
         CHECKS[name](rng.randbytes(rng.choice((0, 3, 40, 200))))
+
+
+@built
+@pytest.mark.parametrize(
+    ("pattern", "text"),
+    [(rb"(a+)+b", b"a" * 60), (rb"(a|ab|b)*c", b"ab" * 2000 + b"c"), (rb"b", b"a" * 40_000 + b"b")],
+    ids=["steps", "depth", "window"],
+)
+def test_backtracking_leaves_costly_searches_to_re2(pattern: bytes, text: bytes) -> None:
+    """The answer is then RE2's, and a later cheap search is again done without it."""
+    reference = Mock(wraps=re2_matcher(pattern))
+    ours = matcher(pattern, reference)
+    calls = [(text, 0, len(text), False), (b"abc", 0, 3, False)]
+    assert [ours(*call) for call in calls] == [re2_matcher(pattern)(*call) for call in calls]
+    assert [call.args for call in reference.call_args_list] == calls[:1]
 
 
 def counting(seen: list[bytes], **bounds: int) -> Searcher:

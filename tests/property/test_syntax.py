@@ -14,7 +14,15 @@ from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import Rule, RuleSet
-from gossip.engine.rules.patterns import LoosePattern, Pattern, PatternError, byte_form, compile_bytes, read_pattern
+from gossip.engine.rules.patterns import (
+    Pattern,
+    PatternError,
+    byte_form,
+    compile_bytes,
+    loose_matcher,
+    re2_matcher,
+    read_pattern,
+)
 from gossip.engine.rules.program import Program
 from gossip.engine.rules.syntax import forms
 from gossip.engine.rules.syntax.forms import render, unbounded, widths, within
@@ -90,10 +98,10 @@ def test_without_bounds_matches_are_the_same(pattern: str, text: bytes) -> None:
     with patch.object(forms, "_LONG_MIN", 1):
         loose, most = unbounded(read_pattern(pattern).node)
     exact = byte_form(pattern)
-    both = LoosePattern(exact, render(loose, "re2").encode("ascii"), most), Pattern(exact)
+    others = loose_matcher(exact, render(loose, "re2").encode("ascii"), most), Pattern(exact).spans
     for start in range(len(text) + 1):
-        one, other = [asked.search(text, start, len(text)) for asked in both]
-        assert (one and one.spans) == (other and other.spans)
+        call = text, start, len(text), False
+        assert [other(*call) for other in others] == [re2_matcher(exact)(*call)] * 2
 
 
 @functools.lru_cache(maxsize=16)
