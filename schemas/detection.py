@@ -21,7 +21,7 @@ _READING = "reading=2"
 """Part of the policy. It changes when content is read that earlier versions passed over, so that states rescan it."""
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True, repr=False, eq=False)
 class Detection:
     """The settings of detection. Options of commands, and `ScanConfig`, inherit them."""
 

@@ -9,7 +9,7 @@ from gossip.schemas.finding import Level
 from gossip.schemas.options import option, options_of
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True, repr=False, eq=False)
 class Permits:
     """The verification options as the user gave them; `engine.live.routes` validates them."""
 

@@ -13,7 +13,7 @@ from gossip.schemas.summary import Loss, Summary
 from gossip.schemas.units import BlobPlace, HistoryUnit, Place, PlanReport, ScanUnit, Target, WalkResult, WalkUnit
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False, eq=False)
 class Lineage:
     """A document held in memory and its delta from a base, so that the bytes they share are not scanned twice."""
 

@@ -58,7 +58,7 @@ class ScanUnit:
     """The target's item id, for a worker that cannot open the source any more. Empty if no step will need it."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, repr=False)
 class HistoryUnit:
     """Consecutive commits, ancestors first, that are searched for the locations of blobs with findings."""
 
@@ -66,7 +66,7 @@ class HistoryUnit:
     payload: object
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, repr=False)
 class WalkUnit:
     """A HistoryUnit and the raw object ids of the blobs to locate in it."""
 
@@ -74,7 +74,7 @@ class WalkUnit:
     wanted: frozenset[bytes]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, repr=False)
 class WalkBatch:
     """Several HistoryUnits of a target that one worker walks, so that `wanted` is sent once for all of them."""
 
@@ -170,7 +170,7 @@ class BlobPlace(NamedTuple):
     place: Place
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, repr=False)
 class WalkResult:
     """The locations and losses that one WalkUnit produced."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 
-from gossip.connectors.disk.reading import open_file
 from gossip.engine.identity import object_version_id, occurrence_id
 from gossip.schemas import lazy
 from gossip.schemas.errors import GossipError
@@ -70,6 +69,8 @@ class DiskHead(ReadHead):
     """A `ReadHead` over local files."""
 
     def __init__(self, root: bytes, *, folder: bool = True) -> None:
+        from gossip.connectors.disk.reading import open_file
+
         def open_path(path: bytes) -> Iterator[Opened]:
             return open_file(os.path.join(root, path) if folder else root, path, follow=not folder)
 

@@ -11,18 +11,18 @@ only to the repository that they describe. GIT_COMMON_DIR is ignored, since a li
 from __future__ import annotations
 
 import os
-import re
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.git.detect import common_folder, enclosing, git_folder, is_git_folder, small_text
 from gossip.connectors.git.quoting import QUOTED, unquoted
 from gossip.connectors.git.repository import Surroundings
+from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_PATHS = re.compile(QUOTED + b"|[^:]+")
+_PATHS = lazy.regex(QUOTED + b"|[^:]+")
 
 
 class Called(NamedTuple):

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 
+from gossip.schemas import lazy
+
 QUOTED = rb'"(?:[^"\\]|\\(?:[abfnrtv"\\]|[0-3][0-7][0-7]))*"'
-_QUOTED = re.compile(QUOTED)
-_ESCAPED = re.compile(rb"\\([0-3][0-7][0-7]|.)")
+_QUOTED = lazy.regex(QUOTED)
+_ESCAPED = lazy.regex(rb"\\([0-3][0-7][0-7]|.)")
 _CONTROLS = dict(zip(b"abfnrtv", b"\a\b\f\n\r\t\v", strict=True))
 
 

@@ -16,7 +16,6 @@ from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.refs.files import Refs, read_refs
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.remote.urls import normal_url
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
 
@@ -100,6 +99,8 @@ class Repository:
 
     def identity(self) -> bytes:
         """The name of this repository in every clone: its origin URL without credentials, else its real path."""
+        from gossip.connectors.git.remote.urls import normal_url
+
         url = self.git.setting("remote.origin.url")
         if not url:
             return os.fsencode(self.common.resolve())

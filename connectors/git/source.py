@@ -5,7 +5,8 @@ since     the blobs of commits that HEAD, or chosen refs, lead to, and a revisio
 staged    what the index adds to HEAD
 checkout  the tracked files as they are on disk
 
-The first two also cover the messages of their commits and tags.
+The first two also cover the messages of their commits and tags. A hook waits for this module to load, so methods
+that a staged scan never calls import what they need themselves.
 """
 
 from __future__ import annotations
@@ -19,18 +20,10 @@ from typing import TYPE_CHECKING, cast
 
 from blake3 import blake3
 
-from gossip.connectors.disk.reading import open_file, weak_version
-from gossip.connectors.disk.units import read_ahead
 from gossip.connectors.git.history.graph import read_graph
-from gossip.connectors.git.history.walk import History, Introduced, Walker, introduce, walk_commits
-from gossip.connectors.git.logins import files_with_logins
 from gossip.connectors.git.modes.changes import INDEX, CommittedChange, StagedChange
 from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
-from gossip.connectors.git.modes.head import RepositoryHead
 from gossip.connectors.git.modes.history import Plan, WholeHistory
-from gossip.connectors.git.modes.messages import read_messages, reopen_message, tags_of
-from gossip.connectors.git.modes.unreachable import places_beyond
-from gossip.connectors.git.packs.plan import PackUnit
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.repository import Repository, Surroundings
 from gossip.engine.findings import display_path
@@ -43,6 +36,10 @@ from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, ScanUnit, T
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
+
+    from gossip.connectors.git.history.walk import History, Introduced, Walker
+    from gossip.connectors.git.modes.head import RepositoryHead
+    from gossip.connectors.git.packs.plan import PackUnit
 
 
 class GitSource:
@@ -75,6 +72,8 @@ class GitSource:
 
     @cached_property
     def _walker(self) -> Walker:
+        from gossip.connectors.git.history.walk import Walker
+
         return Walker(self._store())
 
     @property
@@ -105,6 +104,8 @@ class GitSource:
 
     def _logins(self) -> Iterator[str]:
         """The config files that hold a login. Those inside the target are named as seen from the working folder."""
+        from gossip.connectors.git.logins import files_with_logins
+
         root = os.path.join(os.path.realpath(self._target.location), "")
         name = self._target.name if os.path.realpath(self._target.name) == os.path.dirname(root) else root
         for path in files_with_logins(os.path.realpath(self._repository.common)):
@@ -112,6 +113,8 @@ class GitSource:
 
     def _with_messages(self, change: CommittedChange) -> list[bytes]:
         """The commits of a range, and the annotated tags that lead to them."""
+        from gossip.connectors.git.modes.messages import tags_of
+
         commits = change.graph.commits
         tips = (name for name, ref in self._repository.tips() if commits and ref.startswith("refs/tags/"))
         return [*commits, *dict.fromkeys(tags_of(self._store(), tips, commits))]
@@ -128,6 +131,8 @@ class GitSource:
 
     def fingerprint(self) -> bytes:
         """A digest of the refs, the shallow commits, and the names, sizes and times of uncommitted files."""
+        from gossip.connectors.disk.reading import weak_version
+
         files = self._history.checkout.paths if self._mode == "history" else self._tracked()[0]
         root = self._repository.workdir or b""
         return blake3(
@@ -169,16 +174,20 @@ class GitSource:
 
     def head(self) -> RepositoryHead:
         """HEAD's files and those of the checkout."""
+        from gossip.connectors.git.modes.head import RepositoryHead
+
         return RepositoryHead(self._repository, self._store())
 
     def content_key(self, unit: ScanUnit) -> bytes:
         """The ids of the unit's objects, or the names, sizes and times of its checkout files."""
+        from gossip.connectors.disk.reading import weak_version
+
         if unit.kind == "pack":
-            assert isinstance(unit.payload, PackUnit)
-            file = self._store().packs.at(Path(unit.payload.pack))
+            part = cast("PackUnit", unit.payload)
+            file = self._store().packs.at(Path(part.pack))
             assert file is not None, "planned by this source"
             names = file.index
-            wanted = zip(unit.payload.entries, unit.payload.wanted, strict=True)
+            wanted = zip(part.entries, part.wanted, strict=True)
             return b"".join(sorted(names.name(entry) for entry, yes in wanted if yes))
         if unit.kind in ("objects", MESSAGES, UNREACHABLE_MESSAGES):
             assert isinstance(unit.payload, bytes)
@@ -199,8 +208,7 @@ class GitSource:
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """The documents of a unit. A unit of messages has none; see `messages`."""
         if unit.kind == "pack":
-            assert isinstance(unit.payload, PackUnit)
-            yield from open_pack(self._store(), unit.payload, self._observer)
+            yield from open_pack(self._store(), cast("PackUnit", unit.payload), self._observer)
         elif unit.kind == "objects":
             assert isinstance(unit.payload, bytes)
             size = self._store().form.size
@@ -211,16 +219,24 @@ class GitSource:
             for blob, path, commit in unit.payload:
                 yield from open_object(self._store(), blob, path, commit)
         elif unit.kind == "files":
+            from gossip.connectors.disk.reading import open_file
+            from gossip.connectors.disk.units import read_ahead
+
             assert isinstance(unit.payload, tuple)
             for full, path in read_ahead(self._repository.workdir or b"", unit.payload):
                 yield from open_file(full, path)
 
     def messages(self, unit: ScanUnit) -> Iterator[MessageBatch | Loss]:
         """The texts of a unit of commits and tags."""
+        from gossip.connectors.git.modes.messages import read_messages
+
         return read_messages(self._store(), unit)
 
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
         """A blob or a text of a commit or tag; without an id, the file of the checkout."""
+        from gossip.connectors.disk.reading import open_file
+        from gossip.connectors.git.modes.messages import reopen_message
+
         if object_id and is_message(os.fsdecode(path)):
             yield from reopen_message(self._store(), bytes.fromhex(object_id), path)
         if object_id:
@@ -230,16 +246,22 @@ class GitSource:
 
     def ahead(self, history: HistoryUnit) -> HistoryUnit:
         """The history unit with the files that its commits introduce already worked out."""
+        from gossip.connectors.git.history.walk import introduce
+
         return replace(history, payload=introduce(self._walker, cast("History", history.payload)))
 
     def walk(self, unit: WalkUnit, path_wanted: Callable[[bytes], bool] | None) -> WalkResult:
         """The places of a history unit's wanted blobs, and the objects that are missing there."""
+        from gossip.connectors.git.history.walk import walk_commits
+
         history = cast("History | Introduced", unit.history.payload)
         place = partial(place_of, self._store())
         return walk_commits(self._walker, self._target.index, history, unit.wanted, place, path_wanted)
 
     def places_beyond(self, wanted: frozenset[bytes]) -> list[BlobPlace]:
         """Places of blobs that no ref leads to, in commits to which none leads either; else without a path."""
+        from gossip.connectors.git.modes.unreachable import places_beyond
+
         if not self._selection.everything:
             return []  # the user selected refs, so nothing else is of interest
         own = frozenset(filter(self._store().own, wanted))

@@ -8,11 +8,9 @@ import stat
 import sys
 from abc import ABC, abstractmethod
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, BinaryIO, Final
+from typing import TYPE_CHECKING, BinaryIO, Final, NamedTuple
 
 from gossip.connectors.report.display import visible
-from gossip.connectors.report.live import rank_of
 from gossip.connectors.report.terminal import columns_of
 from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.finding import Finding
@@ -64,8 +62,7 @@ _TRY: Final = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class Options:
+class Options(NamedTuple):
     """Settings for the content and appearance of a report."""
 
     color: bool | None = None
@@ -229,6 +226,8 @@ def foremost(findings: list[Finding]) -> list[Finding]:
     """Return at most UPLOADED_MAX findings in their original order. The first occurrence of each secret is preferred,
     then secrets that work, then those with the highest confidence.
     """
+    from gossip.connectors.report.live import rank_of
+
     if len(findings) <= UPLOADED_MAX:
         return findings
     met: set[str] = set()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import shlex
 import unicodedata
 from typing import Any, Final
 
@@ -67,6 +66,7 @@ def shell_line(*words: str) -> str:
     >>> print(shell_line("scan", "my app", "a\n"))
     scan 'my app' $'\141\012'
     """
+    import shlex
 
     def quoted(word: str) -> str:
         if visible(word) == word:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import importlib
 import sys
-from dataclasses import dataclass
 from pathlib import PurePath
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from gossip.connectors.report.base import STDOUT, Options, Output
 from gossip.connectors.report.display import visible
@@ -19,8 +18,7 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Reporter
 
 
-@dataclass(frozen=True, slots=True)
-class Format:
+class Format(NamedTuple):
     """One output format. Its module is imported only when the format is used."""
 
     reporter: str

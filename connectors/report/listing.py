@@ -18,8 +18,6 @@ from gossip.connectors.report.terminal import styled
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import RANKS
 
-ROWS_SHOWN: Final = 20
-"""Number of secrets that a terminal shows by default."""
 UNCOMMITTED: Final = datetime.max.replace(tzinfo=UTC)
 """Sort time of an uncommitted secret: newer than any commit."""
 _NAME_CELLS_MAX: Final = 20

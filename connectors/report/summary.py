@@ -19,7 +19,7 @@ _LOSSES_BRIEF: Final = 2
 """Losses of each kind that are named below a short list; more would push the list off the screen."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(repr=False, eq=False)
 class Shown:
     """Display settings of a summary, and counts of secrets, since a `Summary` counts occurrences."""
 

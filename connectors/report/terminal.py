@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import os
-import re
 from types import MappingProxyType
 from typing import IO, Any, Final
 
+from gossip.schemas import lazy
+
 _COLUMNS_USUAL: Final = 80
-_WORD: Final = re.compile(r"( *)((?:`[^`]*`|[^ ])+)")
+ROWS_SHOWN: Final = 20
+"""Most secrets in a list on a terminal."""
+_WORD: Final = lazy.regex(r"( *)((?:`[^`]*`|[^ ])+)")
 """A word and the spaces before it. A command in backticks counts as one word, so that it can be copied."""
 _STYLES: Final = MappingProxyType(
     {"high": "1;31", "medium": "33", "low": "36", "bold": "1", "dim": "2"}

@@ -6,12 +6,12 @@ The names come from gitleaks 8 (`cmd/*.go`), trufflehog 3 (`main.go`) and detect
 from __future__ import annotations
 
 import os
-import re
 from collections import deque
 from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 
 from gossip.flows.process.stdio import say
+from gossip.schemas import lazy
 from gossip.schemas.errors import MisuseError
 
 Pair = tuple[str, str | None]
@@ -73,7 +73,7 @@ _REFUSED = _per_word(
 )
 _FOREIGN = frozenset((*_SWITCHES, *_VALUED, *_REFUSED))
 _HIDDEN = frozenset({"--storage-option", "--kafka-option"})
-_RANGE = re.compile(r"([^\s-]\S*?)\.\.(?:HEAD)?")
+_RANGE = lazy.regex(r"([^\s-]\S*?)\.\.(?:HEAD)?")
 
 
 def translated(args: list[str]) -> list[str]:

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.git.detect import is_repository
 from gossip.connectors.report.display import visible
-from gossip.connectors.report.listing import ROWS_SHOWN, Row, commit_time, presence_of
+from gossip.connectors.report.listing import Row, commit_time, presence_of
 from gossip.connectors.report.live import time_told, verdict_told
 from gossip.connectors.report.places import file_of, from_here
-from gossip.connectors.report.terminal import wrapped
+from gossip.connectors.report.terminal import ROWS_SHOWN, wrapped
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import BLOB_SHORT_CHARS
 

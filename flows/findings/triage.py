@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.report.display import counted, utf8
-from gossip.connectors.report.listing import ROWS_SHOWN, listed
-from gossip.connectors.report.terminal import use_color
+from gossip.connectors.report.listing import listed
+from gossip.connectors.report.terminal import ROWS_SHOWN, use_color
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.findings.query import default_format
 from gossip.flows.findings.text import finding_lines, list_row

@@ -11,7 +11,7 @@ from gossip.schemas.options import option, options_of
 HOOK_TYPES = ("pre-commit", "pre-push", "pre-receive")
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False, eq=False)
 class HookOptions(Detection):
     """One field per option; see `gossip hook --help`."""
 

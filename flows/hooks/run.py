@@ -13,7 +13,6 @@ from gossip.connectors.report.display import shell_line, visible
 from gossip.engine.findings import display_path
 from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.scope import Scope, scope_of
-from gossip.flows.hooks.script import script_options
 from gossip.flows.hooks.text import HookReporter
 from gossip.flows.process.stdio import say_compiling, tell
 from gossip.flows.run.config import scan_config
@@ -63,6 +62,8 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
 
 def _baseline_advice(options: HookOptions, scope: Scope) -> str:
     """Advice on adding a finding to the baseline, if there is one. For a commit, it includes the command."""
+    from gossip.flows.hooks.script import script_options
+
     if not options.baseline:
         return ""
     advice = f", or add it to {visible(options.baseline)}"

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.git.calling import Called, calling, prefix
 from gossip.connectors.git.history.trees import TreeReader
-from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
 from gossip.connectors.git.packs.formats import is_hex_id
-from gossip.connectors.git.remote.urls import normal_url
 from gossip.connectors.git.repository import Repository
 from gossip.schemas.errors import MisuseError, PermanentError
 from gossip.schemas.units import Target
@@ -54,8 +51,7 @@ def scope_of(
     return {"pre-commit": hook.to_commit, "pre-push": hook.to_push, "pre-receive": hook.received}[kind]()
 
 
-@dataclass(frozen=True, slots=True)
-class _Hook:
+class _Hook(NamedTuple):
     called: Called
     arguments: tuple[str, ...]
     options: HookOptions
@@ -117,6 +113,8 @@ class _Hook:
     @staticmethod
     def _is_at(repository: Repository, name: str, url: str) -> bool:
         """Return whether the remote `name` points to `url`, in any spelling."""
+        from gossip.connectors.git.remote.urls import normal_url
+
         urls = (repository.git.setting(f"remote.{name}.{key}") for key in ("url", "pushurl"))
         return any(normal_url(each) == normal_url(url) for each in urls if each)
 
@@ -171,6 +169,8 @@ class _Hook:
 
     def _pushed(self, what: str, rows: Iterable[tuple[str, str, str]], known: list[str]) -> Scope | None:
         """Return a scope of the new commits, or None if there are none. `rows` are (new id, ref, old id)."""
+        from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
+
         tips, hidden = [], list(known)
         for new, ref, old in rows:
             for text in (new, old):

@@ -6,7 +6,6 @@ import os
 from pathlib import Path
 
 from gossip.engine.identity import HASH_BYTES, TAG_OPEN_KEY, derive
-from gossip.engine.usertext import text_of
 from gossip.schemas.config import parsed_key
 from gossip.schemas.errors import MisuseError
 
@@ -23,6 +22,8 @@ def checked_key(given: bytes | None) -> bytes:
 
 def tenant_key_of(path: str | None) -> bytes | None:
     """Return the key in the file `path`, or None without a path. Raises MisuseError."""
+    from gossip.engine.usertext import text_of
+
     if path is None:
         return None
     try:

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.report.base import CollectingReporter, Output
 from gossip.connectors.report.display import utf8
-from gossip.connectors.report.listing import ROWS_SHOWN, UNCOMMITTED, Row, commit_time, listed, presence_of, urgency
+from gossip.connectors.report.listing import UNCOMMITTED, Row, commit_time, listed, presence_of, urgency
 from gossip.connectors.report.places import file_of, from_here
-from gossip.connectors.report.terminal import use_color
+from gossip.connectors.report.terminal import ROWS_SHOWN, use_color
 from gossip.schemas.errors import GossipError
 from gossip.schemas.live import RANKS
 

@@ -12,7 +12,7 @@ from gossip.schemas.permits import Permits
 BASELINE_NAME = ".gossip-baseline"
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False, eq=False)
 class ScanOptions(Permits, Detection):
     """The parsed command line of a scan."""
 

@@ -17,10 +17,9 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.git.detect import small_text
 from gossip.connectors.report.display import counted, shell_line, visible
 from gossip.connectors.report.formats import format_of
-from gossip.connectors.report.listing import ROWS_SHOWN
 from gossip.connectors.report.places import from_here
 from gossip.connectors.report.summary import Shown, summary_lines
-from gossip.connectors.report.terminal import columns_of, use_color
+from gossip.connectors.report.terminal import ROWS_SHOWN, columns_of, use_color
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import is_pipe, is_terminal, say, tell
 from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state

@@ -13,9 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.remote.lost import REASON
 from gossip.connectors.git.remote.urls import Remote, is_remote, parse_remote
-from gossip.connectors.locks import locked
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.units import Target
 
@@ -124,6 +122,7 @@ def _fetch(
     show: Callable[[str, Progress | None], None],
     stop: threading.Event,
 ) -> Target:
+    from gossip.connectors.git.remote.lost import REASON
     from gossip.connectors.git.remote.mirror import Mirror
 
     options = {key: value for key, value in target.options if key != REMOTE}
@@ -152,6 +151,8 @@ def temporary_folder() -> Iterator[str]:
     import shutil
     import tempfile
 
+    from gossip.connectors.locks import locked
+
     remove_abandoned()
     folder = tempfile.mkdtemp(prefix=_TEMPORARY)
     try:
@@ -165,6 +166,8 @@ def remove_abandoned() -> None:
     """Remove temporary mirrors of processes that were killed: those whose lock nobody holds."""
     import shutil
     import tempfile
+
+    from gossip.connectors.locks import locked
 
     for folder in Path(tempfile.gettempdir()).glob(f"{_TEMPORARY}*"):
         with suppress(OSError), locked(folder / _LOCK, 0, create=False):

@@ -10,9 +10,9 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import counted, json_utf8, utf8, visible
-from gossip.connectors.report.listing import ROWS_SHOWN, Row, listed
+from gossip.connectors.report.listing import Row, listed
 from gossip.connectors.report.places import file_of, from_here
-from gossip.connectors.report.terminal import columns_of, use_color, wrapped
+from gossip.connectors.report.terminal import ROWS_SHOWN, columns_of, use_color, wrapped
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
 from gossip.flows.verify.candidates import BELOW_LEVEL, NO_CHECK, NOT_VALID

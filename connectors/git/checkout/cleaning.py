@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 from gossip.connectors.git.quoting import QUOTED, unquoted
 from gossip.engine.decode.standins import GIT_CRYPT, LFS_POINTER
 from gossip.engine.rules.patterns import PatternError, compile_bytes
+from gossip.schemas import lazy
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from gossip.connectors.git.checkout.index import Entry
     from gossip.connectors.git.packs.formats import ObjectFormat
 
-_LINE = re.compile(rb"\s*+(" + QUOTED + rb"|[^\s#]\S*+)\s++(.*)")
+_LINE = lazy.regex(rb"\s*+(" + QUOTED + rb"|[^\s#]\S*+)\s++(.*)")
 _MACRO = b"[attr]"
 _FILE_BYTES_MAX = 100 << 20
 """Git's own size limit for an attributes file."""
@@ -44,9 +45,9 @@ FILTER, _ENCODING, _IDENT = b"filter", b"working-tree-encoding", b"ident"
 _CONVERTED_BYTES_MAX = 64 << 20
 """Larger files are unlikely to be text, and are compared without conversion."""
 _CRYPT_HEAD_BYTES, _NONCE = 22, slice(10, 22)
-_CRYPT_KEY = re.compile(rb"(?s)\0\0\0\x05\0\0\0\x40(.{64})")
+_CRYPT_KEY = lazy.regex(rb"(?s)\0\0\0\x05\0\0\0\x40(.{64})")
 """The HMAC key field of a git-crypt key file (see its key.cpp, and `clean` in commands.cpp)."""
-_EXPANDED = re.compile(rb"\$Id:[^$\n]*\$")
+_EXPANDED = lazy.regex(rb"\$Id:[^$\n]*\$")
 
 _File = BufferedReader | BytesIO
 

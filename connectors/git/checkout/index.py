@@ -11,7 +11,7 @@ import struct
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.refs.reftable import offset_number
+from gossip.connectors.git.packs.formats import offset_number
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:

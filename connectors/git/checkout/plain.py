@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.detect import is_git_folder, small_text
 from gossip.connectors.git.packs.formats import SHA1
+from gossip.schemas import lazy
 
 if TYPE_CHECKING:
     from gossip.connectors.git.checkout.index import Changed
@@ -25,7 +26,7 @@ _LINE = re.compile(
 )
 """A section, a value without quotes, escapes or comments, a comment, or nothing."""
 _NOT_PLAIN = ("include", "extensions.", "core.worktree")
-_SHALLOW = re.compile(rb"(?:[0-9a-f]{40}\n)*")
+_SHALLOW = lazy.regex(rb"(?:[0-9a-f]{40}\n)*")
 
 
 class Plain:

@@ -13,7 +13,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.checkout.cleaning import Attributes, Cleaning
 from gossip.connectors.git.checkout.index import HIDDEN, Changed, Index, read_index, times_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.objects.loose import MissingObjectError
@@ -26,6 +25,7 @@ if TYPE_CHECKING:
 
     from dulwich.ignore import IgnoreFilterManager
 
+    from gossip.connectors.git.checkout.cleaning import Cleaning
     from gossip.connectors.git.checkout.index import Entry, File
     from gossip.connectors.git.checkout.libgit2 import LibGit2
     from gossip.connectors.git.checkout.plain import Plain
@@ -157,6 +157,8 @@ class Worktree:
 
     @cached_property
     def _cleaning(self) -> Cleaning:
+        from gossip.connectors.git.checkout.cleaning import Attributes, Cleaning
+
         general = map(os.fsencode, (_SYSTEM_ATTRIBUTES, self._user_file("core.attributesfile", "attributes")))
         attributes = Attributes(self._root, general, os.fsencode(self._common / "info" / "attributes"))
         folders = (self._folder / "git-crypt" / "keys", self._common / "git-crypt" / "keys")

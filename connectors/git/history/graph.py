@@ -14,32 +14,32 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta, timezone
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.history.commit_graph import read_commit_graph
 from gossip.connectors.git.native import in_c
 from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.packs.pack import BLOB, COMMIT, TAG, TREE, loss_kind
+from gossip.schemas import lazy
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-_COMMITTER = re.compile(rb"^committer .*? (-?\d{1,18})(?: [+-]\d{4})?$", re.MULTILINE)
+_COMMITTER = lazy.regex(rb"^committer .*? (-?\d{1,18})(?: [+-]\d{4})?$", re.MULTILINE)
 """Some tools wrote a time without a zone, which is read as UTC."""
-_AUTHOR = re.compile(rb"^(?:author|tagger) (.*?) ?<([^>\n]*)>(.*)$", re.MULTILINE)
-_ENCODING = re.compile(rb"^encoding (\S{1,40})$", re.MULTILINE)
+_AUTHOR = lazy.regex(rb"^(?:author|tagger) (.*?) ?<([^>\n]*)>(.*)$", re.MULTILINE)
+_ENCODING = lazy.regex(rb"^encoding (\S{1,40})$", re.MULTILINE)
 _NO_CHARSETS = {"idna", "punycode", "raw-unicode-escape", "undefined", "unicode-escape", "utf-7"}
 """Python codecs that are not character sets. Some are extremely slow, and some produce invalid text."""
-_DATE = re.compile(rb" (-?\d{1,18})(?: ([+-])(\d\d)(\d\d))?")
+_DATE = lazy.regex(rb" (-?\d{1,18})(?: ([+-])(\d\d)(\d\d))?")
 _TAG_DEPTH_MAX = 10
 COMMITS_PER_YIELD = 1024
 WALK_ON_MAX = 64
 """Commits that the walk visits beyond the last one that seems new, to allow for clock skew."""
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False)
 class Commit:
     """The fields of a commit that the walk needs."""
 
@@ -48,7 +48,7 @@ class Commit:
     time: int
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False)
 class Graph:
     """Commits by id, and the trees and blobs that refs name directly."""
 
@@ -146,6 +146,8 @@ class _GraphFiles:
     """The commit-graph files, trusted only for commits that still exist: the files may list pruned ones."""
 
     def __init__(self, store: ObjectStore) -> None:
+        from gossip.connectors.git.history.commit_graph import read_commit_graph
+
         self._store = store
         self._known = read_commit_graph(store.folders, store.form)
 
@@ -376,3 +378,11 @@ def _text(data: bytes, encoding: str) -> str:
         return data.decode(encoding)
     except ValueError:
         return data.decode("utf-8", "replace")
+
+
+def tree_of(store: ObjectStore, commit: bytes) -> bytes | None:
+    """The tree of a commit, or None if the commit is unreadable. That loss has been counted already."""
+    try:
+        return parse_commit(store.read(commit)[1]).tree
+    except PermanentError:
+        return None

@@ -11,7 +11,7 @@ from collections import Counter
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.git.history.graph import parse_commit
+from gossip.connectors.git.history.graph import tree_of
 from gossip.connectors.git.history.trees import DIRECTORY, FILE, TREE_DEPTH_MAX, TreeReader, kind_of
 from gossip.connectors.git.packs.entries import TREE_HEAD
 from gossip.connectors.git.packs.versions import read_versions
@@ -104,14 +104,6 @@ def histories(store: ObjectStore, graph: Graph, files: tuple[tuple[bytes, bytes]
         first += len(run)
     if run or files:
         yield History(first, run, files, many)
-
-
-def tree_of(store: ObjectStore, commit: bytes) -> bytes | None:
-    """The tree of a commit, or None if the commit is unreadable. That loss has been counted already."""
-    try:
-        return parse_commit(store.read(commit)[1]).tree
-    except PermanentError:
-        return None
 
 
 class Walker:

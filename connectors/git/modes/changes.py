@@ -14,9 +14,8 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.detect import small_text
-from gossip.connectors.git.history.graph import Graph, commits_at, read_graph
+from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, tree_of
 from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, introduced, tree_entry
-from gossip.connectors.git.history.walk import planned_commits, tree_of
 from gossip.connectors.git.packs.entries import parse_entries
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.refs.selection import DETACHED
@@ -176,6 +175,8 @@ class CommittedChange:
 
     def blobs(self) -> Iterator[BlobAt]:
         """Every new blob once, at its first place."""
+        from gossip.connectors.git.history.walk import planned_commits
+
         trees = TreeReader(self._store)
         # A file that was only moved or copied is not new, so the blobs of the base trees count as seen.
         seen = {blob for tree in self._starts() for _, blob in files_of(trees, tree)}

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.history.graph import author_of
 from gossip.connectors.git.objects.loose import MissingObjectError
 from gossip.connectors.git.packs.pack import BLOB, loss_kind
-from gossip.connectors.git.packs.reader import UnitReader
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.observer import Observer
@@ -28,6 +27,8 @@ if TYPE_CHECKING:
 
 def open_pack(store: ObjectStore, unit: PackUnit, observer: Observer) -> Iterator[Opened]:
     """The wanted blobs of a unit of a pack."""
+    from gossip.connectors.git.packs.reader import UnitReader
+
     file = store.packs.at(Path(unit.pack))
     if file is None:
         yield Loss("vanished", unit.pack, "the repository was repacked during the scan; scan again")

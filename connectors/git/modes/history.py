@@ -13,15 +13,10 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from gossip.connectors.disk.units import batched
 from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, reading
 from gossip.connectors.git.history.trees import TreeReader, introduced
-from gossip.connectors.git.history.walk import histories, planned_commits
 from gossip.connectors.git.modes.changes import INDEX, BlobAt
-from gossip.connectors.git.modes.messages import payloads
-from gossip.connectors.git.modes.unreachable import messages_beyond
 from gossip.connectors.git.objects.store import ObjectStore
-from gossip.connectors.git.packs.plan import PackPlan, plan_pack
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.repository import Checkout, Repository
 from gossip.engine.findings import display_path
@@ -53,6 +48,8 @@ class Plan:
 
     def pack(self, number: int) -> Iterator[ScanUnit]:
         """Units for the blobs of a pack that no earlier pack has. Deltas with a base elsewhere are read by id."""
+        from gossip.connectors.git.packs.plan import PackPlan, plan_pack
+
         file, earlier = self._store.packs.files[number], self._store.packs.files[:number]
         found = PackPlan([], [])
 
@@ -81,16 +78,22 @@ class Plan:
 
     def messages(self, names: Iterable[bytes], kind: str = MESSAGES) -> Iterator[ScanUnit]:
         """Units for the messages of commits and tags."""
+        from gossip.connectors.git.modes.messages import payloads
+
         for payload, size in payloads(names):
             yield self._unit(kind, payload, size)
 
     def files(self, paths: Iterable[bytes]) -> Iterator[ScanUnit]:
         """Units of files of the checkout."""
+        from gossip.connectors.disk.units import batched
+
         for payload, size in batched(self._sized(paths), incremental=self._incremental):
             yield self._unit("files", payload, size)
 
     def history(self, graph: Graph, files: tuple[tuple[bytes, bytes], ...]) -> Iterator[HistoryUnit]:
         """The runs of a graph's commits. `files`, as (path, blob), are placed there only if no commit has them."""
+        from gossip.connectors.git.history.walk import histories
+
         for history in histories(self._store, graph, files):
             self._histories += 1
             yield HistoryUnit(self._target, history)
@@ -169,6 +172,8 @@ class WholeHistory:
         return len(commits) < len(gone) or not read_graph(store, tips, shallow).commits.keys() >= set(commits)
 
     def _all(self, plan: Plan) -> Iterator[ScanUnit | HistoryUnit]:
+        from gossip.connectors.git.modes.unreachable import messages_beyond
+
         loose: list[bytes] = []
         content, graph = self._content(plan, loose), Graph()
         # Reading the commit graph is slow, so it is interleaved with content units that keep the workers busy.
@@ -199,6 +204,8 @@ class WholeHistory:
         """Units for the blobs that commits beyond the covered tips introduce, and for the checkout, which is always
         planned. Old blobs are included, since one may have reappeared at a path that a rule matches.
         """
+        from gossip.connectors.git.history.walk import planned_commits
+
         store = self._store()
         tips = [(name, where) for name, where in self._repository.tips() if name not in covered]
         graph = read_graph(store, tips, self._repository.shallow(), commits_at(store, covered) if tips else ())

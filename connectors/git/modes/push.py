@@ -9,9 +9,9 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier
+from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier, tree_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
-from gossip.connectors.git.history.walk import planned_commits, tree_of
+from gossip.connectors.git.history.walk import planned_commits
 from gossip.connectors.git.modes.changes import BlobAt, change_of_trees, trees_of
 from gossip.connectors.git.modes.documents import open_object
 from gossip.connectors.git.modes.messages import payloads, read_messages

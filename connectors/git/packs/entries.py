@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_right
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.packs.formats import SHA1
+from gossip.schemas import lazy
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-_ENTRY = {20: re.compile(rb"(?s)[0-7]+ [^\0/]+\0.{20}"), 32: re.compile(rb"(?s)[0-7]+ [^\0/]+\0.{32}")}
+_ENTRY = {20: lazy.regex(rb"(?s)[0-7]+ [^\0/]+\0.{20}"), 32: lazy.regex(rb"(?s)[0-7]+ [^\0/]+\0.{32}")}
 _ENTRIES = {
-    20: re.compile(rb"(?s)(?:[0-7]++ [^\0/]++\0.{20})*"),
-    32: re.compile(rb"(?s)(?:[0-7]++ [^\0/]++\0.{32})*"),
+    20: lazy.regex(rb"(?s)(?:[0-7]++ [^\0/]++\0.{20})*"),
+    32: lazy.regex(rb"(?s)(?:[0-7]++ [^\0/]++\0.{32})*"),
 }
 """Patterns for one entry and for a run of entries, by the size of an id."""
 

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
 from gossip.connectors.git.packs.index import Index, MultiPackIndex, PackIndex, PartIndex
-from gossip.connectors.git.packs.layout import Headers, Layout
 from gossip.connectors.git.packs.pack import BLOB, COMMIT, TAG, TREE, Pack
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+    from gossip.connectors.git.packs.layout import Headers, Layout
 
 _WORDS = {COMMIT: b"commit", TREE: b"tree", BLOB: b"blob", TAG: b"tag"}
 
@@ -49,11 +50,15 @@ class PackFile:
     @cached_property
     def layout(self) -> Layout:
         """The positions of the pack's entries. Raises PermanentError."""
+        from gossip.connectors.git.packs.layout import Layout
+
         return Layout(self.index, self.pack.end)
 
     @cached_property
     def headers(self) -> Headers:
         """The parsed headers of the pack's entries. Raises PermanentError."""
+        from gossip.connectors.git.packs.layout import Headers
+
         return Headers(self.pack, self.index, self.layout)
 
     @cached_property

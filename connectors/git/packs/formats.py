@@ -46,3 +46,14 @@ _DIGITS = {2 * size for size in FORMATS}
 def is_hex_id(text: str) -> bool:
     """Whether a text is an id."""
     return len(text) in _DIGITS and not text.strip("0123456789abcdef")
+
+
+def offset_number(data: bytes, at: int) -> tuple[int, int]:
+    """The varint at `at`, in the encoding of pack offsets, and the position after it."""
+    value = data[at] & 0x7F
+    while data[at] & 0x80:
+        if value >> 56:
+            raise ValueError(value)
+        at += 1
+        value = (value + 1) << 7 | data[at] & 0x7F
+    return value, at + 1

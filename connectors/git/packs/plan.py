@@ -28,7 +28,7 @@ _VERSIONS_MIN of them, up to _GROWTH_MAX times UNIT_BYTES.
 """
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, repr=False)
 class PackUnit:
     """Blobs of one pack. Parallel arrays in an order in which a base comes before its deltas."""
 
@@ -44,8 +44,7 @@ class PackUnit:
     """One byte each: 1 to scan, 0 only needed as a base."""
 
 
-@dataclass(slots=True)
-class PackPlan:
+class PackPlan(NamedTuple):
     """The irregular entries found while planning a pack."""
 
     foreign: list[int]

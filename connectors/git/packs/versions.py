@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.packs.delta import copies_of
 from gossip.connectors.git.packs.entries import Tree, differing, paired, parse_entries, without
-from gossip.connectors.git.packs.layout import NONE
 from gossip.connectors.git.packs.pack import TREE
 from gossip.schemas.errors import PermanentError
 
@@ -38,7 +37,7 @@ _HELD_ENTRIES_MAX = 100_000
 _BOUNDS_MAX = 1 << 15
 
 
-@dataclass(slots=True, eq=False)
+@dataclass(slots=True, repr=False, eq=False)
 class Step:
     """A large tree, represented by its difference from its delta base."""
 
@@ -152,6 +151,8 @@ def _compared(ours: bytes, theirs: bytes, name_bytes: int) -> Added:
 
 def read_versions(file: PackFile, names: list[bytes]) -> dict[bytes, Version]:
     """All trees of a pack that can be read in one pass, by id. `names` holds the ids of all its objects."""
+    from gossip.connectors.git.packs.layout import NONE
+
     headers, order, at = file.headers, file.layout.order, file.layout.at
     bases, skips, sizes = headers.bases, headers.skips, headers.sizes
     inflate, resolve = file.pack.inflate_at, file.pack.resolve

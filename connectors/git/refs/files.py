@@ -6,12 +6,11 @@ libgit2 is not used: it silently skips a damaged ref, and rejects all refs if `p
 from __future__ import annotations
 
 import os
-import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.refs.reftable import read_tables
 from gossip.engine.findings import display_path
+from gossip.schemas import lazy
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 
@@ -23,13 +22,13 @@ REF_BYTES_MAX = 4096
 """Upper bound on the size of a ref file, symbolic refs included."""
 _HEAD = b"HEAD"
 _HEX = rb"([0-9a-fA-F]{64}|[0-9a-fA-F]{40})"
-_ID = re.compile(_HEX + rb"(?:\s|\Z)")
-_SYMBOLIC = re.compile(rb"ref:\s*([^\s\0](?:[^\0\n]*[^\s\0])?)\s*\Z")
-_PACKED = re.compile(_HEX + rb" (refs/[^\0]+)\n")
-_PEELED = re.compile(rb"\^" + _HEX + rb"\n")
+_ID = lazy.regex(_HEX + rb"(?:\s|\Z)")
+_SYMBOLIC = lazy.regex(rb"ref:\s*([^\s\0](?:[^\0\n]*[^\s\0])?)\s*\Z")
+_PACKED = lazy.regex(_HEX + rb" (refs/[^\0]+)\n")
+_PEELED = lazy.regex(rb"\^" + _HEX + rb"\n")
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, repr=False)
 class Refs:
     """The refs of a repository and of its linked worktrees. Names are paths relative to the common folder."""
 
@@ -108,6 +107,8 @@ def read_refs(common: bytes, *, tables: bool = False) -> Refs:
 
 
 def _read_tables(refs: Refs, common: bytes, prefix: bytes) -> None:
+    from gossip.connectors.git.refs.reftable import read_tables
+
     name = prefix + b"reftable"
     try:
         found = read_tables(os.path.join(common, name))

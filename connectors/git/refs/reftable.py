@@ -10,6 +10,7 @@ import struct
 from typing import TYPE_CHECKING
 from zlib import crc32
 
+from gossip.connectors.git.packs.formats import offset_number
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
@@ -102,14 +103,3 @@ def _block(data: bytes, size: int) -> Iterator[tuple[bytes, Value | None]]:
         value = data[at : at + length]
         yield name, None if kind == _DELETED else (value,) if kind == _SYMBOLIC else value[:size]
         at += length
-
-
-def offset_number(data: bytes, at: int) -> tuple[int, int]:
-    """The varint at `at`, in the encoding of pack offsets, and the position after it."""
-    value = data[at] & 0x7F
-    while data[at] & 0x80:
-        if value >> 56:
-            raise ValueError(value)
-        at += 1
-        value = (value + 1) << 7 | data[at] & 0x7F
-    return value, at + 1

@@ -13,6 +13,7 @@ from fnmatch import translate
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from gossip.schemas import lazy
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -30,10 +31,10 @@ DETACHED = "refs/gossip/HEAD"
 OPTION, OPTION_EXCLUDED = "refs", "refs_excluded"
 """Target options that hold patterns, separated by spaces, which ref names cannot contain."""
 
-_GLOB = re.compile(r"[*?\[]")
-_STEP = re.compile(r"[~^]")
+_GLOB = lazy.regex(r"[*?\[]")
+_STEP = lazy.regex(r"[~^]")
 """Separates the ref from the ancestry steps in a revision such as `main~2`."""
-_BAD = re.compile(r"[\x00-\x20\x7f~^:\\]")
+_BAD = lazy.regex(r"[\x00-\x20\x7f~^:\\]")
 
 
 @dataclass(frozen=True)

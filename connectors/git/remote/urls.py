@@ -12,7 +12,6 @@ import re
 from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import NamedTuple
-from urllib.parse import unquote
 
 from gossip.schemas import lazy
 from gossip.schemas.errors import MisuseError
@@ -99,6 +98,8 @@ def _is_web(host: str, path: str) -> bool:
 
 def parse_remote(text: str) -> Remote:
     """Parse a target's URL. Raises MisuseError, whose message omits anything before an `@`."""
+    from urllib.parse import unquote
+
     text = _without_over(text)
     shown = text.rpartition("@")[2][:200]
     if _UNPRINTABLE.search(text) or len(text) > URL_CHARS_MAX:
@@ -148,6 +149,8 @@ def normal_url(url: str) -> str:
     >>> normal_url("git@Example.org:team/app.git"), normal_url("https://bot:pw@example.org:443/team/app/")
     ('example.org/team/app', 'example.org/team/app')
     """
+    from urllib.parse import unquote
+
     found = _URL.fullmatch(_without_over(url))
     if found and found[1].lower() != "file":
         host = _normal_host(found[3], DEFAULT_PORTS.get(found[1].lower(), 0)) or found[3].lower()

@@ -114,11 +114,11 @@ def test_open_reporter_stdout(capfdbinary: pytest.CaptureFixture[bytes]) -> None
 def test_lazy() -> None:
     """No format loads rich; the table alone loads no format at all."""
     program = (
-        "import sys, gossip.connectors.report as r\n"
+        "import sys, gossip.connectors.report as r; r.FORMATS\n"
         "print(sorted(m for m in sys.modules if m.startswith('gossip.connectors.report.')))\n"
         "[r.open_reporter(f, None) for f in r.FORMATS]\n"
         "print('rich' in sys.modules)\n"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
-    modules = [f"gossip.connectors.report.{name}" for name in ("base", "display", "formats", "live", "terminal")]
+    modules = [f"gossip.connectors.report.{name}" for name in ("base", "display", "formats", "terminal")]
     assert done.stdout == f"{modules}\nFalse\n"
