@@ -1,6 +1,6 @@
 """A detector for content that was scanned before, which reports only the matches of new or changed rules.
 
-A small database of those rules shows that most documents have no match. The other documents are scanned with all rules,
+A scan with those rules alone shows that most documents have no match. The other documents are scanned with all rules,
 because one rule's findings can depend on the others, and the result is filtered. So it equals that of a full scan by
 construction.
 """
@@ -23,9 +23,14 @@ HELD_BYTES_MAX = 32 * 1024 * 1024
 """A longer document is not held for a second pass. It skips the precheck and is scanned with all rules."""
 
 
+def prechecked(rule_set: RuleSet, again: frozenset[int]) -> list[int]:
+    """Return the indexes of the rules in `precheck`."""
+    return [number for number, rule in enumerate(rule_set.rules) if number in again and rule.regex is not None]
+
+
 def precheck(rule_set: RuleSet, again: frozenset[int]) -> RuleSet:
     """Return the rules in `again` as a rule set of their own, without components and with every match reported."""
-    chosen = (rule for number, rule in enumerate(rule_set.rules) if number in again and rule.regex is not None)
+    chosen = (rule_set.rules[number] for number in prechecked(rule_set, again))
     alone = tuple(replace(rule, components=(), skip_report=False) for rule in chosen)
     return replace(rule_set, rules=alone)
 

@@ -11,6 +11,9 @@ searched whole.
 Nearly all expressions match at most LINED_BREAKS_MAX line breaks, and these have their own database. Its hits in a line
 depend only on that line and that many lines before it, and most lines have been seen before, in this document or
 another. The C implementation caches their hits; in Python the cache would be slower than the search.
+
+A program that is combined from others has several databases of each kind. Their hits are renumbered or dropped as they
+are reported, so the line cache and all later steps see one program.
 """
 
 from __future__ import annotations
@@ -21,6 +24,7 @@ from array import array
 from bisect import bisect_left
 from collections.abc import Callable
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import hyperscan
@@ -29,10 +33,11 @@ from gossip.engine.detect.windows import HIT_BITS, Hits
 from gossip.engine.limits import HITS_HELD_MAX, LINE_MEMORY_BYTES, LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.native import in_c
 from gossip.engine.rules.databases import load_database
+from gossip.engine.rules.program import DROPPED
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from gossip.engine.rules.program import Program
 
@@ -41,7 +46,7 @@ Copy = tuple[int, int, int]
 Zone = tuple[int, int]
 """First and last offset at which a hit may end."""
 Scan = Callable[[bytes], "array[int] | None"]
-"""Returns the sorted hits of one database in a text, or None if there are too many."""
+"""Returns the sorted hits of one kind of database in a text, or None if there are too many."""
 _KEY_BYTES = 48
 
 _NO_HITS = array("Q")
@@ -134,15 +139,18 @@ class Prefilter:
     def __init__(self, program: Program, observer: Observer = UNOBSERVED) -> None:
         self._scanned = observer.timed(MATCH, _scanned)
         self._probes = program.probes
-        both = [load_database(database) for database in (program.database, program.other)]
-        lined, other = (database and partial(_scanned, database) for database in both)
-        self._databases = list(filter(None, both))
-        self._searcher = Searcher(lined, other, line_memory(), Bounds())
+        parts = program.parts or ((program.database, program.other, None),)
+        lined, other = (
+            [_Database(loaded, part[2]) for part in parts if (loaded := load_database(part[kind]))] for kind in (0, 1)
+        )
+        self._groups = [group for group in (lined, other) if group]
+        scans = (partial(_scanned, group) if group else None for group in (lined, other))
+        self._searcher = Searcher(next(scans), next(scans), line_memory(), Bounds())
         self._near = program.near
 
     def quiet(self, data: bytes) -> bool:
         """Whether there is no hit."""
-        return all(self._scanned(database, data) is _NO_HITS for database in self._databases)
+        return all(self._scanned(group, data) is _NO_HITS for group in self._groups)
 
     def search(
         self, data: bytes, known: array[int] = _NO_HITS, copies: bytes = b"", size: int = 0
@@ -154,10 +162,10 @@ class Prefilter:
     def streamed(self, data: bytes) -> Hits:
         """Search every byte and return the grouped hits, however many there are."""
         grouped = Hits(self._probes)
-        for database in self._databases:
-            held: array[int] | None = self._scanned(database, data)
+        for group in self._groups:
+            held: array[int] | None = self._scanned(group, data)
             if held is None:
-                _stream(database, data, grouped)
+                _stream(group, data, grouped)
             elif held:
                 grouped.add_all(held)
         return grouped
@@ -169,10 +177,21 @@ class Prefilter:
         return grouped
 
 
-def _scanned(database: hyperscan.Database, data: bytes) -> array[int] | None:
+class _Database:
+    """A loaded database, and the callback that adds each of its hits to a list. See `Part` for `numbers`."""
+
+    __slots__ = ("add", "scan")
+
+    def __init__(self, database: hyperscan.Database, numbers: Sequence[int] | None) -> None:
+        self.scan = database.scan
+        self.add = _add if numbers is None else _renumbering(numbers)
+
+
+def _scanned(group: Sequence[_Database], data: bytes) -> array[int] | None:
     hits: list[int] = []
     try:
-        database.scan(data, _add, 0, hits)
+        for database in group:
+            database.scan(data, database.add, 0, hits)
     except hyperscan.ScanTerminated:
         return None
     return array("Q", sorted(hits)) if hits else _NO_HITS
@@ -183,14 +202,43 @@ def _add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | N
     return len(hits) > HITS_HELD_MAX or None
 
 
-def _stream(database: hyperscan.Database, data: bytes, grouped: Hits) -> None:
-    some: list[int] = []
+def _renumbering(numbers: Sequence[int]) -> Callable[[int, int, int, int, Any], bool | None]:
+    def add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | None:
+        if (number := numbers[number]) == DROPPED:
+            return None
+        hits.append(end << HIT_BITS | number)
+        return len(hits) > HITS_HELD_MAX or None
 
-    def add(number: int, _start: int, end: int, _flags: int, _context: object) -> None:
-        some.append(end << HIT_BITS | number)
-        if len(some) == HITS_HELD_MAX:
-            grouped.add_all(some)
-            some.clear()
+    return add
+
+
+def _stream(group: Sequence[_Database], data: bytes, grouped: Hits) -> None:
+    """Add the hits of a text that has too many to hold as a list. `grouped` needs them in the order of their ends.
+
+    So those of the small databases, which follow the first one, are packed and then merged into the hits of the first.
+    """
+    waiting = array("Q")
+    for database in group[1:]:
+        _in_batches(database, data, waiting.extend)
+    taken = 0
+
+    def merge(batch: list[int]) -> None:
+        nonlocal taken
+        start, taken = taken, bisect_left(waiting, batch[-1], taken)
+        grouped.add_all(sorted(chain(batch, waiting[start:taken])) if taken > start else batch)
+
+    _in_batches(group[0], data, merge)
+    grouped.add_all(waiting[taken:])
+
+
+def _in_batches(database: _Database, data: bytes, take: Callable[[list[int]], None]) -> None:
+    batch: list[int] = []
+
+    def add(number: int, start: int, end: int, flags: int, _context: object) -> None:
+        if database.add(number, start, end, flags, batch):
+            take(batch)
+            batch.clear()
 
     database.scan(data, match_event_handler=add)
-    grouped.add_all(some)
+    if batch:
+        take(batch)

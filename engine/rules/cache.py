@@ -92,20 +92,21 @@ def cached_program(
     rule_set: RuleSet,
     folder: stored.Folder,
     decode: DecodeMode = "anchors",
-    beside: RuleSet | None = None,
     compiling: Compiling = contextlib.nullcontext,
+    *,
+    shared: bool = True,
 ) -> Program:
     """Return the program of a rule set from the package or the cache `folder`. If neither has it, compile and store it.
 
-    Raises MisuseError as `compile_rules` does.
+    See `compile_rules` for `shared` and for the errors.
     """
-    entry = program_entry(rule_set, decode, beside)
+    entry = program_entry(rule_set, decode, shared=shared)
     program = stored_program(entry, folder)
     if program is None:
         from gossip.engine.rules.compiler import compile_rules
 
         with compiling() or contextlib.nullcontext():
-            program = compile_rules(rule_set, decode, beside)
+            program = compile_rules(rule_set, decode, shared=shared)
         stored.write(entry, folder, (program.header(), program.database, program.other))
     return program
 
@@ -126,11 +127,10 @@ def builtin_entry() -> stored.Entry:
     return stored.Entry(stored.rules_digest(), "rules")
 
 
-def program_entry(rule_set: RuleSet, decode: DecodeMode = "anchors", beside: RuleSet | None = None) -> stored.Entry:
+def program_entry(rule_set: RuleSet, decode: DecodeMode = "anchors", *, shared: bool = True) -> stored.Entry:
     """The identity of the file that holds the program of a rule set."""
     # Order matters here, unlike in the rules' digest: a program names rules by their index.
     fingerprints = b"".join(rule.fingerprint for rule in rule_set.rules)
-    others = b"" if beside is None else beside.digest
-    shared = repr([allowlist.canonical() for allowlist in rule_set.allowlists]).encode()
-    form = f"{PROGRAM_FORMAT} {decode}".encode()
-    return stored.Entry(stored.digest_of(form, fingerprints, shared, others, stored.compiler_digest()), "program")
+    allowlists = repr([allowlist.canonical() for allowlist in rule_set.allowlists]).encode()
+    form = f"{PROGRAM_FORMAT} {decode} {shared}".encode()
+    return stored.Entry(stored.digest_of(form, fingerprints, allowlists, stored.compiler_digest()), "program")

@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.engine.detect.delta import precheck
+from gossip.engine.detect.delta import precheck, prechecked
 from gossip.engine.detect.detector import Detector
 from gossip.engine.identity import scan_policy
 from gossip.engine.limits import DECODE_DEPTH_MAX, SEGMENT_BYTES
@@ -17,12 +17,25 @@ from gossip.engine.rules.cache import Compiling, cached_builtin, cached_program
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
+    from gossip.engine.rules.program import Program
     from gossip.schemas.config import ScanConfig
+    from gossip.schemas.detection import DecodeMode
 
 
 def load_rules(config: ScanConfig, *, checks: bool = False) -> RuleSet:
     """The run's rules. With `checks`, other tools' verification checks are translated too. Raises MisuseError."""
-    builtin = partial(cached_builtin, _folder(config))
+    return _loaded(config, checks=checks)[0]
+
+
+def _loaded(config: ScanConfig, *, checks: bool = False) -> tuple[RuleSet, RuleSet | None]:
+    """Return the run's rules, and the built-in rules if the run uses them."""
+    used: list[RuleSet] = []
+
+    def builtin() -> RuleSet:
+        if not used:
+            used.append(cached_builtin(_folder(config)))
+        return used[0]
+
     if config.rules or config.enabled_rules or config.disabled_rules:
         from gossip.engine.rules.loader import load_selected
 
@@ -30,7 +43,7 @@ def load_rules(config: ScanConfig, *, checks: bool = False) -> RuleSet:
         rules = load_selected(path, config.enabled_rules, config.disabled_rules, builtin, checks=checks)
     else:
         rules = builtin()
-    return rules if config.allow_comments else replace(rules, allow_comments=False)
+    return rules if config.allow_comments else replace(rules, allow_comments=False), next(iter(used), None)
 
 
 def detector_maker(config: ScanConfig, compiling: Compiling = nullcontext) -> Callable[..., Detector]:
@@ -38,7 +51,28 @@ def detector_maker(config: ScanConfig, compiling: Compiling = nullcontext) -> Ca
 
     The factory takes an optional `observer` or `witness`.
     """
-    return _maker(config, load_rules(config), None, compiling)
+    rules, builtin = _loaded(config)
+    return _maker(config, rules, program_of(rules, builtin, _folder(config), config.decode, compiling))
+
+
+def program_of(
+    rules: RuleSet, builtin: RuleSet | None, folder: Path | None, decode: DecodeMode, compiling: Compiling = nullcontext
+) -> Program:
+    """Return the program of a rule set, compiling only what that of `builtin` lacks. Raises MisuseError."""
+    if builtin is None or (
+        rules.rules is builtin.rules and rules.allowlists is builtin.allowlists and decode == "anchors"
+    ):
+        return cached_program(builtin or rules, folder, decode, compiling=compiling)
+    from gossip.engine.rules.combining import combined, divided
+
+    division = divided(rules, builtin)
+    if not division.reused:
+        return cached_program(rules, folder, decode, compiling=compiling)
+    own = None
+    # The user's rules come first, so that a mistake in them is reported without waiting for the built-in ones.
+    if division.own.rules or division.own.allowlists or decode == "thorough":
+        own = cached_program(division.own, folder, decode, compiling=compiling, shared=False)
+    return combined(division, cached_program(builtin, folder, compiling=compiling), own, decoding=decode != "off")
 
 
 def build_detector(config: ScanConfig, compiling: Compiling = nullcontext) -> Detector:
@@ -48,16 +82,22 @@ def build_detector(config: ScanConfig, compiling: Compiling = nullcontext) -> De
 
 def build_precheck(config: ScanConfig, detector: Detector, again: frozenset[int]) -> Detector:
     """A detector that tests whether the rules with the indices `again` match at all. Raises MisuseError."""
-    beside = detector.rule_set if again & detector.wordless else None
-    return _maker(config, precheck(detector.rule_set, again), beside, nullcontext)()
+    from gossip.engine.rules.combining import narrowed
+
+    rules = precheck(detector.rule_set, again)
+    # A rule without a literal sees what the other rules cause to be decoded, so it needs their expressions.
+    if again & detector.wordless or detector.program.parts:
+        program = narrowed(detector.program, prechecked(detector.rule_set, again))
+    else:
+        program = cached_program(rules, _folder(config), config.decode)
+    return _maker(config, rules, program)()
 
 
 def _folder(config: ScanConfig) -> Path | None:
     return Path(config.cache_folder) if config.cache_folder else None
 
 
-def _maker(config: ScanConfig, rules: RuleSet, beside: RuleSet | None, compiling: Compiling) -> Callable[..., Detector]:
-    program = cached_program(rules, _folder(config), config.decode, beside, compiling)
+def _maker(config: ScanConfig, rules: RuleSet, program: Program) -> Callable[..., Detector]:
     depth = DECODE_DEPTH_MAX if config.decode_depth is None else config.decode_depth
     return partial(Detector, rules, program, segment_bytes=config.segment_bytes or SEGMENT_BYTES, decode_depth=depth)
 

@@ -41,9 +41,9 @@ def compiled(monkeypatch: pytest.MonkeyPatch) -> list[RuleSet]:
     """The rule sets that were compiled, in order."""
     calls: list[RuleSet] = []
 
-    def counting(rule_set: RuleSet, decode: DecodeMode, _beside: RuleSet | None = None) -> Program:
+    def counting(rule_set: RuleSet, decode: DecodeMode, *, shared: bool) -> Program:
         calls.append(rule_set)
-        return compile_rules(rule_set, decode)
+        return compile_rules(rule_set, decode, shared=shared)
 
     monkeypatch.setattr(compiler, "compile_rules", counting)
     return calls
