@@ -1,10 +1,10 @@
-"""How long a hook takes: a commit of one file, and a push of many commits to a server with a history.
+"""How long short runs take: the first scan of a file, a commit of one file, and a push of many commits to a server.
 
     python -m tests.bench.hooks [--commits 100] [--history 2000] [--files 50] [-n 5] [--betterleaks PROGRAM]
 
 Needs the `git` program. Prints medians and extremes of wall time and CPU seconds of `gossip hook` alone, as Git runs
-it, and of `gossip scan --staged`, with the built-in rules and a warm cache of them. Where Betterleaks is installed, it
-scans what is staged too, in turns with them, and each line ends with the ratio to its median.
+it, and of `gossip scan --staged`, with the built-in rules. The first scan has an empty home and cache each time. Where
+Betterleaks is installed, it does the same work in turns with them, and each line ends with the ratio to its median.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from random import Random
 
 ROOT = Path(__file__).resolve().parents[2]
 GOSSIP = (sys.executable, "-P", "-m", "gossip")
-PEER = "betterleaks git --staged"
+PEER = "betterleaks"
 SOURCE = ROOT / "engine" / "identity.py"
 """An ordinary file: it speaks of keys and secrets, and has none."""
 
@@ -39,14 +39,21 @@ def main() -> None:
     parser.add_argument("--betterleaks", default=shutil.which("betterleaks"), metavar="PROGRAM")
     arguments = parser.parse_args()
     staged = {"hook pre-commit": (*GOSSIP, "hook", "pre-commit"), "scan --staged": (*GOSSIP, "scan", "--staged")}
+    first = {"scan FILE": (*GOSSIP, "scan", "source.py")}
     if arguments.betterleaks:
         staged[PEER] = (arguments.betterleaks, "git", "--staged")
+        first[PEER] = (arguments.betterleaks, "dir", "source.py")
     with tempfile.TemporaryDirectory() as folder:
         local, server, old = build(Path(folder), arguments)
-        for title, more in (("one source file", ""), ("one with a secret", f'TOKEN = "{secret()}"\n')):
+        with (local / "dir0" / "file0.txt").open("a") as file:
+            file.write("one more line\n")
+        git(local, "add", ".")
+        report("a line without a hit", measured(staged, local, arguments.n))
+        for title, more in (("a file with hits", ""), ("a file with a secret", f'TOKEN = "{secret()}"\n')):
             (local / "source.py").write_text(SOURCE.read_text("utf-8") + more, "utf-8")
             git(local, "add", ".")
             report(title, measured(staged, local, arguments.n, code=int(bool(more))))
+        report("with an empty cache", measured(first, local, arguments.n, code=1, cold=True))
         new = git(local, "rev-parse", "main")
         apart = quarantine(local, server, old, new)
         lines = f"{old} {new} refs/heads/main\n".encode()
@@ -108,7 +115,7 @@ def quarantine(local: Path, server: Path, old: str, new: str) -> dict[str, str]:
     return named
 
 
-def measured(
+def measured(  # noqa: PLR0913 - the last two are keywords
     commands: dict[str, tuple[str, ...]],
     folder: Path,
     repeats: int,
@@ -116,12 +123,19 @@ def measured(
     variables: dict[str, str] | None = None,
     *,
     code: int = 0,
+    cold: bool = False,
 ) -> dict[str, list[tuple[float, float]]]:
-    """Wall time and CPU seconds of each run of each command, in turns, after one that warms up. All end with `code`."""
+    """Wall time and CPU seconds of each run of each command, in turns, after one that warms up. All end with `code`.
+
+    With `cold`, each run has a new, empty home.
+    """
     environment = {**os.environ, **(variables or {}), "PYTHONPATH": str(ROOT)}
     taken: dict[str, list[tuple[float, float]]] = {name: [] for name in commands}
     for _ in range(repeats + 1):
         for name, command in commands.items():
+            if cold:
+                home = tempfile.mkdtemp(dir=folder.parent)
+                environment |= {"HOME": home, "XDG_CACHE_HOME": home, "GOSSIP_CACHE_DIR": home, "TMPDIR": home}
             used, start = cpu_seconds(), time.perf_counter()
             done = subprocess.run(command, input=lines, cwd=folder, env=environment, capture_output=True, check=False)
             taken[name].append((time.perf_counter() - start, cpu_seconds() - used))

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+import tomllib
 import zipfile
 from collections.abc import Collection
 from operator import itemgetter
@@ -17,12 +18,14 @@ from pathlib import Path
 import pytest
 
 import gossip
+from gossip.engine.rules.examples import expand
 from tests.e2e.test_same import every_rule_in_versions
 from tests.support.cli import environment, scan
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("connectors", "engine", "flows", "operators", "schemas")
 SUFFIXES = frozenset({".css", ".html", ".js", ".json", ".py", ".toml"})
+COMPILED = {f"gossip/engine/rules/compiled/*.{kind}" for kind in ("outline", "program", "rules")}
 BACKEND = "from setuptools import build_meta as b; print(b.build_sdist('dist')); print(b.build_wheel('dist'))"
 
 
@@ -37,8 +40,9 @@ def built(copy: Path, **variables: str) -> Path:
     """Folder with the sdist and the wheel, built in a copy of the checkout without the network."""
     for name in ("pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, copy)
-    for name in ("gossip", *PACKAGES):
-        shutil.copytree(ROOT / name, copy / name, symlinks=True, ignore=shutil.ignore_patterns("__pycache__", "*.so"))
+    ignored = shutil.ignore_patterns("__pycache__", "*.so", "compiled")
+    for name in ("gossip", "deploy", *PACKAGES):
+        shutil.copytree(ROOT / name, copy / name, symlinks=True, ignore=ignored)
     environ = {**os.environ, "SOURCE_DATE_EPOCH": "1700000000", **variables}
     done = subprocess.run(
         [sys.executable, "-c", BACKEND], cwd=copy, env=environ, capture_output=True, text=True, check=False
@@ -48,10 +52,10 @@ def built(copy: Path, **variables: str) -> Path:
 
 
 def contents(dist: Path) -> set[str]:
-    """What the wheel holds beside its metadata."""
+    """What the wheel holds beside its metadata. The digest in the name of a compiled file is left out."""
     (wheel,) = dist.glob("*.whl")
     with zipfile.ZipFile(wheel) as archive:
-        return {name for name in archive.namelist() if ".dist-info/" not in name}
+        return {re.sub("[0-9a-f]{64}", "*", name) for name in archive.namelist() if ".dist-info/" not in name}
 
 
 @pytest.fixture(scope="module")
@@ -62,14 +66,37 @@ def dist(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_wheel_holds_exactly_the_product(dist: Path) -> None:
     """Every module and rule file is in the wheel, and nothing else is beside its metadata."""
-    assert contents(dist) == expected({*SUFFIXES, ".so"})
+    assert contents(dist) == expected({*SUFFIXES, ".so"}) | COMPILED
+
+
+@pytest.mark.parametrize("options", [(), ("--disable-rule", "jwt")])
+def test_an_installed_wheel_compiles_nothing(dist: Path, tmp_path: Path, options: tuple[str, ...]) -> None:
+    """In another folder than it was built in, its first scan finds a secret and leaves the cache empty."""
+    shutil.unpack_archive(next(dist.glob("*.whl")), tmp_path / "site", "zip")
+    done = subprocess.run(
+        [sys.executable, "-m", "gossip", "scan", "-", "-f", "jsonl", *options],
+        input=expand("glpat-<an:20>", "wheel"),
+        cwd=tmp_path / "site",
+        env=environment() | {"GOSSIP_CACHE_DIR": str(tmp_path / "cache")},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    found = [json.loads(line).get("rule_id") for line in done.stdout.splitlines()]
+    assert (done.returncode, found, (tmp_path / "cache").exists()) == (1, ["gitlab-pat", None], False)
+
+
+def test_the_build_compiles_with_the_packages_that_scans_use() -> None:
+    """With another Vectorscan, the compiled rules in the wheel would be of no use."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())
+    assert set(project["build-system"]["requires"]) - set(project["project"]["dependencies"]) == {"setuptools>=77"}
 
 
 def test_without_a_compiler_the_same_is_found(tmp_path: Path) -> None:
     """The wheel is built all the same, and scans a history of deltas as the checkout does."""
     (tmp_path / "copy").mkdir()
     dist = built(tmp_path / "copy", CC="no-such-compiler")
-    assert contents(dist) == expected()
+    assert contents(dist) == expected() | COMPILED
     shutil.unpack_archive(next(dist.glob("*.whl")), tmp_path / "site", "zip")
     target = every_rule_in_versions(tmp_path / "repo")
     command = [sys.executable, "-m", "gossip", "scan", target, "-f", "jsonl", "--profile"]
@@ -94,7 +121,8 @@ def test_sdist_holds_the_product_as_real_files(dist: Path) -> None:
     (sdist,) = dist.glob("*.tar.gz")
     with tarfile.open(sdist) as archive:
         members = {member.name.partition("/")[2]: member for member in archive.getmembers()}
-    assert expected({*SUFFIXES, ".c", ".h"}) <= {name for name, member in members.items() if member.isreg()}
+    needed = expected({*SUFFIXES, ".c", ".h"}) | {"deploy/build_rules.py"}
+    assert needed <= {name for name, member in members.items() if member.isreg()}
     assert [name for name, member in members.items() if member.issym()] == []
 
 

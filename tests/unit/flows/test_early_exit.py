@@ -124,6 +124,20 @@ def test_a_missing_blob_is_left_to_the_whole_hook(tmp_path):
     assert (adds_no_secret([]), whole_hook_passes()) == REFUSED
 
 
+def test_the_settings_of_a_repository_run_no_program(tmp_path):
+    """Git would run the monitor to read the index, and the transport to fetch a blob that a partial clone lacks."""
+    git(tmp_path, "update-index", "--add", "--info-only", "--cacheinfo", f"100644,{'1' * 40},lost.txt")
+    settings = {
+        "core.fsmonitor": "touch .git/ran #",
+        "remote.origin.url": str(tmp_path),
+        "remote.origin.uploadpack": "touch .git/ran #",
+        "remote.origin.promisor": "true",
+    }
+    for name, value in settings.items():
+        git(tmp_path, "config", name, value)
+    assert (adds_no_secret([]), os.path.exists(".git/ran")) == (False, False)
+
+
 def test_a_history_is_compared_commit_by_commit(tmp_path):
     """The comparison of the benchmark, on a history with a commit of each kind."""
     for name in ("a line without a hit", "a picture", "base64"):
