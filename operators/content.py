@@ -7,6 +7,7 @@ from array import array
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from gossip.engine.decode.content import Gap, Left, Text, contents, is_plain
@@ -17,7 +18,7 @@ from gossip.engine.detect.detector import Base, Detector, Scanned
 from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.detect.match import Match
 from gossip.engine.findings import display_path
-from gossip.engine.limits import SEARCHED_BYTES_MAX
+from gossip.engine.limits import SEARCHED_BYTES_MAX, SEGMENT_BYTES
 from gossip.operators.worker import Tools
 from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import CONFIRM, READ
@@ -63,6 +64,8 @@ class _Searched:
 
     def __init__(self, tools: Tools, detector: Detector | DeltaDetector, result: UnitResult) -> None:
         self.detector = detector
+        self.unreported: Counter[str] = Counter()
+        """Takes the place of `Totals.whole` for files, as that is reported for blobs only."""
         self._confirm = tools.observer.timed(CONFIRM, detector.confirm)
         self._tools = tools
         self._result = result
@@ -98,7 +101,7 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             return
         plain = is_plain("", data, tools.policy)
     if lineage is not None and data is not None and not tools.config.whole_blobs:
-        whole = result.totals.whole if document.object_id else Counter[str]()  # reported for blobs only
+        whole = result.totals.whole if document.object_id else searched.unreported
         if plain:
             hits = _search(searched.detector, lineage, data, whole)
             if not _is_placeholder(document, data, result):
@@ -140,8 +143,8 @@ def _scan_contents(
                 scanned += 1
                 # A text with several readings needs all rules: one rule's match may duplicate another's in another
                 # reading.
-                scan = tools.observer.timed(CONFIRM, (detector if item.alone else tools.detector).scan)
-                found.add(item, _matches(document, item.container, scan(item.chunks), result))
+                matched = _scan_text(tools, detector if item.alone else tools.detector, item)
+                found.add(item, _matches(document, item.container, matched, result))
             else:
                 unread.append(item)
     except (GossipError, OSError) as err:
@@ -157,6 +160,19 @@ def _scan_contents(
     _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
         _by_path(tools, unit.target, document, result)
+
+
+def _scan_text(tools: Tools, detector: Detector | DeltaDetector, text: Text) -> Scanned:
+    """Scan one text of a document. If it fits in a segment, what is known of its lines is used, as for a plain file."""
+    rest, held, room = iter(text.chunks), list[bytes](), tools.config.segment_bytes or SEGMENT_BYTES
+    for chunk in rest:
+        held.append(chunk)
+        room -= len(chunk)
+        if room <= 0 or tools.config.whole_blobs:
+            return tools.observer.timed(CONFIRM, detector.scan)(chain(held, rest))
+    data = b"".join(held)
+    held.clear()
+    return tools.observer.timed(CONFIRM, detector.confirm)(data, detector.search(data))
 
 
 def _account(document: Document, unread: list[Gap | Left], head: bytes, result: UnitResult) -> None:

@@ -12,10 +12,7 @@ from typing import Any
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 
-from gossip.operators.attribute import ahead, attribute
 from gossip.operators.cursors import Emitted, Forget, Recall
-from gossip.operators.held import held
-from gossip.operators.history import Incoming
 from gossip.operators.spread import Spread, spread_map
 from gossip.operators.units import has_history, scanned
 from gossip.operators.worker import Worker
@@ -34,17 +31,26 @@ def scan(
     placed = frozenset(target.index for target in worker.config.targets if has_history(target))
     results = spread_map("units", _only("to_scan", up, ScanUnit), partial(scanned, worker), units)
     if worker.holds_matches:
+        from gossip.operators.held import held
+
         results = op.merge("scanned", results, held("held", _only("to_held", up, Recall | Forget), results, worker))
     plans = _only("plans", up, PlanReport)
     reports = op.flat_map("reports", plans, lambda plan: plan_results(plan, ends=plan.target not in placed))
-    to_place: Stream[Incoming] = op.merge(
-        "to_place",
-        ahead("ahead", _only("histories", up, HistoryUnit), worker, units),
-        op.filter("with_history", plans, lambda plan: plan.target in placed),
-        op.filter("of_history", results, lambda result: result.target in placed),
-    )
-    attributed = attribute("attribute", op.key_on("by_target", to_place, lambda item: str(item.target)), worker, walks)
-    return op.merge("results", op.map("strip", results, UnitResult.for_writer), reports, attributed)
+    streams: list[Stream[Any]] = [op.map("strip", results, UnitResult.for_writer), reports]
+    # Loading and starting the steps for histories takes longer than all others together. An incremental flow always
+    # has them, because its recovery store may hold their snapshots.
+    if placed or worker.incremental:
+        from gossip.operators.attribute import ahead, attribute
+
+        to_place: Stream[Any] = op.merge(
+            "to_place",
+            ahead("ahead", _only("histories", up, HistoryUnit), worker, units),
+            op.filter("with_history", plans, lambda plan: plan.target in placed),
+            op.filter("of_history", results, lambda result: result.target in placed),
+        )
+        by_target = op.key_on("by_target", to_place, lambda item: str(item.target))
+        streams.append(attribute("attribute", by_target, worker, walks))
+    return op.merge("results", *streams)
 
 
 def _only(step_id: str, up: Stream[Any], kind: Any) -> Stream[Any]:

@@ -56,6 +56,8 @@ class ScanUnit:
     """The number of the target's round, for workers that share no memory with its planner; else 0."""
     item: builtins.bytes = field(default=b"", compare=False)
     """The target's item id, for a worker that cannot open the source any more. Empty if no step will need it."""
+    work: int = field(default=0, compare=False)
+    """The bytes of text that would take as long to scan, if the source has a better estimate than `bytes`."""
 
 
 @dataclass(slots=True, repr=False)

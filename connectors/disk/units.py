@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
 from gossip.connectors.disk.reading import WHOLE_BYTES_MAX
@@ -20,26 +20,54 @@ _FINER = 4
 """Units of other scans are smaller by this factor, so that no worker waits long for the last one."""
 FILES_PER_CHECK = 8
 
+_FILE_WORK = 2048
+"""Work is counted in bytes of text that take as long to scan. This is the work of opening a file."""
+_PACKED_WORK, _PACKED_WORK_PER_BYTE = 128 * 1024, 4
+"""The work of a file that is unpacked or has its text extracted."""
+_MEDIA_BYTES_PER_WORK = 32
+"""Images, fonts and other binary files are read, but not searched."""
+_PACKED = frozenset(
+    b"7z aar apk bz2 deb doc docx ear gz jar msg nupkg odp ods odt pdf ppt pptx rpm tgz war whl xls xlsb xlsm xlsx xz "
+    b"zip zst".split()
+)
+_MEDIA = frozenset(b"avif eot gif icns ico jpeg jpg mov mp3 mp4 ogg otf png psd ttf wav webm webp woff woff2".split())
 
-def batched(
-    files: Iterator[tuple[bytes, int]], *, incremental: bool = False
-) -> Iterator[tuple[tuple[bytes, ...], int]]:
-    """Yield (paths, total bytes) for each unit of about UNIT_BYTES, or a fraction of that.
 
-    If `incremental`, some file names always end a unit, so that a new file changes only the units near it.
+class Batch(NamedTuple):
+    """The files of one unit, their total size, and an estimate of the work of scanning them."""
+
+    paths: tuple[bytes, ...]
+    size: int
+    work: int
+
+
+def batched(files: Iterator[tuple[bytes, int]], *, incremental: bool = False) -> Iterator[Batch]:
+    """Yield the units of files that are given by path and size.
+
+    If `incremental`, a unit has about UNIT_BYTES, and some file names always end one, so that a new file changes only
+    the units near it. Otherwise units have about the same work.
     """
     batch: list[bytes] = []
-    total = 0
+    total = work = 0
     bytes_max, files_max = (most if incremental else most // _FINER for most in (UNIT_BYTES, UNIT_FILES_MAX))
     for path, size in files:
         batch.append(path)
         total += size
-        last = incremental and crc32(path) % UNIT_FILES_MEAN == 0
-        if last or total >= bytes_max or len(batch) >= files_max:
-            yield tuple(batch), total
-            batch, total = [], 0
+        work += _content_work(path, size)
+        full = total >= bytes_max or crc32(path) % UNIT_FILES_MEAN == 0 if incremental else work >= bytes_max
+        if full or len(batch) >= files_max:
+            yield Batch(tuple(batch), total, work + _FILE_WORK * len(batch))
+            batch, total, work = [], 0, 0
     if batch:
-        yield tuple(batch), total
+        yield Batch(tuple(batch), total, work + _FILE_WORK * len(batch))
+
+
+def _content_work(path: bytes, size: int) -> int:
+    """Guess the work of a file's content from its name. How the file is read depends on its content alone."""
+    suffix = path.rpartition(b".")[2].lower()
+    if suffix in _MEDIA:
+        return size // _MEDIA_BYTES_PER_WORK
+    return _PACKED_WORK + _PACKED_WORK_PER_BYTE * size if suffix in _PACKED else size
 
 
 def read_ahead(root: bytes, paths: Sequence[bytes]) -> Iterator[tuple[bytes, bytes]]:

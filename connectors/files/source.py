@@ -43,6 +43,7 @@ class FileSource:
     def __init__(self, target: Target) -> None:
         self._index = target.index
         self._root = os.fsencode(target.location)
+        self._above = os.path.join(self._root, b"")
         self._gitignore = target.option("gitignore") == "yes"
         self._only = target.option(ONLY)
         self._ignored = target.option("ignored") == "yes"
@@ -67,8 +68,8 @@ class FileSource:
         left = Totals()
         losses: list[Loss] = []
         units = total = 0
-        for payload, size in batched(self._files(left, losses), incremental=incremental):
-            yield ScanUnit(self._index, "files", payload, size)
+        for payload, size, work in batched(self._files(left, losses), incremental=incremental):
+            yield ScanUnit(self._index, "files", payload, size, work=work)
             units += 1
             total += size
         unread = () if self._no_git else ((NOTE, int(self._in_worktree)), (INNER, self._inner))
@@ -114,7 +115,7 @@ class FileSource:
                         left.skip("special", display_path(path))
                 except OSError as err:
                     losses.append(Loss("unreadable", display_path(path), err.strerror or str(err)))
-            stack.extend((path, rules.within(os.path.join(self._root, path), path)) for path in reversed(folders))
+            stack.extend((path, rules.within(self._above + path, path)) for path in reversed(folders))
 
     def _rules(self) -> Rules:
         """The ignore rules: Git's inside a worktree; elsewhere none, unless the `gitignore` option is set."""
@@ -126,7 +127,7 @@ class FileSource:
 
     def _entries(self, prefix: bytes, losses: list[Loss]) -> list[os.DirEntry[bytes]]:
         try:
-            with os.scandir(os.path.join(self._root, prefix)) as found:
+            with os.scandir(self._above + prefix) as found:
                 return sorted(found, key=attrgetter("name"))
         except OSError as err:
             losses.append(Loss("unreadable", display_path(prefix) or ".", err.strerror or str(err)))

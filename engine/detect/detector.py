@@ -16,7 +16,7 @@ from __future__ import annotations
 from array import array
 from collections import Counter
 from itertools import chain
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.segment import Segment, segments
 from gossip.engine.detect.buffer import Buffer
@@ -41,7 +41,7 @@ from gossip.engine.limits import (
     overlap_bytes,
 )
 from gossip.engine.rules.model import GENERIC_TAG
-from gossip.engine.rules.patterns import Found, checked_form, compile_bytes
+from gossip.engine.rules.patterns import Found, Pattern, checked_pattern
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
@@ -98,7 +98,7 @@ class Detector:
         self.program = program
         self._prefilter = Prefilter(program, observer)
         self._search = observer.timed(MATCH, self._prefilter.search)
-        self._paths: dict[int, Any] = {}
+        self._paths: dict[int, Pattern | None] = {}
         self.joiner = Joiner(rule_set)
         """Joins the parts of multi-part rules."""
         self.judge = Judge(rule_set, self._specific, witness)
@@ -290,9 +290,9 @@ class Detector:
         """Whether the rule's `path` regex is found in a path. False for a rule without one."""
         if rule not in self._paths:
             wanted = self.rule_set.rules[rule].path
-            self._paths[rule] = None if wanted is None else compile_bytes(checked_form(wanted))
+            self._paths[rule] = None if wanted is None else checked_pattern(wanted)
         pattern = self._paths[rule]
-        return pattern is not None and pattern.search(path) is not None
+        return pattern is not None and pattern.holds(path)
 
     def path_findings(self, path: bytes) -> list[tuple[int, tuple[int, ...]]]:
         """Return (rule, pending allowlists) for each path rule that reports a document at this path."""

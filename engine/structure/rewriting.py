@@ -23,16 +23,27 @@ class Rewrite(NamedTuple):
     """Every match contains one of these. Looking for them is much faster than a search for the pattern."""
     pattern: re.Pattern[bytes]
     value: bytes | Callable[[bytes], bytes] | None = b""
-    """The replacement, which has no backslash, or a function of the match. None keeps the match's last group alone."""
+    """The replacement, which has no backslash; or a function of the match, if the pattern has no groups. None keeps the
+    match's last group alone.
+    """
 
     def applied(self, text: bytes) -> bytes:
         """Return the text after this pass."""
-        if not any(sign in text for sign in self.signs):
+        if not any(map(text.__contains__, self.signs)):
             return text
         value = self.value
         if value is None:
             return self.pattern.sub(lambda found: found[found.lastindex or 0], text)
-        return self.pattern.sub(value if isinstance(value, bytes) else lambda found: value(found[0]), text)
+        if isinstance(value, bytes):
+            return self.pattern.sub(value, text)
+        # A text has many matches but few distinct ones, and this calls no Python code for each match.
+        found = self.pattern.findall(text)
+        if not found:
+            return text
+        values = {one: value(one) for one in set(found)}
+        pieces = [b""] * (2 * len(found) + 1)
+        pieces[::2], pieces[1::2] = self.pattern.split(text), map(values.__getitem__, found)
+        return b"".join(pieces)
 
     def edits(self, text: bytes) -> Iterator[Edit]:
         """Yield the changes that `applied` makes, in order."""

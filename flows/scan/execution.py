@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 
 ONE_PROCESS_BYTES_MAX = 8 * 1024 * 1024
 """The largest history or incremental scan that one process finishes before a second one would pay for its start."""
-DATAFLOW_BYTES = 12 * 1024 * 1024
-"""Content that one process scans in the time that it takes to load Bytewax and start workers."""
+DATAFLOW_BYTES = 4 * 1024 * 1024
+"""Text that one process scans in the time that it takes to load Bytewax and start workers."""
 LEDGER_TARGETS_MAX = 16
 """With more targets, querying the ledger for each is enough work for several processes."""
 _PACK_INFLATION = 6
 """A lower estimate of the content bytes in one byte of a pack."""
-_FILE_BYTES, _COMMITS_BYTES = 2048, 512 * 1024
-"""Content that takes as long to scan as it takes to open a file, and to walk one history unit."""
+_COMMITS_BYTES = 512 * 1024
+"""Text that takes as long to scan as it takes to walk one history unit."""
 
 
 def execute(
@@ -184,8 +184,8 @@ def _work_up_to(scan: Scan, target: Target, enough: int) -> int:
 
 def _work_of(item: Planned) -> int:
     if isinstance(item, ScanUnit):
-        files = item.payload if item.kind == "files" and isinstance(item.payload, tuple) else ()
-        return item.bytes + _FILE_BYTES * len(files)
+        # Only one worker can scan a unit, so a single large file is no reason to start others.
+        return min(item.work, DATAFLOW_BYTES) or item.bytes
     return _COMMITS_BYTES if isinstance(item, HistoryUnit) else 0
 
 

@@ -87,8 +87,8 @@ class Plan:
         """Units of files of the checkout."""
         from gossip.connectors.disk.units import batched
 
-        for payload, size in batched(self._sized(paths), incremental=self._incremental):
-            yield self._unit("files", payload, size)
+        for payload, size, work in batched(self._sized(paths), incremental=self._incremental):
+            yield self._unit("files", payload, size, work)
 
     def history(self, graph: Graph, files: tuple[tuple[bytes, bytes], ...]) -> Iterator[HistoryUnit]:
         """The runs of a graph's commits. `files`, as (path, blob), are placed there only if no commit has them."""
@@ -113,10 +113,10 @@ class Plan:
             except OSError as err:
                 self.losses.append(Loss("unreadable", display_path(path), err.strerror or str(err)))
 
-    def _unit(self, kind: str, payload: object, size: int) -> ScanUnit:
+    def _unit(self, kind: str, payload: object, size: int, work: int = 0) -> ScanUnit:
         self._units += 1
         self._bytes += size
-        return ScanUnit(self._target, kind, payload, size)
+        return ScanUnit(self._target, kind, payload, size, work=work)
 
 
 class WholeHistory:

@@ -34,7 +34,7 @@ _MAGICS: tuple[tuple[bytes, str], ...] = (
     (b"LZIP\x01", "lzip"),
 )
 UNSUPPORTED = frozenset({"rar", "cab", "lz4", "lzip", "compress"})
-_FIRST = frozenset(magic[0] for magic, _ in _MAGICS)
+_ANY_MAGIC = tuple(magic for magic, _ in _MAGICS)
 _CPIO = lazy.regex(rb"07070(?:[12][0-9a-fA-F]{104}|7[0-7]{70})")
 _BZIP2 = lazy.regex(rb"BZh[1-9](?:1AY&SY|\x17rE8P\x90)")
 _SKIPPABLE = lazy.regex(rb"[\x50-\x5f]\x2a\x4d\x18")
@@ -62,7 +62,7 @@ def archive_kind(name: str, head: bytes) -> str | None:
     if not head:
         return None
     first = head[0]
-    if first in _FIRST:
+    if head.startswith(_ANY_MAGIC):
         for magic, kind in _MAGICS:
             if head.startswith(magic):
                 return None if kind == "git-pack" and _OFFICE_BACKUP.match(head) else kind

@@ -7,6 +7,7 @@ and text without escapes is never copied.
 from __future__ import annotations
 
 import re
+from binascii import unhexlify
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, lru_cache
 
@@ -134,7 +135,9 @@ class Percent(_Escape):
         """Undo the escapes. A space has the length of its `+`, so the offsets do not depend on it."""
         if b"-BEGIN+" in stored or b"PuTTY-" in stored:
             stored = _FORM_KEY.sub(lambda key: key[0].replace(b"+", b" "), stored)
-        return super().replaced(stored)
+        pieces = self._pattern.split(stored)
+        pieces[1::2] = map(unhexlify, pieces[1::2])
+        return b"".join(pieces)
 
     @staticmethod
     def value(match: re.Match[bytes]) -> bytes:

@@ -38,7 +38,17 @@ def test_chunks_and_version_are_those_of_what_is_read(tmp_path: Path, size: int,
 def test_incremental_units_keep_their_size(incremental: bool, lengths: list[int]) -> None:
     """Else a state would know none of them any more."""
     files = ((b"%d" % number, 1 << 20) for number in range(5))
-    assert [len(paths) for paths, _ in batched(files, incremental=incremental)] == lengths
+    assert [len(batch.paths) for batch in batched(files, incremental=incremental)] == lengths
+
+
+@pytest.mark.parametrize(
+    ("suffix", "lengths"), [(b"txt", [16, 16, 8]), (b"PNG", [40]), (b"pdf", [3] * 13 + [1]), (b"pdf/a", [16, 16, 8])]
+)
+def test_units_have_about_the_same_work(suffix: bytes, lengths: list[int]) -> None:
+    """A byte of an image costs less than one of text, and one of a document more."""
+    files = [(b"%d.%s" % (number, suffix), 64 << 10) for number in range(40)]
+    batches = list(batched(iter(files)))
+    assert [(len(batch.paths), batch.size) for batch in batches] == [(count, count << 16) for count in lengths]
 
 
 @pytest.mark.skipif(not hasattr(os, "posix_fadvise"), reason="this system takes no advice")

@@ -52,7 +52,7 @@ def in_a_child(answer: Callable[[], LedgerState]) -> Callable[[], LedgerState]:
     return lambda: pytest.fail("asked again") if os.getpid() == here else answer()
 
 
-@pytest.mark.parametrize(("mebibytes", "expected"), [(0, 1), (23, 1), (30, 2)])
+@pytest.mark.parametrize(("mebibytes", "expected"), [(0, 1), (7, 1), (12, 2)])
 def test_a_folder_is_listed_once(tmp_path: Path, mebibytes: int, expected: int) -> None:
     """The plan is the one that was begun, whole: it knows of no later file."""
     fill(tmp_path, mebibytes)
@@ -60,6 +60,18 @@ def test_a_folder_is_listed_once(tmp_path: Path, mebibytes: int, expected: int) 
     assert execution.processes_for(scan) == expected
     (tmp_path / "later").touch()
     assert plan_of(scan) == whole
+
+
+@pytest.mark.parametrize(
+    ("suffix", "count", "kibibytes", "expected"),
+    [("png", 30, 1024, 1), ("pdf", 60, 10, 2), ("txt", 60, 10, 1), ("txt", 1, 50_000, 1), ("txt", 2, 50_000, 2)],
+)
+def test_work_decides_rather_than_size(tmp_path: Path, suffix: str, count: int, kibibytes: int, expected: int) -> None:
+    """Images are little work and documents are much. One file cannot be shared, however large it is."""
+    for number in range(count):
+        with (tmp_path / f"{number}.{suffix}").open("wb") as file:
+            file.truncate(kibibytes << 10)
+    assert execution.processes_for(scan_of(tmp_path)) == expected
 
 
 @pytest.mark.parametrize(("done", "expected"), [(0, 2), (2, 1), (3, 1)])
