@@ -19,6 +19,7 @@ from tests import tiers
 from tests.support import databases
 from tests.support.broker import apache, kafka
 from tests.support.cli import environment
+from tests.support.packages import pytest_pycollect_makemodule, pytest_runtest_call, pytest_runtest_setup
 from tests.support.warm import PARENT
 
 if TYPE_CHECKING:
@@ -35,7 +36,8 @@ hypothesis.settings.load_profile("repeatable")
 sys.dont_write_bytecode = False
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
-__all__ = ["apache", "kafka"]  # fixtures of all tests
+# Fixtures and hooks of all tests.
+__all__ = ["apache", "kafka", "pytest_pycollect_makemodule", "pytest_runtest_call", "pytest_runtest_setup"]
 
 _LEAKS = ("GIT_", "XDG_", "GOSSIP_")
 """Prefixes of variables that would let the caller's machine decide what a test sees."""

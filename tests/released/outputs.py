@@ -18,8 +18,6 @@ from tempfile import TemporaryDirectory
 from typing import Any
 from xml.etree import ElementTree as ET
 
-from pyarrow.parquet import read_schema
-
 _RULES = """
 [[rules]]
 id = "card"
@@ -104,6 +102,8 @@ def _started(root: Path, folder: Path, words: str) -> subprocess.Popen[str]:
 
 def _files(folder: Path) -> Iterator[str]:
     """What a scan wrote into files."""
+    from pyarrow.parquet import read_schema
+
     yield from _shape("sarif", json.loads((folder / "scan.sarif").read_text()))
     yield from _header("csv", (folder / "scan.csv").read_text())
     for node in ET.parse(folder / "scan.xml").iter():

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from tests.support.packages import skip_if_refused
 from tests.support.warm import PARENT, PYTHON
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -73,6 +74,7 @@ def gossip(*arguments: str | bytes, stdin: bytes = b"", cwd: Path | None = None)
         out, err = process.communicate(stdin, TIMEOUT_SECONDS)
     finally:
         process.kill()
+    skip_if_refused(err)
     return Ran(process.wait(), out, err)
 
 

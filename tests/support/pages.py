@@ -10,8 +10,6 @@ from base64 import b64decode
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-import pyarrow.parquet as pq
-
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.overview import overview
 from gossip.connectors.lake.status import write_run
@@ -43,6 +41,8 @@ def data_of(page: bytes) -> dict[str, Any]:
 def spelled_out(data: bytes) -> str:
     """The text of a report in any format, with what it holds compressed."""
     if data.startswith(b"PAR1"):
+        import pyarrow.parquet as pq
+
         return str(pq.read_table(io.BytesIO(data)).to_pylist())
     packed = json.dumps(data_of(data), ensure_ascii=False) if data.startswith(b"<!doctype html>") else ""
     return data.decode() + packed

@@ -44,9 +44,10 @@ _FOR_OTHERS = ("gossip.__main__", "gossip.connectors.conformance")
 
 def preload() -> None:
     """Import all that a command may need."""
-    for module in pkgutil.walk_packages(gossip.__path__, "gossip."):
+    for module in pkgutil.walk_packages(gossip.__path__, "gossip.", onerror=lambda _name: None):
         if module.name not in _FOR_OTHERS:
-            import_module(module.name)
+            with suppress(ModuleNotFoundError):  # the command that needs the package will say so
+                import_module(module.name)
     for name in LIBRARIES:
         with suppress(ModuleNotFoundError):  # an extra
             import_module(name)

@@ -8,15 +8,18 @@ from typing import Any
 
 import pytest
 
-from gossip.operators import planners, units
+from gossip.operators import units
 from tests.chaos.making import KEY
 from tests.support.cli import TOKEN_RULES
-from tests.unit.dataflow.flows import KEY_FILE, RULES, make_targets
 
 
 @pytest.fixture(autouse=True)
 def _targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Work in a folder with the targets and the rules. A planner emits one item in each epoch, and never pauses."""
+    # These need Bytewax, and pytest cannot skip a conftest.py.
+    from gossip.operators import planners
+    from tests.unit.dataflow.flows import KEY_FILE, RULES, make_targets
+
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(planners, "BATCH_UNITS", 1)
     for pause in ("_IDLE_SECONDS", "_RUNNING_SECONDS", "_POLLING_SECONDS", "_WAITING_SECONDS", "_QUIET_NAP_SECONDS"):

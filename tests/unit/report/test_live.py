@@ -9,7 +9,6 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
-import pyarrow.parquet as pq
 import pytest
 
 from gossip.connectors.report import Options, Output, base, open_reporter
@@ -148,6 +147,8 @@ def test_csv() -> None:
 
 def test_parquet() -> None:
     """Typed as in the view `findings`."""
+    import pyarrow.parquet as pq
+
     table = pq.read_table(io.BytesIO(written("parquet")))
     at = datetime(2026, 3, 1, 12, tzinfo=UTC)
     assert [tuple(row.values()) for row in table.select(["path", *table.column_names[-4:]]).to_pylist()] == [
@@ -162,6 +163,8 @@ def test_parquet() -> None:
 @pytest.mark.parametrize("verified", [False, True])
 def test_columns_depend_on_the_scan_and_not_on_its_findings(tmp_path: Path, *, verified: bool) -> None:
     """Files of one command can be read as one table."""
+    import pyarrow.parquet as pq
+
     for name in ("r.csv", "r.parquet"):
         open_reporter(None, str(tmp_path / name), verified=verified).close(summary([], []))
     heads = [(tmp_path / "r.csv").read_text().strip().split(","), pq.read_schema(tmp_path / "r.parquet").names]
