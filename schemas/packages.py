@@ -99,7 +99,7 @@ def _source() -> str | None:
 
 
 def source_of(origin: Mapping[str, Any]) -> str | None:
-    """What to give an installer for the content of a `direct_url.json` (PEP 610); None for a path that is gone.
+    """What to give an installer for the content of a `direct_url.json` (PEP 610); None if that would not work.
 
     >>> source_of({"url": "https://ada:word@host/gossip.git", "vcs_info": {"vcs": "git", "commit_id": "0a088bb"}})
     'git+https://host/gossip.git@0a088bb'
@@ -115,6 +115,8 @@ def source_of(origin: Mapping[str, Any]) -> str | None:
             return os.path.join(path, folder) if folder else path
         if "vcs_info" not in origin and not folder:
             return path
+    if "?" in url:  # a signed link does not work without its signature
+        return None
     if vcs := origin.get("vcs_info"):
         url = f"{vcs['vcs']}+{url}@{vcs['commit_id']}"
     return f"{url}#subdirectory={folder}" if folder else url

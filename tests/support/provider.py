@@ -22,6 +22,7 @@ import pytest
 from gossip.engine.live.model import Answer
 from tests.support import guarded
 from tests.support.cli import TIMEOUT_SECONDS, Ran, environment
+from tests.support.packages import skip_if_refused
 from tests.support.proxy import Serving
 from tests.support.tokens import github
 from tests.support.warm import PARENT
@@ -179,6 +180,7 @@ class Desk:
             out, err = process.communicate(stdin, TIMEOUT_SECONDS)
         finally:
             process.kill()
+        skip_if_refused(err)
         return Ran(process.wait(), out, err)
 
     def scan(self, *more: str | Path, **files: str | bytes) -> Ran:
