@@ -4,7 +4,7 @@
   description: Refuses a commit that adds a secret; of named files and ranges, any secret in them.
   entry: gossip hook pre-commit
   language: python
-  # One process after the other: with a cold cache each would compile the rules.
+  # One process after the other: with a cold cache each would compile the rules of --rules.
   require_serial: true
   stages: [pre-commit]
   minimum_pre_commit_version: 3.2.0

@@ -46,6 +46,7 @@ runs:
       id: python
       uses: actions/setup-python@v6
       with:
+        # The newest on which a scan can use all processors, and every option works.
         python-version: "3.12"
         # The job keeps its own.
         update-environment: false
@@ -59,14 +60,18 @@ runs:
         source="$GITHUB_ACTION_PATH/../.."
         "$PYTHON" -m venv "$RUNNER_TEMP/gossip"
         "$RUNNER_TEMP/gossip/bin/pip" install --quiet "$source"
-        # Compiled rules are of use to the same Gossip, with the same libraries and the same rules.
-        made=$({
-          "$RUNNER_TEMP/gossip/bin/pip" freeze
-          find "$source/engine" -type f ! -name '*.pyc' -print0 | sort -z | xargs -0 cat
-          if [ -n "$RULES" ]; then cat "$RULES"; fi
-        } | sha256sum)
-        echo "key=${made%% *}" >>"$GITHUB_OUTPUT"
+        if [ -n "$RULES" ]; then
+          # Compiled rules are of use to the same Gossip, with the same libraries and the same rules.
+          made=$({
+            "$RUNNER_TEMP/gossip/bin/pip" freeze
+            find "$source/engine" -type f ! -name '*.pyc' -print0 | sort -z | xargs -0 cat
+            cat "$RULES"
+          } | sha256sum)
+          echo "key=${made%% *}" >>"$GITHUB_OUTPUT"
+        fi
     - name: Keep compiled rules
+      # The built-in ones come compiled with the package.
+      if: inputs.rules != ''
       uses: actions/cache@v5
       with:
         path: ${{ runner.temp }}/gossip-cache

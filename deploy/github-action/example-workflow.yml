@@ -1,4 +1,5 @@
-# Copy to .github/workflows/secrets.yml, and name the repository and the version of Gossip that you use.
+# Copy to .github/workflows/secrets.yml, and put in your copy of Gossip's repository for OWNER, and the id of one of its
+# commits for VERSION.
 name: secrets
 on:
   pull_request:

@@ -1,21 +1,26 @@
 # include:
 #   - local: deploy/gitlab/gossip.gitlab-ci.yml     (or `remote`, or `project` and `file`)
+# variables:
+#   GOSSIP_PACKAGE: git+https://HOST/GROUP/gossip.git@COMMIT
 #
 # Merge requests: what they add. The default branch and schedules: the whole history. Who lets it run for other branches and
 # tags, by `rules` of their own: what they have and the default branch has not.
 variables:
   GOSSIP_PACKAGE:
-    value: gossip-scan
-    description: What pip installs; a version, a wheel or git+https://... too.
+    # There is no default: Gossip is in no package index, so whatever has its name there is somebody else's.
+    value: ""
+    description: Required. Where pip gets Gossip, such as git+https://HOST/GROUP/gossip.git@COMMIT, or the URL of a wheel.
   GOSSIP_MIN_CONFIDENCE: "0"
   GOSSIP_ARGUMENTS: ""
 
 gossip:
   stage: test
-  image: python:3.12-slim
+  # It has Git and a C compiler for the installation. A newer Python works too, but scans in one process.
+  image: python:3.12
   variables:
     GIT_DEPTH: "0"
     GOSSIP_CACHE_DIR: $CI_PROJECT_DIR/.gossip-cache
+  # For rules of your own. The built-in ones come compiled with the package.
   cache:
     key: gossip-rules
     paths: [.gossip-cache]
@@ -25,6 +30,7 @@ gossip:
     - if: $CI_PIPELINE_SOURCE == "schedule"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   before_script:
+    - ': "${GOSSIP_PACKAGE:?set it to where pip gets Gossip, such as git+https://HOST/GROUP/gossip.git@COMMIT}"'
     - python -m venv /opt/gossip
     - /opt/gossip/bin/pip install --quiet "$GOSSIP_PACKAGE"
     - export PATH="/opt/gossip/bin:$PATH"

@@ -59,6 +59,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: gossip
+          # No image is published: build this one (docs/run/deploy.md), and name it in your registry.
           image: gossip:0.1.0
           args:
             - scan

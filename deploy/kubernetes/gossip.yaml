@@ -65,6 +65,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: gossip
+          # No image is published: build this one (docs/run/deploy.md), and name it in your registry.
           image: gossip:0.1.0
           # $(NAME) is put in by Kubernetes.
           args:

@@ -133,3 +133,12 @@ def test_the_platforms_take_the_files(file: str, schema: str) -> None:
     ]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout
+
+
+def test_the_template_of_gitlab_demands_a_source(tmp_path: Path) -> None:
+    """Without GOSSIP_PACKAGE the job ends before it installs anything, and says what to set."""
+    template = load("deploy/gitlab/gossip.gitlab-ci.yml")
+    default, first = template["variables"]["GOSSIP_PACKAGE"]["value"], template["gossip"]["before_script"][0]
+    refused, accepted = (run_script(first, tmp_path, shell="sh", GOSSIP_PACKAGE=value) for value in (default, "a.whl"))
+    assert (refused.returncode != 0, "GOSSIP_PACKAGE: set it to" in refused.stderr) == (True, True)
+    assert (accepted.returncode, accepted.stderr) == (0, "")
