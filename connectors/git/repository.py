@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from functools import cached_property
+from itertools import filterfalse
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -20,6 +21,8 @@ from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from gossip.connectors.git.checkout.index import File
     from gossip.connectors.git.checkout.libgit2 import LibGit2
     from gossip.connectors.git.checkout.unassisted import Unassisted
@@ -166,9 +169,11 @@ class Repository:
 
     def staged(self, head: set[File]) -> list[File]:
         """The files of the index that are not in `head`, in path order. Raises PermanentError."""
-        entries = self._worktree.index.entries
-        files = ((entry.path, entry.blob) for entry in entries if not (entry.is_link or entry.intended))
-        return [file for file in files if file not in head]
+        return list(filterfalse(head.__contains__, self.indexed()))
+
+    def indexed(self) -> Iterator[File]:
+        """The files whose content is in the index, in path order. Raises PermanentError."""
+        return self._worktree.index.files()
 
     def tracked(self) -> list[bytes]:
         """Paths of the index's files, in path order, less submodules. Raises PermanentError."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import stat
 import struct
+from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -87,6 +88,12 @@ class Index(NamedTuple):
     plain: bool = True
     """Whether libgit2 can read it."""
 
+    def files(self) -> Iterator[File]:
+        """The entries that have content: all but submodules and files that `git add -N` only announced."""
+        return (
+            (path, blob) for path, blob, mode, _, _, flags in self.entries if mode != _LINK and not flags & _INTENDED
+        )
+
 
 def read_index(path: Path, form: ObjectFormat, folder: Path, below: Callable[[bytes], Iterable[File]]) -> Index:
     """Read the index at `path`, which is empty if the file does not exist. Raises PermanentError.
@@ -98,7 +105,7 @@ def read_index(path: Path, form: ObjectFormat, folder: Path, below: Callable[[by
         link = extensions.get(_LINKED, b"")
         if any(link[: form.size]):
             entries = _joined(entries, link, path, form, folder)
-        if any(entry.mode == _FOLDER for entry in entries):
+        if _FOLDER in map(attrgetter("mode"), entries):
             entries = list(_opened(entries, below))
     except FileNotFoundError as err:
         if Path(err.filename) == path:
@@ -140,10 +147,11 @@ def _entries(data: bytes, version: int, count: int, size: int) -> tuple[list[Ent
     """The entries, and where they end."""
     fixed = struct.Struct(f">16s8xL8xL{size}sH")
     unpack, find, add = fixed.unpack_from, data.index, (entries := list[Entry]()).append
+    new, fixed_size = tuple.__new__, fixed.size  # twice as fast as calling `Entry`
     at, path = _HEADER.size, b""
     for _ in range(count):
         times, mode, length, blob, flags = unpack(data, at)
-        name = at + fixed.size
+        name = at + fixed_size
         if flags & _EXTENDED:
             flags |= data[name] << 24 | data[name + 1] << 16
             name += 2
@@ -160,7 +168,7 @@ def _entries(data: bytes, version: int, count: int, size: int) -> tuple[list[Ent
                 end = find(b"\0", end)
             path = data[name:end]
             at += (end - at + 8) & ~7
-        add(Entry(path, blob, mode, times, length, flags))
+        add(new(Entry, (path, blob, mode, times, length, flags)))
     if at > len(data):
         raise ValueError("cut short")
     return entries, at

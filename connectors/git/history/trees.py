@@ -33,6 +33,9 @@ _TREE_TYPE = 0o040000
 _LINK_TYPE = 0o160000
 FILE, DIRECTORY, LINK = range(3)
 _KINDS_MAX = 64
+_PLAIN = b"100644 "
+"""The start of the entry of an ordinary file."""
+_PLAIN_BYTES = len(_PLAIN)
 
 
 class TreeEntry(NamedTuple):
@@ -239,7 +242,7 @@ def introduced(
 def files_of(trees: TreeReader, tree: bytes) -> set[tuple[bytes, bytes]]:
     """(path, blob id) of every file in `tree`. Equal to `introduced` without parents, but three times as fast."""
     found: set[tuple[bytes, bytes]] = set()
-    size = len(tree)
+    size, add = len(tree), found.add
     waiting = [(b"", tree, 1)]
     while waiting:
         prefix, name, depth = waiting.pop()
@@ -249,10 +252,13 @@ def files_of(trees: TreeReader, tree: bytes) -> set[tuple[bytes, bytes]]:
             trees.lose("damaged-object", name, str(err))
             continue
         for raw in entries:
+            if raw[:_PLAIN_BYTES] == _PLAIN:  # nearly all entries
+                add((prefix + raw[_PLAIN_BYTES : -size - 1], raw[-size:]))
+                continue
             mode, _, rest = raw.partition(b" ")
             path, kind = prefix + rest[: -size - 1], kind_of(mode)
             if kind == FILE:
-                found.add((path, rest[-size:]))
+                add((path, rest[-size:]))
             elif kind == DIRECTORY and depth < TREE_DEPTH_MAX:
                 waiting.append((path + b"/", rest[-size:], depth + 1))
             elif kind == DIRECTORY:

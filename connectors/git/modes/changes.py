@@ -9,6 +9,7 @@ import os
 from contextlib import suppress
 from functools import cached_property
 from itertools import islice, product
+from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -55,14 +56,6 @@ def change_of_trees(
     pairs = islice(product(starts, zip(ends, came, strict=True)), PAIRS_MAX)
     gone = {file for start, (end, new) in pairs for file in _unmoved(introduced(trees, start, (end,)), new)}
     return _before(trees, (*starts, *others), gone, came)
-
-
-def change_of_index(trees: TreeReader, starts: Collection[bytes], files: Iterable[File]) -> Before:
-    """The state before the next commit, from the trees of its parents and the files of the index."""
-    held: set[File] = set().union(*(files_of(trees, start) for start in starts))
-    staged = frozenset(files)
-    new = staged - held
-    return _before(trees, starts, _unmoved(held - staged, new), [new])
 
 
 def _unmoved(gone: Iterable[File], came: Iterable[File]) -> Iterator[File]:
@@ -127,6 +120,8 @@ class StagedChange:
 
     def __init__(self, repository: Repository, store: ObjectStore) -> None:
         self._repository, self._store = repository, store
+        self._compared: tuple[set[File], list[File]] | None = None
+        """The files of the parents and the staged ones that they lack, once `blobs` has read all of them."""
         self.losses: list[Loss] = []
         """The losses, complete once `blobs` is exhausted."""
 
@@ -140,20 +135,26 @@ class StagedChange:
                 known.update(files_of(trees, tree))
         except PermanentError as err:
             self.losses.append(Loss("unreadable", "HEAD", f"{err}; all of the index was scanned"))
-        old = {blob for _, blob in known}  # to skip files that were only moved or copied
         try:
-            for path, blob in self._repository.staged(known):
-                if blob not in old:
-                    yield blob, path, b""
+            new = self._repository.staged(known)
         except PermanentError as err:
+            new = []
             self.losses.append(Loss("unreadable", INDEX, str(err)))
+        self._compared = None if self.losses else (known, new)
+        unmoved = {blob for _, blob in new}.difference(map(itemgetter(1), known))  # others were only moved or copied
+        yield from ((blob, path, b"") for path, blob in new if blob in unmoved)
         self.losses.extend(trees.losses)
 
     def before(self) -> Before:
         """The state before the change."""
         head = self._repository.head()
         parents = trees_of(self._store, [*([head] if head else []), *self._merged()])
-        return change_of_index(TreeReader(self._store), parents, self._repository.staged(set()))
+        trees = TreeReader(self._store)
+        if self._compared is None:  # another process has planned the scan
+            held: set[File] = set().union(*(files_of(trees, tree) for tree in parents))
+            self._compared = held, self._repository.staged(held)
+        held, new = self._compared
+        return _before(trees, parents, _unmoved(held.difference(self._repository.indexed()), new), [frozenset(new)])
 
     def _merged(self) -> list[bytes]:
         """The commits that are being merged, cherry-picked or rebased onto HEAD."""
