@@ -11,6 +11,10 @@ def main() -> None:
         sys.stderr.write(f"gossip: {WINDOWS}\n")
         sys.exit(2)
     try:
+        if sys.argv[1:2] in (["hook"], ["scan"]):
+            from gossip.flows.process.tuning import settle_heap
+
+            settle_heap()  # the imports below make many objects and no garbage
         if sys.argv[1:3] == ["hook", "pre-commit"]:
             from gossip.flows.hooks.early import adds_no_secret
 

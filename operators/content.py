@@ -10,12 +10,10 @@ from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from gossip.engine.decode.content import Gap, Left, Text, contents, is_plain
-from gossip.engine.decode.documents import extract
 from gossip.engine.decode.documents.recognise import needs_name
+from gossip.engine.decode.plain import is_plain
 from gossip.engine.decode.standins import stand_in
 from gossip.engine.detect.detector import Base, Detector, Scanned
-from gossip.engine.detect.document import DocumentMatches
 from gossip.engine.detect.match import Match
 from gossip.engine.findings import display_path
 from gossip.engine.limits import SEARCHED_BYTES_MAX, SEGMENT_BYTES
@@ -28,6 +26,7 @@ from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import RedactedMatch, ScanUnit
 
 if TYPE_CHECKING:
+    from gossip.engine.decode.content import Gap, Left, Text
     from gossip.engine.detect.delta import DeltaDetector
 
 
@@ -96,6 +95,8 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
     # Content that is plain even as a dotenv file is plain under every name, so most blobs are looked at only once.
     plain = data is not None and is_plain(name or ".env", data, tools.policy)
     if data is not None and not plain and not name and tools.policy.archives and needs_name(data):
+        from gossip.engine.decode.documents.registry import extract
+
         if not all(tools.detector.quiet(part.text) for part in extract("dotenv", "", data).parts):
             _scan_under_both_names(tools, unit, replace(document, chunks=(data,)), result)
             return
@@ -132,6 +133,9 @@ def _scan_contents(
     tools: Tools, detector: Detector | DeltaDetector, unit: ScanUnit, document: Document, name: str, result: UnitResult
 ) -> None:
     """Scan all texts of a document, and account for everything else in it as a loss or as left out."""
+    from gossip.engine.decode.content import Gap, Text, contents
+    from gossip.engine.detect.document import DocumentMatches
+
     counted, found = _Counted(document.chunks), DocumentMatches(tools.detector)
     members: dict[tuple[str, ...], None] = {}
     unread: list[Gap | Left] = []
@@ -177,6 +181,8 @@ def _scan_text(tools: Tools, detector: Detector | DeltaDetector, text: Text) -> 
 
 def _account(document: Document, unread: list[Gap | Left], head: bytes, result: UnitResult) -> None:
     """Record what was not read of a document. A file that is a loss or a placeholder is not also called left out."""
+    from gossip.engine.decode.content import Gap
+
     lost = {item.container for item in unread if isinstance(item, Gap)}
     for item in unread:
         where = inside(document.name, item.container)

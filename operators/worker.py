@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
 
-from gossip.engine.decode.content import Policy
+from gossip.engine.decode.plain import Policy
 from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import item_of
 from gossip.operators.authors import AuthorRedactingMaker, RedactedHead

@@ -29,22 +29,14 @@ from gossip.engine.decode.documents.limits import (
     input_bytes_max,
 )
 from gossip.engine.decode.documents.recognise import binary_kind, text_kind
-from gossip.engine.decode.encodings import Converter, needs_no_conversion, text_reader, wide_strings
+from gossip.engine.decode.encodings import Converter, text_reader, wide_strings
 from gossip.engine.decode.extracted import Original, gaps_of, in_utf8, without_encoded
 from gossip.engine.decode.items import Container, Content, Gap, Left, Text
+from gossip.engine.decode.plain import Policy, has_format, needs_no_conversion
 from gossip.engine.structure.entry import Span
 from gossip.schemas.summary import MEDIA
 
-__all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary", "is_plain"]
-
-
-class Policy(NamedTuple):
-    """The kinds of content that are scanned besides plain text."""
-
-    archives: bool = True
-    """Open archives and structured documents."""
-    binary: bool = False
-    """Scan binary content of no known format."""
+__all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary"]
 
 
 def contents(
@@ -59,19 +51,6 @@ def contents(
     Each item must be consumed before the next one is requested.
     """
     return _Reader(policy, clock).file(_File(name), chunks, seekable)
-
-
-def is_plain(name: str, data: bytes, policy: Policy) -> bool:
-    """Whether `contents` would yield only `data`, unchanged. Also False if a quick check cannot tell."""
-    if not needs_no_conversion(data):
-        return False
-    return not (policy.archives and _has_format(name, data))
-
-
-def _has_format(name: str, data: bytes) -> bool:
-    if archive_kind(name, data) or binary_kind(name, data) or text_kind(name, data):
-        return True
-    return may_precede_zip(data) and ends_like_zip(data)
 
 
 def _needs_conversion(data: bytes) -> bool:
@@ -261,7 +240,7 @@ class _Reader:
             self._room += EMBEDDED_RATIO_MAX * len(data)
         extracted = extract(kind, file.name, in_utf8(data) if raw.steps else data)
         if readable:
-            files = [part for part in extracted.parts if part.file and _has_format(part.file, part.text)]
+            files = [part for part in extracted.parts if part.file and has_format(part.file, part.text)]
             yield raw._replace(chunks=(without_encoded(data, files),), alone=False)
         yield from self._parts(extracted, file, Original(raw, data if readable else None))
 
@@ -273,7 +252,7 @@ class _Reader:
             if self._room < 0:
                 yield _too_much(file)
                 break
-            if part.file and (_has_format(part.file, part.text) or _needs_conversion(part.text)):
+            if part.file and (has_format(part.file, part.text) or _needs_conversion(part.text)):
                 # Findings are told apart by their container, so files of one name are numbered.
                 names[part.file] += 1
                 name = part.file if names[part.file] == 1 else f"{part.file}~{names[part.file]}"

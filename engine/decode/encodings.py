@@ -132,11 +132,6 @@ class _WideStrings(Converter):
             yield text
 
 
-def needs_no_conversion(data: bytes) -> bool:
-    """Whether a whole content is 8-bit text throughout. Called for every document, so it must be fast."""
-    return 0 not in data and not data.startswith(_MARKS)
-
-
 def text_reader(head: bytes, *, scan_binary: bool = False) -> Converter | None:
     """Return a converter for content that begins with `head`, or None if it begins as 8-bit text or is binary.
 

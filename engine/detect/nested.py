@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from gossip.engine.decode.encodings import text_reader
-from gossip.engine.decode.offsets import NARROW
 from gossip.engine.decode.transforms import TRANSFORMS, Decoded
 from gossip.engine.decode.transforms.compressed import packed_kind
-from gossip.engine.decode.unpacking import unpack
 from gossip.engine.limits import (
     BYTES_PER_DECODED_ITEM,
     DECODED_BYTES_MAX,
@@ -126,6 +123,9 @@ class _Packed:
 
 def _unwrapped(buffer: Buffer, budget: Budget) -> Iterator[Decoded]:
     """Yield the texts in a decoded buffer that hides all literals: a compressed file, a document, or wide text."""
+    from gossip.engine.decode.encodings import text_reader
+    from gossip.engine.decode.offsets import NARROW
+
     data, size = buffer.data, len(buffer.data)
     kind = packed_kind(data)
     if kind is None:
@@ -133,6 +133,8 @@ def _unwrapped(buffer: Buffer, budget: Budget) -> Iterator[Decoded]:
         if converter is not None and converter.name != NARROW:
             yield Decoded(converter.name, b"".join(converter.chunks((data,))), converter.origin, 0, size)
         return
+    from gossip.engine.decode.unpacking import unpack
+
     # Unpacked text earns an allowance as stored text does. Only the outermost does, so that the total stays linear.
     credit = 0 if inner_spans(buffer, (0, size)) else min(INFLATED_RATIO_MAX * size, INFLATED_LARGE_BYTES_MAX)
     excerpt = buffer.parent is not None and (buffer.parent.escaped or buffer.parent.undecorated)

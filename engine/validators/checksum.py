@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64 as b64
 import zlib
 from typing import Final
 
@@ -74,6 +73,7 @@ def github_fine_grained(secret: bytes) -> Verdict:
     GitHub has not published the checksum algorithm. Scanners are known to use two: the CRC-32 of the first 87
     characters as six base-62 digits, and eight base32 characters of the SHA-256 of the first 77.
     """
+    import base64 as b64
     import hashlib
 
     if _FINE_GRAINED.fullmatch(secret) is None:

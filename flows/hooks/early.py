@@ -99,7 +99,7 @@ def _is_quiet(change: _Change, screen: Screen, objects: _Git) -> bool:
 
 def _plain_text(path: bytes, data: bytes) -> bytes:
     """Return content that is scanned as it is stored."""
-    from gossip.engine.decode.content import Policy, is_plain
+    from gossip.engine.decode.plain import Policy, is_plain
 
     if not is_plain(os.fsdecode(os.path.basename(path)), data, Policy()):
         raise _UnprovenError

@@ -62,13 +62,13 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
 
 def _baseline_advice(options: HookOptions, scope: Scope) -> str:
     """Advice on adding a finding to the baseline, if there is one. For a commit, it includes the command."""
-    from gossip.flows.hooks.script import script_options
-
     if not options.baseline:
         return ""
     advice = f", or add it to {visible(options.baseline)}"
     if scope.what != "commit":
         return f"{advice}."
+    from gossip.flows.hooks.script import script_options
+
     verb = "update" if os.path.lexists(options.baseline) else "create"
     cwd = os.path.normpath(os.path.join(scope.root, scope.stand))
     words = script_options({name: getattr(options, name) for name in _BASELINE_OPTIONS}, cwd)

@@ -9,7 +9,6 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gossip.engine.detect.delta import precheck, prechecked
 from gossip.engine.detect.detector import Detector
 from gossip.engine.identity import scan_policy
 from gossip.engine.limits import DECODE_DEPTH_MAX, SEGMENT_BYTES
@@ -82,6 +81,7 @@ def build_detector(config: ScanConfig, compiling: Compiling = nullcontext) -> De
 
 def build_precheck(config: ScanConfig, detector: Detector, again: frozenset[int]) -> Detector:
     """A detector that tests whether the rules with the indices `again` match at all. Raises MisuseError."""
+    from gossip.engine.detect.delta import precheck, prechecked
     from gossip.engine.rules.combining import narrowed
 
     rules = precheck(detector.rule_set, again)

@@ -22,10 +22,10 @@ def checked_key(given: bytes | None) -> bytes:
 
 def tenant_key_of(path: str | None) -> bytes | None:
     """Return the key in the file `path`, or None without a path. Raises MisuseError."""
-    from gossip.engine.usertext import text_of
-
     if path is None:
         return None
+    from gossip.engine.usertext import text_of
+
     try:
         raw = Path(path).read_bytes()
     except OSError as err:

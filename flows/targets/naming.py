@@ -100,12 +100,13 @@ def _target(name: str, index: int, mode: str, options: dict[str, str], *, exact:
     from gossip.connectors.git.detect import is_repository
     from gossip.connectors.git.refs.selection import OPTION, OPTION_EXCLUDED
     from gossip.connectors.git.remote.urls import is_remote
-    from gossip.flows.targets.mirrors import remote_target
     from gossip.flows.targets.urls import is_url, url_target
 
     if name == STDIN:
         return Target("stdin", STDIN, STDIN, index=index)
     if is_remote(name):
+        from gossip.flows.targets.mirrors import remote_target
+
         if hides_login(name):
             _check_login(name)
         target = remote_target(name, index, {**options, "mode": mode})

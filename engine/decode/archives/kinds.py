@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 from gossip.engine.decode.archives.githeader import is_loose_object
-from gossip.engine.decode.archives.tarheader import parse
 from gossip.schemas import lazy
 
 SINGLE = frozenset({"gzip", "bzip2", "xz", "lzma", "zstd", "rpm"})
@@ -67,8 +66,11 @@ def archive_kind(name: str, head: bytes) -> str | None:
             if head.startswith(magic):
                 return None if kind == "git-pack" and _OFFICE_BACKUP.match(head) else kind
     maybe_tar = head[257:262] == b"ustar" or (len(head) >= 512 and head[511] == 0 and head[124:125] in _OCTAL)
-    if maybe_tar and parse(head[:512]) is not None:
-        return "tar"
+    if maybe_tar:
+        from gossip.engine.decode.archives.tarheader import parse
+
+        if parse(head[:512]) is not None:
+            return "tar"
     if (first == 0x5D or name.endswith(".lzma")) and _LZMA.match(head):
         return "lzma"
     if first == 0x78 and is_loose_object(head):

@@ -6,8 +6,20 @@ others, a row to `EXTRACTORS` in `registry`, and to `recognise` the content that
 
 from __future__ import annotations
 
-from gossip.engine.decode.documents.parts import Extracted, Part
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
 from gossip.engine.decode.documents.recognise import extractor_for
-from gossip.engine.decode.documents.registry import EXTRACTORS, extract
+
+if TYPE_CHECKING:
+    from gossip.engine.decode.documents.parts import Extracted, Part
+    from gossip.engine.decode.documents.registry import EXTRACTORS, extract
 
 __all__ = ["EXTRACTORS", "Extracted", "Part", "extract", "extractor_for"]
+
+
+def __getattr__(name: str) -> Any:
+    """Import the extractors' code on first use: a scan of plain text only needs `recognise`."""
+    if name not in __all__:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"{__name__}.{'parts' if name in {'Extracted', 'Part'} else 'registry'}"), name)

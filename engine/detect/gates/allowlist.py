@@ -7,9 +7,8 @@ the indexes of undecided allowlists are stored with the match.
 from __future__ import annotations
 
 from enum import Enum
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gossip.engine.rules.filters.evaluate import compiled
 from gossip.engine.rules.patterns import Pattern, checked_pattern
 
 if TYPE_CHECKING:
@@ -52,6 +51,12 @@ class Parts(NamedTuple):
         }
 
 
+def _compiled(tree: tuple[Any, ...]) -> Test:
+    from gossip.engine.rules.filters.evaluate import compiled  # only rules from other tools have filters
+
+    return compiled(tree)
+
+
 class CompiledAllowlist:
     """One allowlist, whose patterns are compiled on first use."""
 
@@ -67,7 +72,7 @@ class CompiledAllowlist:
     def content_verdict(self, parts: Parts) -> Verdict:
         """Return the verdict that follows from the content filter, or from the regexes and stopwords."""
         if self.allowlist.content is not None:
-            self._content = self._content or compiled(self.allowlist.content)
+            self._content = self._content or _compiled(self.allowlist.content)
             if not self._content(parts.scope()):
                 return Verdict.NOT_ALLOWED
             return Verdict.DEPENDS if self._located else Verdict.ALLOWED
@@ -91,7 +96,7 @@ class CompiledAllowlist:
     def allows_place(self, path: bytes, commit: str) -> bool:
         """Whether this path and commit turn a verdict of DEPENDS into ALLOWED."""
         if self.allowlist.place is not None:
-            self._place = self._place or compiled(self.allowlist.place)
+            self._place = self._place or _compiled(self.allowlist.place)
             return bool(self._place({"path": path, "git.sha": commit.encode()}))
         checks = []
         if self.allowlist.paths:

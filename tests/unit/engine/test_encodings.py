@@ -6,7 +6,8 @@ import random
 
 import pytest
 
-from gossip.engine.decode.encodings import Converter, needs_no_conversion, text_reader, wide_strings
+from gossip.engine.decode.encodings import Converter, text_reader, wide_strings
+from gossip.engine.decode.plain import needs_no_conversion
 
 WIDE = ("utf-16le", "utf-16be", "utf-32le", "utf-32be")
 VALUE = "Zq7-kT2mXw9_Lp4Rv8Ns"
