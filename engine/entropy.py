@@ -5,13 +5,18 @@ from __future__ import annotations
 from collections import Counter
 from math import log2
 
+from gossip.engine.native import in_c
 
+
+@in_c
 def shannon_bits(data: bytes) -> float:
     """Bits per byte of the byte histogram, 0.0 for empty input, at most 8.0."""
     if not data:
         return 0.0
-    size = len(data)
-    return log2(size) - sum(count * log2(count) for count in Counter(data).values()) / size
+    total = 0.0
+    for count in Counter(data).values():  # `sum` rounds differently since Python 3.12
+        total += count * log2(count)
+    return log2(len(data)) - total / len(data)
 
 
 def min_entropy_bits(data: bytes) -> float:

@@ -105,8 +105,8 @@ static inline enum Result match_at(Search *s, int index, Py_ssize_t at) {
     return GAVE_UP;
 }
 
-/* Add the bytes that may follow `byte` if it is the first one from this instruction on. If that takes more than `steps`,
-   add all bytes. */
+/* Add the bytes that may follow `byte` if it is the first one from this instruction on. If that takes more than
+   `steps`, add all bytes. */
 static void add_second(const Instruction *code, int index, int byte, ByteSet *second, int *steps) {
     for (const Instruction *step = &code[index]; has(&step->first, byte); step = &code[step->next]) {
         if (--*steps < 0 || step->operation == MATCH) {

@@ -59,4 +59,6 @@ void remember(Memory *memory, Key key, const char *hits, uint64_t count, uint64_
 
 PyObject *matcher(PyObject *self, PyObject *args);
 PyObject *searched(PyObject *self, PyObject *args);
+PyObject *shannon_bits(PyObject *self, PyObject *args);
 PyObject *sifted(PyObject *self, PyObject *args);
+PyObject *summation(PyObject *self, PyObject *args);

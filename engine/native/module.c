@@ -25,7 +25,9 @@ PyObject *bytes_of(const Growing *all) {
 static PyMethodDef functions[] = {
     {"matcher", matcher, METH_VARARGS, NULL},
     {"searched", searched, METH_VARARGS, NULL},
+    {"shannon_bits", shannon_bits, METH_VARARGS, NULL},
     {"sifted", sifted, METH_VARARGS, NULL},
+    {"summation", summation, METH_VARARGS, NULL},
     {NULL, NULL, 0, NULL},
 };
 

@@ -1,18 +1,18 @@
 """The features of the model, called facts: strings that are either present or absent for an entry.
 
 Facts do not depend on files or repositories. They come in two stages: first the outline of the value and name, which is
-cheap and decides most entries, then the details of the value and its line.
+cheap and decides most entries, then the details of the value and its line. A change here must also be made in
+`native/values.c` or `native/facts.c`.
 """
 
 from __future__ import annotations
 
 import binascii
-from collections import Counter
 from itertools import pairwise
-from math import log2
 from operator import sub
 from typing import NamedTuple
 
+from gossip.engine.entropy import shannon_bits
 from gossip.engine.scorer.words import UNSEEN, Lexicon
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import WORD, read_name
@@ -37,13 +37,13 @@ _KINDS = bytes(
 )
 _REPEATED = lazy.regex(r"(.)(?=\1)")
 _LEET = str.maketrans("013457@$", "oieastas")
-_SAMPLE = frozenset(
+SAMPLE_WORDS = frozenset(
     """bad bar baz blah change changed changeme demo dummy empty enter example expired fake fixture
     foo foobar goes here incorrect insecure insert invalid mock mocked my new old other placeholder
     random replace sample some stub test testing tests unused valid value wrong xxx your""".split()
 )
 """Words that mark a value as made up."""
-_SENTENCE = frozenset(
+SENTENCE_WORDS = frozenset(
     """a all an and another are be but can cant did do dont ever for from have he how i if in is it never no not of on
     or our she that the there they this to was we what when who why will with you""".split()
 )
@@ -101,7 +101,7 @@ def read_value(raw: bytes, lexicon: Lexicon) -> Value:
     prefixed = _PREFIXED.fullmatch(text)
     if prefixed and _spelled(prefixed[2], lexicon)[2] < 0.6:
         text = prefixed[2]
-        facts.append("prefix" if _SAMPLE.isdisjoint(_LETTERS.findall(prefixed[1].lower())) else "prefix:sample")
+        facts.append("prefix" if SAMPLE_WORDS.isdisjoint(_LETTERS.findall(prefixed[1].lower())) else "prefix:sample")
     pieces, words, share = _spelled(text, lexicon)
     there = set(text.encode("latin-1").translate(_KINDS).decode("latin-1"))
     charset = "".join(kind for kind in "aA0" if kind in there) + _marks(there)
@@ -115,12 +115,12 @@ def read_value(raw: bytes, lexicon: Lexicon) -> Value:
     wording = style = ""
     if make in {"words", "mixed"}:
         wording, style = f"{min(len(words), 5)}/{min(lexicon.unusual(words), 3)}", charset + _digits(text)
-        joining = len(_SENTENCE.intersection(words))
+        joining = len(SENTENCE_WORDS.intersection(words))
         if " " in text and (joining or _CAPITALISED.fullmatch(text)):
             wording = "prose"
-        elif joining > 1 and len(words) > 3 and _SAMPLE.isdisjoint(words):
+        elif joining > 1 and len(words) > 3 and SAMPLE_WORDS.isdisjoint(words):
             wording = "sentence"
-        stock = "s" if not _SAMPLE.isdisjoint(words) else "t" if _TERM.search(lowered) else stock
+        stock = "s" if not SAMPLE_WORDS.isdisjoint(words) else "t" if _TERM.search(lowered) else stock
         facts += [f"v:{word}" for word in set(words)]
     if plain:
         facts.append(f"encoded:{make}")
@@ -177,7 +177,7 @@ def detail_facts(value: Value, lexicon: Lexicon) -> set[str]:
     steps = list(map(sub, raw[1:40], raw))
     strides = list(map(sub, raw[2:40], raw))
     shape = _REPEATED.sub("", kinds)
-    bits = log2(len(raw)) - sum([n * log2(n) for n in Counter(raw).values() if n > 1]) / len(raw)
+    bits = shannon_bits(raw)
     found = {
         *(f"r:{least}" for least in range(3, min(reads, 12) + 1)),
         f"mr:{make}:{reads}",

@@ -3,16 +3,26 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache, lru_cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from gossip.engine.scorer.features import Outline, Value, detail_facts, line_facts, name_facts, read_value
+from gossip.engine.native import in_c
+from gossip.engine.scorer.features import (
+    SAMPLE_WORDS,
+    SENTENCE_WORDS,
+    Outline,
+    Value,
+    detail_facts,
+    line_facts,
+    name_facts,
+    read_value,
+)
 from gossip.engine.scorer.lookalikes import by_form, by_place
 from gossip.engine.scorer.words import Lexicon
 from gossip.engine.structure.entry import Entry
-from gossip.engine.structure.names import read_name
+from gossip.engine.structure.names import Name, read_name
 
 WEIGHTS_FILE = Path(__file__).parent / "weights.json"
 _VOCABULARY_FILE = Path(__file__).parent.parent / "structure" / "vocabulary.py"
@@ -24,6 +34,29 @@ _MEMO_MAX = 4096
 def ruled_out(entry: Entry) -> str:
     """Return the reason that rules out an entry regardless of its score, or an empty string."""
     return read_name(entry.name).against or by_form(entry.value) or by_place(entry)
+
+
+class Tables(NamedTuple):
+    """The data of a model, for the C implementation of `summation`."""
+
+    weights: Mapping[str, int]
+    triples: Mapping[str, int]
+    words: tuple[str, str, str, str]
+    """The usual words, the other words, sample words and the words of sentences, each separated by spaces."""
+    bias: int
+    floor: int
+
+
+Summation = Callable[[Entry, Name], int | None]
+"""Returns the bias plus the weights of all facts of an entry, given the result of `read_name` for it. Returns None if
+the value is empty, or the sum of the first stage is below the floor.
+"""
+
+
+@in_c
+def summation(_tables: Tables, in_python: Summation) -> Summation:
+    """Return the fastest summation for a model, given the one in Python."""
+    return in_python
 
 
 class Scorer:
@@ -38,25 +71,32 @@ class Scorer:
         self._floor = floor
         """An entry whose first-stage sum is below this is dropped without computing the second stage."""
         cached = lru_cache(_MEMO_MAX)
-        self._value, self._name = cached(self._weigh_value), cached(self._weigh_name)
+        self._value, self._name, self._by_form = cached(self._weigh_value), cached(self._weigh_name), cached(by_form)
+        words = *lexicon.lists, " ".join(SAMPLE_WORDS), " ".join(SENTENCE_WORDS)
+        self.total = summation(Tables(weights, lexicon.triples, words, bias, floor), self.total_in_python)
         self.confidence = cached(self._confidence)
         """Returns the confidence of an entry: 0 if it is not a secret, else 1 to 10."""
 
     def _confidence(self, entry: Entry) -> int:
-        if read_name(entry.name).against:
-            return 0
-        value, total = self._value(entry.value)
-        if value is None:
-            return 0
-        total += self.bias + self._name(entry.name, entry.glue, value.outline)
-        if total < self._floor or by_place(entry):
-            return 0
-        total += self._sum(detail_facts(value, self.lexicon)) + self._sum(line_facts(entry, value))
-        return next((confidence for least, confidence in self.steps if total >= least), 0)
+        name = read_name(entry.name)
+        if not name.against and (total := self.total(entry, name)) is not None:
+            for least, confidence in self.steps:
+                if total >= least:
+                    # Looking for look-alikes takes longer than the sum, which rejects most entries.
+                    return 0 if self._by_form(entry.value) or by_place(entry) else confidence
+        return 0
 
-    def _weigh_value(self, raw: bytes) -> tuple[Value | None, int]:
-        if by_form(raw):
-            return None, 0
+    def total_in_python(self, entry: Entry, _name: Name) -> int | None:
+        """See `Summation`."""
+        if not entry.value:
+            return None
+        value, total = self._value(entry.value)
+        total += self.bias + self._name(entry.name, entry.glue, value.outline)
+        if total < self._floor:
+            return None
+        return total + self._sum(detail_facts(value, self.lexicon)) + self._sum(line_facts(entry, value))
+
+    def _weigh_value(self, raw: bytes) -> tuple[Value, int]:
         value = read_value(raw, self.lexicon)
         return value, self._sum(value.facts)
 
@@ -87,6 +127,12 @@ def _shipped() -> bytes:
 def load_scorer() -> Scorer:
     """Return a new instance of the model that ships with Gossip, with its own caches."""
     return read_scorer(_shipped())
+
+
+def shipped_triples() -> Mapping[str, int]:
+    """Return the surprisal of letter triples in the shipped model."""
+    triples: Mapping[str, int] = _fields(_shipped())["lexicon"]["triples"]
+    return triples
 
 
 @cache

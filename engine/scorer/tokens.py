@@ -7,15 +7,9 @@ token, and words have 3 to 8.
 
 from __future__ import annotations
 
-from functools import cache
-from typing import TYPE_CHECKING
-
-from gossip.engine.scorer.model import load_scorer
+from gossip.engine.scorer.model import shipped_triples
 from gossip.engine.scorer.words import UNSEEN
 from gossip.schemas import lazy
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 WORDS_RATIO = 2.5
 """The ratio from which Betterleaks treats a text as words."""
@@ -25,11 +19,6 @@ _LETTER_TOKENS_MAX = 0.7
 """The most tokens that one letter adds, however surprising it is."""
 _JOINED_TOKENS = 0.4
 """The tokens added by a single punctuation mark before letters, which is often part of their token."""
-
-
-@cache
-def _table() -> Mapping[str, int]:
-    return load_scorer().lexicon.triples
 
 
 def token_ratio(text: bytes) -> float:
@@ -50,6 +39,6 @@ def token_ratio(text: bytes) -> float:
 
 
 def _of_letters(word: str) -> float:
-    framed, get = f"^{word}$", _table().get
+    framed, get = f"^{word}$", shipped_triples().get
     bits = sum([get(framed[at : at + 3], UNSEEN) for at in range(len(word))]) / 10
     return max(1.0, min(bits / _TOKEN_BITS, len(word) * _LETTER_TOKENS_MAX))

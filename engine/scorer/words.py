@@ -44,6 +44,11 @@ class Lexicon:
         low, high = (find(range(len(text)), start, key=start_at) for find in (bisect_left, bisect_right))
         return frozenset(text[low:high].split()).union(self._others(start[0]) if start[1:] else ())
 
+    @property
+    def lists(self) -> tuple[str, str]:
+        """The usual words, including the short ones, and the other words."""
+        return " ".join((*_JOINING, self.usual)), self.other
+
     def unusual(self, words: list[str]) -> int:
         """Return the number of distinct words that are not common in programs."""
         return len(set(words) - self._usual)

@@ -4,16 +4,23 @@ from __future__ import annotations
 
 import re
 from array import array
-from functools import partial
+from base64 import b64encode
+from functools import cache, partial
 from itertools import chain
 from random import Random
 from typing import TYPE_CHECKING, Any
+from uuid import UUID
 
 from gossip.engine.detect.confirm import Reach, sifted
 from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.detect.windows import HIT_BITS
+from gossip.engine.entropy import shannon_bits
 from gossip.engine.native import ENGINE, IN_PYTHON
 from gossip.engine.rules.patterns import matcher, re2_matcher
+from gossip.engine.scorer.features import facts_of
+from gossip.engine.scorer.model import Scorer, load_scorer
+from gossip.engine.structure.entry import Entry
+from gossip.engine.structure.names import read_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -50,7 +57,7 @@ def answers(function: Callable[..., Any], *arguments: Any) -> Any:
             both.append(each(*arguments))
         except ValueError:
             both.append(ValueError)
-    assert both[0] == both[1]
+    assert both[0] == both[1], arguments
     return both[0]
 
 
@@ -134,4 +141,66 @@ def check_matcher(data: bytes) -> None:
         assert ours(*call) == reference(*call), (pattern, call)
 
 
-CHECKS = {"matcher": check_matcher, "searched": check_searched, "sifted": check_sifted}
+PIECES = (
+    *b"pass pwd Secret TOKEN credential qwert asdf letmein hunter2 key apikey p@55 s3cr37 k3y Test my your foo".split(),
+    *b"base32 base64 sha1 sha-2 sha384 sha-512 sha512 sha-384 sha-1 sha2 utf8 utf-8 oauth2 25519 aes1 aes-2".split(),
+    *b"aes-1 aes2 x509 pbkdf2 argon2 md5 hs256 RS256 es256 123 234 456 789 321 000 111 7 00 0x abcdef acegik".split(),
+    *b"the is you and not Open sesame horsebattery thisismyhouse HTTPServer api db user: basic Bearer ntlm".split(),
+    *b"sk_ live- AB_ ab. :// == = : > ( , # // * -- <!-- ; % - _ . + / ! ' \" ` \\".split(),
+    *(b" ", b" ", b" the ", b"Some word", b"\n", b"\t", b"\0", b"\x1c", b"\x85", b"\xa0", b"\xc9", b"\xb2", b"\xd7"),
+)
+ALPHABETS = (b"0123456789", b"0123456789abcdef", b"abcxyzABCXYZ123789", bytes(range(32, 127)), bytes(range(256)))
+
+
+def random_text(rng: Random, most: int) -> bytes:
+    """Return up to `most` pieces that the features of the scorer look for, and random runs."""
+
+    def piece() -> bytes:
+        if rng.random() < 0.8:
+            return rng.choice(PIECES)
+        if rng.random() < 0.1:
+            return str(UUID(int=rng.getrandbits(128))).encode()
+        return bytes(rng.choices(rng.choice(ALPHABETS), k=rng.choice((1, 3, 8, 15, 16, 34, 43, 44))))
+
+    return b"".join(piece() for _ in range(rng.randint(0, most)))
+
+
+@cache
+def shipped_scorer() -> Scorer:
+    """Return the shipped model, loaded once."""
+    return load_scorer()
+
+
+def random_entry(rng: Random) -> Entry:
+    """Return an entry of random texts. Some values are in base64, or stand on their line again."""
+    value = random_text(rng, rng.choice((1, 2, 3, 7)))
+    value = b64encode(value) if rng.random() < 0.15 else value
+    after = random_text(rng, 6) + (value if rng.random() < 0.1 else b"")
+    return Entry(random_text(rng, 3), value, random_text(rng, 2), random_text(rng, 9), after)
+
+
+def check_summation(data: bytes) -> None:
+    """Random entries have equal sums in the shipped model, and in one in which all their facts have random weights."""
+    rng, shipped = Random(data), shipped_scorer()
+    entries = [Entry(b"key", data), *(random_entry(rng) for _ in range(30))]
+    facts = [fact for entry in entries if entry.value for fact in chain(*facts_of(entry, shipped.lexicon))]
+    weights = {**shipped.weights, **{fact: rng.randint(1, 10**6) for fact in facts}}
+    for scorer in (shipped, Scorer(1, weights, shipped.lexicon, (), -(10**6))):
+        for entry in entries:
+            name = read_name(entry.name)
+            assert scorer.total(entry, name) == scorer.total_in_python(entry, name), entry
+
+
+def check_shannon_bits(data: bytes) -> None:
+    """The entropy is equal to the last bit, because thresholds are compared with it."""
+    for text in (data, data.translate(LETTERS), data * 3):
+        answers(shannon_bits, text)
+
+
+CHECKS = {
+    "matcher": check_matcher,
+    "searched": check_searched,
+    "shannon_bits": check_shannon_bits,
+    "sifted": check_sifted,
+    "summation": check_summation,
+}

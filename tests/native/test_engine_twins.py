@@ -47,7 +47,10 @@ def test_every_twin_is_compared() -> None:
     assert in_c == {name for where, name in IN_PYTHON if where == ENGINE} == set(CHECKS)
 
 
-@pytest.mark.parametrize(("name", "count"), [("matcher", 2000), ("searched", 400), ("sifted", 5000)])
+@pytest.mark.parametrize(
+    ("name", "count"),
+    [("matcher", 2000), ("searched", 400), ("shannon_bits", 200), ("sifted", 5000), ("summation", 60)],
+)
 def test_twins_answer_alike(name: str, count: int) -> None:
     """For random texts, sound calls and others."""
     for seed in range(count):
