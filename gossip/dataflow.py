@@ -7,13 +7,13 @@
 `detect` scans the documents of any other source. The guide is docs/use/dataflow.md.
 """
 
-# ruff: noqa: E402 - the imports fail without Bytewax, so that is checked first
+# ruff: noqa: E402 - most imports fail on Windows and without Bytewax; the first one and `require` say why
 
+from gossip import Scanner
 from gossip.schemas.packages import require
 
 require("gossip.dataflow", "bytewax")
 
-from gossip.flows.library import Scanner
 from gossip.flows.parts.documents import Detected, detect
 from gossip.flows.parts.lake import LakeSink
 from gossip.flows.parts.settings import Scan

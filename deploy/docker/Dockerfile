@@ -1,10 +1,11 @@
 # From the root of a checkout:  docker build -f deploy/docker/Dockerfile -t gossip .
 # Run it read-only, with a volume for what it remembers:
 #   docker run --rm --read-only --tmpfs /tmp -v gossip-state:/state -v "$PWD:/scan:ro" gossip scan --state /state/here /scan
-# The larger image has a C compiler.
+# The larger image has a C compiler. Python 3.12 is the newest that gets all packages.
 FROM python:3.12 AS build
 WORKDIR /src
 COPY pyproject.toml README.md LICENSE ./
+COPY deploy/build_rules.py deploy/
 COPY gossip gossip
 COPY connectors connectors
 COPY engine engine
@@ -12,11 +13,9 @@ COPY flows flows
 COPY operators operators
 COPY schemas schemas
 ARG EXTRAS=s3,gcs,azure,kafka
+# The build compiles the built-in rules into the package.
 RUN python -m venv /opt/gossip \
-    && /opt/gossip/bin/pip install --no-cache-dir --disable-pip-version-check ".[${EXTRAS}]"
-# Compiled rules are part of the image: it starts as fast on its first day as on any other. Whoever made them is the only
-# one who may read them, until chmod.
-RUN GOSSIP_CACHE_DIR=/opt/gossip/cache /opt/gossip/bin/gossip scan -q --exit-zero LICENSE >/dev/null \
+    && /opt/gossip/bin/pip install --no-cache-dir --disable-pip-version-check ".[${EXTRAS}]" \
     && rm -rf /opt/gossip/bin/pip* /opt/gossip/lib/python3.12/site-packages/pip* \
     && chmod -R a+rX /opt/gossip
 
@@ -24,7 +23,8 @@ FROM python:3.12-slim
 COPY --from=build /opt/gossip /opt/gossip
 RUN useradd --uid 10001 --no-create-home --home-dir /state --shell /usr/sbin/nologin gossip \
     && install -d -o gossip -g gossip -m 0700 /state
-ENV PATH=/opt/gossip/bin:$PATH GOSSIP_CACHE_DIR=/opt/gossip/cache PYTHONDONTWRITEBYTECODE=1
+# Without a cache folder of their own, the compiled rules of --rules would be written into the state.
+ENV PATH=/opt/gossip/bin:$PATH GOSSIP_CACHE_DIR=/tmp/gossip-cache PYTHONDONTWRITEBYTECODE=1
 USER 10001:10001
 WORKDIR /state
 VOLUME /state

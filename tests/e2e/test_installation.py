@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from gossip import WINDOWS
 from gossip.flows.cli.group import COMMANDS
 from gossip.flows.scan.execution import DATAFLOW_BYTES
 from tests.support.cli import ROOT, TIMEOUT_SECONDS, Ran, environment, scan
@@ -138,6 +139,7 @@ def test_help_needs_no_package(tmp_path: Path) -> None:
     """The help of every command and of subcommands, the manual page and the completion script."""
     lines = [[*name.split(), "--help"] for name in (*COMMANDS, "lake compact", "findings show")]
     code = f"""
+from gossip import WINDOWS
 from gossip.flows.cli.group import cli
 for line in {[*lines, ["man"], ["completion", "bash"]]}:
     assert not cli.main(line, "gossip", standalone_mode=False), line
@@ -178,3 +180,12 @@ def test_services_are_refused_on_macos(line: str, tmp_path: Path) -> None:
     """They cannot run without child processes."""
     ran = run(MACOS, *line.split(), cwd=tmp_path)
     assert (ran.code, len(ran.error_lines), b"needs Linux" in ran.err, list(tmp_path.iterdir())) == (2, 1, True, [])
+
+
+def test_windows_gets_one_line(tmp_path: Path) -> None:
+    """From the command and from the library, before any other module of Gossip is imported."""
+    prelude = "sys.platform = 'win32'; sys.modules.update(dict.fromkeys(['gossip.flows', 'gossip.schemas']))"
+    ran = run(prelude, "scan", ".", cwd=tmp_path)
+    assert (ran.code, ran.out, ran.error_lines, "WSL" in WINDOWS) == (2, b"", [f"gossip: {WINDOWS}"], True)
+    for code in ("from gossip import Scanner", "import gossip.dataflow"):
+        assert run(prelude, cwd=tmp_path, code=code).error_lines[-1] == f"ImportError: {WINDOWS}"

@@ -54,8 +54,8 @@ def test_the_image_runs_as_nobody_in_particular() -> None:
     assert [rest for name, rest in last if name == "VOLUME"] == ["/state"]
     assert ("ENTRYPOINT", '["gossip"]') in last
     assert not any(name == "ADD" for name, _ in found)
-    (cached,) = [rest for name, rest in found if name == "RUN" and "GOSSIP_CACHE_DIR" in rest]
-    assert cached.endswith("&& chmod -R a+rX /opt/gossip"), "the user of the image reads the compiled rules"
+    (installed,) = [rest for name, rest in found if name == "RUN" and "pip install" in rest]
+    assert installed.endswith("&& chmod -R a+rX /opt/gossip"), "the user of the image reads the compiled rules"
     extras = set(dict(found)["ARG"].partition("=")[2].split(","))
     import tomllib
 
@@ -63,7 +63,7 @@ def test_the_image_runs_as_nobody_in_particular() -> None:
 
 
 def test_the_steps_of_the_image_install_a_gossip_that_works(tmp_path: Path) -> None:
-    """From the copied files alone, into a folder that is then read-only, with a home that does not exist."""
+    """From the copied files alone. Its first scan needs no home, and compiles no rules."""
     source, target = tmp_path / "src", tmp_path / "opt"
     source.mkdir()
     for name in copied():
@@ -71,6 +71,7 @@ def test_the_steps_of_the_image_install_a_gossip_that_works(tmp_path: Path) -> N
         if whole.is_dir():
             shutil.copytree(whole, source / name, symlinks=True, ignore=shutil.ignore_patterns("__pycache__"))
         else:
+            (source / name).parent.mkdir(exist_ok=True)
             shutil.copy(whole, source / name)
     install = ["-m", "pip", "install", "-q", "--no-deps", "--no-index", "--no-build-isolation", "--target"]
     done = subprocess.run(
@@ -83,12 +84,8 @@ def test_the_steps_of_the_image_install_a_gossip_that_works(tmp_path: Path) -> N
     environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(target), "HOME": str(tmp_path / "none")}
     environment |= {"GOSSIP_CACHE_DIR": str(cache), "PYTHONDONTWRITEBYTECODE": "1"}
     scan = [sys.executable, "-P", "-m", "gossip", "scan", "-q", "--exit-zero", "LICENSE"]
-    for _ in range(2):  # fills the cache, then cannot
-        done = subprocess.run(scan, cwd=source, env=environment, capture_output=True, text=True, check=False)
-        assert (done.returncode, done.stderr) == (0, "")
-        cache.chmod(0o555)
-    assert any(cache.iterdir())
-    cache.chmod(0o755)
+    done = subprocess.run(scan, cwd=source, env=environment, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr, list(cache.glob("*.program"))) == (0, "", [])
 
 
 def test_the_compose_file_fits_together() -> None:
