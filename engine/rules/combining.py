@@ -8,7 +8,7 @@ the whole set would find if it were compiled, with the one exception that `docs/
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import takewhile
+from itertools import groupby, takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.rules.causes import needed
@@ -92,18 +92,22 @@ def _joined(sources: Sequence[_Source]) -> Program:
     for program, rules, _ in sources:
         plans |= {new: program.plans[old] for old, new in rules.items()}
         tables.append([])
-        for rule, back, ahead, transform, phase in takewhile(lambda one: one.rule >= 0, program.probes):
-            tables[-1].append(len(probes) if rule in rules else DROPPED)
-            if rule in rules:
-                probes.append(Probe(rules[rule], back, ahead, transform, phase))
+        # A rule that is found by words has thousands of equal probes.
+        for probe, equal in takewhile(lambda run: run[0].rule >= 0, groupby(program.probes)):
+            count = len(list(equal))
+            if probe.rule in rules:
+                tables[-1] += range(len(probes), len(probes) + count)
+                probes += [Probe(rules[probe.rule], *probe[1:])] * count
+            else:
+                tables[-1] += [DROPPED] * count
     parts: list[Part] = []
     for (program, _, wanted), table in zip(sources, tables, strict=True):
         first, start = len(table), len(probes)
         probes += program.probes[first:]
-        if wanted is None:
-            table.extend(range(start, len(probes)))
-        else:
-            table.extend([number if kept else DROPPED for number, kept in enumerate(wanted[first:], start)])
+        table.extend(range(start, len(probes)))
+        while wanted is not None and (first := wanted.find(0, first)) >= 0:
+            table[first] = DROPPED
+            first += 1
         parts += _parts(program, table)
     near = all(source.program.near for source in sources)
     return Program(tuple(plans[number] for number in range(len(plans))), tuple(probes), b"", near, parts=tuple(parts))

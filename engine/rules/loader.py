@@ -1,10 +1,10 @@
-"""Loads rule files (TOML, a superset of the gitleaks v8 format) and selects their rules by id, tag or file."""
+"""Loads rule files (TOML, a superset of the gitleaks v8 format)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import replace
-from pathlib import Path, PurePath
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.engine.rules import gates
@@ -14,6 +14,7 @@ from gossip.engine.rules.formats.gitleaks import known_ids
 from gossip.engine.rules.live import live_table, with_check
 from gossip.engine.rules.loading import Loading
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
+from gossip.engine.rules.selection import names, selected
 from gossip.engine.rules.table import RULE_KEYS, TOP_KEYS, Reader, id_hint
 from gossip.engine.structure.readers import READERS
 from gossip.engine.tomltable import plain_keys
@@ -58,52 +59,6 @@ _REPLACED = {
 """Keys with which a rule replaces what it inherits, and the fields that they fill."""
 
 
-def names(rule: Rule, selector: str) -> bool:
-    """Whether a selector names the rule: a current or former `ID`, `tag:NAME`, or `file:NAME` (suffix optional)."""
-    kind, colon, name = selector.partition(":")
-    if colon and kind == "tag":
-        return name in rule.tags
-    if colon and kind == "file":
-        file = PurePath(rule.source)
-        return name in (file.name, file.stem)
-    return selector in (rule.id, *rule.formerly)
-
-
-def check_selectors(rules: Iterable[Rule], selectors: Iterable[str], where: str, known: Iterable[str] = ()) -> None:
-    """Raise MisuseError that starts with `where` for a selector that names no rule."""
-    rules, ids = tuple(rules), set(known)
-    unknown = [s for s in selectors if s not in ids and not any(names(rule, s) for rule in rules)]
-    if unknown:
-        raise MisuseError(f"{where}: no such rule: {', '.join(sorted(unknown))}")
-
-
-def selected(rule_set: RuleSet, enabled: Iterable[str], disabled: Iterable[str]) -> RuleSet:
-    """Return the enabled rules (default: all) less the disabled ones. Their components are kept but not reported."""
-    wanted, unwanted = tuple(enabled), tuple(disabled)
-    if not wanted and not unwanted:
-        return rule_set
-    kept = {
-        rule.id
-        for rule in rule_set.rules
-        if (not wanted or any(names(rule, s) for s in wanted)) and not any(names(rule, s) for s in unwanted)
-    }
-    if not kept:
-        raise MisuseError(f"{rule_set.source}: every rule is disabled, so nothing would be found")
-    parts: set[str] = set()
-    grown = {c.rule for rule in rule_set.rules if rule.id in kept for c in rule.components} - kept
-    while grown:
-        parts |= grown
-        grown = {c.rule for rule in rule_set.rules if rule.id in grown for c in rule.components} - kept - parts
-    return replace(
-        rule_set,
-        rules=tuple(
-            rule if rule.id in kept else replace(rule, skip_report=True)
-            for rule in rule_set.rules
-            if rule.id in kept or rule.id in parts
-        ),
-    )
-
-
 def load_builtin() -> RuleSet:
     """The rules that ship with Gossip, families in name order."""
     return _builtin(Loading())
@@ -146,14 +101,16 @@ def load_file(path: Path, loading: Loading | None = None) -> RuleSet:
     return replace(found, allowlists=tuple(shared), warnings=tuple(dict.fromkeys(loading.warnings)))
 
 
-def advice(path: Path | None = None) -> tuple[dict[str, tuple[str, ...]], dict[str, Revoking | None]]:
+def advice(
+    path: Path | None = None, builtin: Callable[[], RuleSet] = load_builtin
+) -> tuple[dict[str, tuple[str, ...]], dict[str, Revoking | None]]:
     """Return, by rule id, the references on rotating each secret, and the `revoke` entry of each rule with a check.
 
     Without `path`, the built-in rules are used.
     """
     from gossip.engine.live.form import check_of
 
-    rules = (load_builtin() if path is None else load_file(path)).rules
+    rules = (builtin() if path is None else load_file(path, Loading(builtin=builtin))).rules
     revocations = {rule.id: check_of(rule.live).revoking for rule in rules if rule.live}
     return {rule.id: rule.references for rule in rules}, revocations
 
@@ -173,9 +130,7 @@ def load_selected(
     """
     loading = Loading(left_out=frozenset(disabled), builtin=builtin, checks=checks)
     whole = load_file(path, loading) if path is not None else builtin()
-    check_selectors(whole.rules, enabled, "--enable-rule", loading.known)
-    check_selectors(whole.rules, disabled, "--disable-rule", loading.known)
-    return selected(whole, enabled, disabled)
+    return selected(whole, enabled, disabled, loading.known)
 
 
 def _load(path: Path, depth: int, loading: Loading) -> RuleSet:

@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import json
 from array import array
+from io import BytesIO
+from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-PROGRAM_FORMAT = 15
+PROGRAM_FORMAT = 16
 """Part of the cache key: raise it when a program's fields change meaning, or the same rules compile differently."""
 DROPPED = -1
 """In `Part.numbers`: the hits of this expression are ignored."""
+_SEPARATOR = "\xff"
+"""Stands between the stored patterns, which are ASCII."""
 
 
 class Probe(NamedTuple):
@@ -80,22 +84,23 @@ class Program(NamedTuple):
         """Serialize every field except the databases, as a line of JSON that is followed by binary data."""
         # Most expressions for encoded literals share a few distinct probes, so each is stored once.
         kinds = {probe: number for number, probe in enumerate(dict.fromkeys(self.probes))}
-        fields = [self.plans, list(kinds), len(self.probes), self.near]
-        numbers = array("I", map(kinds.__getitem__, self.probes))
-        return json.dumps(fields, separators=(",", ":")).encode() + b"\n" + numbers.tobytes() + self.causes
+        numbers = array("I", map(kinds.__getitem__, self.probes)).tobytes()
+        # Patterns are full of backslashes, which JSON is slow to read.
+        patterns = _SEPARATOR.join(text for plan in self.plans for text in (plan.pattern, plan.loose)).encode("latin-1")
+        rows = [plan._replace(pattern="", loose="") for plan in self.plans]
+        line = json.dumps([rows, list(kinds), self.near, len(numbers), len(patterns)], separators=(",", ":"))
+        return b"".join((line.encode(), b"\n", numbers, patterns, self.causes))
 
     @classmethod
     def from_parts(cls, header: bytes, database: bytes, other: bytes) -> Program:
         """The inverse of `header`. Raises ValueError, LookupError or TypeError for malformed data."""
-        start = header.index(b"\n") + 1
-        rows, kinds, count, near = json.loads(header[:start])
-        plans = tuple(
-            [
-                RulePlan(pattern, width, everywhere, worded, loose, tuple(most), breaks and tuple(breaks), ahead)
-                for pattern, width, everywhere, worded, loose, most, breaks, ahead in rows
-            ]
-        )
-        end = start + count * array("I").itemsize
-        distinct = [Probe(*kind) for kind in kinds]
-        probes = tuple([distinct[number] for number in array("I", header[start:end])])
-        return cls(plans, probes, database, near, other, header[end:])
+        stream = BytesIO(header)
+        rows, kinds, near, numbers_size, patterns_size = json.loads(stream.readline())
+        distinct = list(map(Probe._make, kinds))
+        probes = tuple([distinct[number] for number in array("I", stream.read(numbers_size))])
+        texts = stream.read(patterns_size).decode("latin-1").split(_SEPARATOR)
+        plans = [
+            RulePlan(texts[at], width, everywhere, worded, texts[at + 1], tuple(most), breaks and tuple(breaks), ahead)
+            for at, (_, width, everywhere, worded, _, most, breaks, ahead) in zip(count(0, 2), rows)
+        ]
+        return cls(tuple(plans), probes, database, near, other, stream.read())

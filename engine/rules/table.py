@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
-from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, cast
 
-from gossip.engine.rules.anchors import mandatory
 from gossip.engine.rules.model import Allowlist, Condition, RegexTarget
-from gossip.engine.rules.syntax.parser import UnsupportedSyntaxError, parse
 from gossip.engine.tomltable import Table
 
 if TYPE_CHECKING:
@@ -95,6 +92,8 @@ def hint(key: str, known: Collection[str]) -> str:
         return "; it belongs above the first table"
     if key in _OF_ALLOWLISTS:
         return f"; it belongs under {'[[rules.allowlists]]' if 'keywords' in known else '[[allowlists]]'}"
+    from difflib import get_close_matches
+
     older = _OLDER.get(key.lower())
     near = [older] if older in known else get_close_matches(key, known, 1, 0.8)
     return f"; did you mean {near[0]}?" if near else ""
@@ -115,6 +114,10 @@ def path_hint(pattern: str) -> str:
         return "paths begin as in src/app.py, without / or ./; give ^src/"
     if "\\\\" not in pattern:
         return ""
+    # Few paths have a backslash, and importing the parser takes as long as loading a rule file.
+    from gossip.engine.rules.anchors import mandatory
+    from gossip.engine.rules.syntax.parser import UnsupportedSyntaxError, parse
+
     try:
         needed = mandatory(parse(pattern).node, least=1)
     except UnsupportedSyntaxError:

@@ -35,11 +35,14 @@ def _loaded(config: ScanConfig, *, checks: bool = False) -> tuple[RuleSet, RuleS
             used.append(cached_builtin(_folder(config)))
         return used[0]
 
-    if config.rules or config.enabled_rules or config.disabled_rules:
+    if config.rules:
         from gossip.engine.rules.loader import load_selected
 
-        path = Path(config.rules) if config.rules else None
-        rules = load_selected(path, config.enabled_rules, config.disabled_rules, builtin, checks=checks)
+        rules = load_selected(Path(config.rules), config.enabled_rules, config.disabled_rules, builtin, checks=checks)
+    elif config.enabled_rules or config.disabled_rules:
+        from gossip.engine.rules.selection import selected
+
+        rules = selected(builtin(), config.enabled_rules, config.disabled_rules)
     else:
         rules = builtin()
     return rules if config.allow_comments else replace(rules, allow_comments=False), next(iter(used), None)
@@ -85,8 +88,9 @@ def build_precheck(config: ScanConfig, detector: Detector, again: frozenset[int]
     from gossip.engine.rules.combining import narrowed
 
     rules = precheck(detector.rule_set, again)
-    # A rule without a literal sees what the other rules cause to be decoded, so it needs their expressions.
-    if again & detector.wordless or detector.program.parts:
+    # A rule without a literal sees what the other rules cause to be decoded, so it needs their expressions. The rules
+    # of a combined program are mostly built-in ones, which are never compiled again.
+    if again & detector.wordless or (rules.rules and detector.program.parts):
         program = narrowed(detector.program, prechecked(detector.rule_set, again))
     else:
         program = cached_program(rules, _folder(config), config.decode)
