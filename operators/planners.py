@@ -42,7 +42,7 @@ Submit = Callable[[Callable[[], bytes]], Future[bytes]]
 """Runs a poll on another thread."""
 
 PLANNERS = tuple(f"planner-{number:02d}" for number in range(64))
-"""The partitions. All are always listed: Bytewax panics if it has a snapshot of a partition that no longer exists."""
+"""The partitions. A flow that can resume lists all: Bytewax panics on a snapshot of a partition that is gone."""
 BATCH_UNITS = 8
 """Units in one batch. They are few, so that other workers get some while planning goes on."""
 AHEAD_UNITS_MAX = 4096
@@ -103,7 +103,11 @@ class PlannerSource(FixedPartitionedSource[Emitted, Snapshot | None]):
         return dict(found)
 
     def list_parts(self) -> list[str]:
-        """The names of the planners."""
+        """The names of the planners. A local cluster that scans once without a state is never resumed, and starts
+        sooner with only those that have targets.
+        """
+        if self._spread is not None and isinstance(self._schedule, Once) and not self._worker.incremental:
+            return sorted(self._targets) or [PLANNERS[0]]
         return list(PLANNERS)
 
     def build_part(self, step_id: str, for_part: str, resume_state: Snapshot | None) -> PacedPartition[Emitted]:
