@@ -35,7 +35,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
     result = UnitResult(unit.target, totals=Totals(units=1))
     before = tools.detector.suppressed.copy()
     detector = tools.detector if unit.again is None else tools.delta(unit.again)
-    searched = _Searched(tools, detector, result)
+    batch = _Batch(tools, detector, result)
     try:
         for opened in tools.observer.iterated(READ, tools.source(unit.target).open)(unit):
             if isinstance(opened, Loss):
@@ -46,50 +46,54 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
                     result.totals.name_skipped(opened.reason, display_path(opened.path))
                     _by_path(tools, unit.target, opened, result)
             else:
-                _scan_document(tools, searched, unit, opened, result)
+                _scan_document(tools, batch, unit, opened, result)
     except (GossipError, OSError) as err:
         # The rest of the unit is lost, and its size is unknown.
         result.losses.append(Loss(_kind(err), f"{tools.name(unit.target)}: a {unit.kind} unit", str(err)))
-    searched.confirm()
+    batch.scan()
     result.totals.suppressed = tools.detector.suppressed - before
     return result
 
 
-class _Searched:
-    """Searched documents of a unit whose hits await confirmation.
+class _Batch:
+    """Plain documents of a unit that were read, and are then all searched before any of their hits are confirmed.
 
-    Searching and confirming each need most of the CPU cache. Alternating them per document took a tenth longer.
+    Each of the three needs most of the CPU cache. Alternating them per document took a fifth longer.
     """
 
     def __init__(self, tools: Tools, detector: Detector | DeltaDetector, result: UnitResult) -> None:
         self.detector = detector
-        self.unreported: Counter[str] = Counter()
-        """Takes the place of `Totals.whole` for files, as that is reported for blobs only."""
         self._confirm = tools.observer.timed(CONFIRM, detector.confirm)
         self._tools = tools
         self._result = result
-        self._waiting: list[tuple[Document, bytes, array[int] | None]] = []
+        self._waiting: list[tuple[Document, Lineage, bytes]] = []
         self._size = 0
 
-    def add(self, document: Document, data: bytes, hits: array[int] | None) -> None:
-        """Queue a document with its `hits` from `Detector.search`, and confirm the queue if it is full."""
-        if hits is None or hits or self.detector.everywhere:
-            self._waiting.append((document, data, hits))
-            self._size += len(data)
-            if self._size > SEARCHED_BYTES_MAX:
-                self.confirm()
+    def add(self, document: Document, lineage: Lineage, data: bytes) -> None:
+        """Add a document, and scan the batch if it is full. A document's base must be added before it."""
+        self._waiting.append((document, lineage, data))
+        base = lineage.base
+        # The base stays in memory too. One of about the same size is not counted: most are in the batch themselves.
+        self._size += len(data) + (base.size if base is not None and base.size > 2 * len(data) else 0)
+        if self._size > SEARCHED_BYTES_MAX:
+            self.scan()
 
-    def confirm(self) -> None:
-        """Confirm the queued hits and add the matches to the result."""
-        for document, data, hits in self._waiting:
-            found = _matches(document, (), self._confirm(data, hits), self._result)
-            if found:
-                _report(self._tools, self._result.target, document, [(match, ()) for match in found], self._result)
-        self._waiting.clear()
-        self._size = 0
+    def scan(self) -> None:
+        """Scan the documents and add their matches to the result."""
+        waiting, self._waiting, self._size = self._waiting, [], 0
+        detector, result, unreported = self.detector, self._result, Counter[str]()
+        searched = [
+            _search(detector, lineage, data, result.totals.whole if document.object_id else unreported)
+            for document, lineage, data in waiting
+        ]
+        for (document, _, data), hits in zip(waiting, searched, strict=True):
+            if not _is_placeholder(document, data, result) and (hits is None or hits or detector.everywhere):
+                found = _matches(document, (), self._confirm(data, hits), result)
+                if found:
+                    _report(self._tools, result.target, document, [(match, ()) for match in found], result)
 
 
-def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: Document, result: UnitResult) -> None:
+def _scan_document(tools: Tools, batch: _Batch, unit: ScanUnit, document: Document, result: UnitResult) -> None:
     lineage, name = document.lineage, _base_name(document)
     data = None if lineage is None else lineage.data
     # Content that is plain even as a dotenv file is plain under every name, so most blobs are looked at only once.
@@ -102,18 +106,16 @@ def _scan_document(tools: Tools, searched: _Searched, unit: ScanUnit, document: 
             return
         plain = is_plain("", data, tools.policy)
     if lineage is not None and data is not None and not tools.config.whole_blobs:
-        whole = result.totals.whole if document.object_id else searched.unreported
         if plain:
-            hits = _search(searched.detector, lineage, data, whole)
-            if not _is_placeholder(document, data, result):
-                searched.add(document, data, hits)
+            batch.add(document, lineage, data)
             result.totals.bytes += len(data)
             result.totals.documents += 1
             if document.path is not None:
                 _by_path(tools, unit.target, document, result)
             return
-        whole["content"] += 1
-    _scan_contents(tools, searched.detector, unit, document, name, result)
+        if document.object_id:  # this is reported for blobs only
+            result.totals.whole["content"] += 1
+    _scan_contents(tools, batch.detector, unit, document, name, result)
 
 
 def _scan_under_both_names(tools: Tools, unit: ScanUnit, document: Document, result: UnitResult) -> None:
