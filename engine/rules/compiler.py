@@ -18,6 +18,7 @@ from gossip.engine.limits import (
     NEAR_BYTES_MAX,
     SCORED_BYTES_MAX,
 )
+from gossip.engine.rules import shufti
 from gossip.engine.rules.anchors import derive
 from gossip.engine.rules.causes import ALWAYS, packed_causes
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
@@ -49,12 +50,7 @@ _PREFIX_BYTES_MIN = 4
 
 
 def compile_rules(
-    rule_set: RuleSet,
-    decode: DecodeMode = "anchors",
-    _beside: object = None,
-    *,
-    shared: bool = True,
-    decoration: bool = True,
+    rule_set: RuleSet, decode: DecodeMode = "anchors", *, shared: bool = True, decoration: bool = True
 ) -> Program:
     """Compile every rule. Raises MisuseError that names source, rule and key of a bad pattern.
 
@@ -95,8 +91,8 @@ def compile_rules(
         encoded, decorated = ([one for one in some if ALWAYS not in one.causes] for some in (encoded, decorated))
     databases = _databases(found + encoded + decorated)
     if databases is None:
-        found = [part for one in found for part in _compilable(one, rule_set.rules[one.probe.rule])]
-        decorated = [one for one in decorated if _compile({0: one}) is not None]  # some are parts of rules
+        found = _all_compilable(found, rule_set)
+        decorated = [one for one in decorated if _database({0: one}) is not None]  # some are parts of rules
         databases = _databases(found + encoded + decorated)
         if databases is None:
             msg = "Vectorscan refuses the rules together although it accepts each of them"
@@ -212,8 +208,13 @@ def _databases(expressions: list[Expression]) -> tuple[bytes, bytes] | None:
     other: dict[int, Expression] = {}
     for number, one in enumerate(expressions):
         (lined if _is_lined(one) else other)[number] = one
-    first, second = _compile(lined), _compile(other)
+    first, second = _database(lined), _database(other)
     return None if first is None or second is None else (first, second)
+
+
+def _database(expressions: dict[int, Expression]) -> bytes | None:
+    """Return a database that misses no hit of the expressions, or None if this Vectorscan cannot build one."""
+    return shufti.compile_without_double_shufti(expressions, _compile) if shufti.is_faulty() else _compile(expressions)
 
 
 def _compile(expressions: dict[int, Expression]) -> bytes | None:
@@ -234,12 +235,19 @@ def _compile(expressions: dict[int, Expression]) -> bytes | None:
     return dumped
 
 
+def _all_compilable(expressions: list[Expression], rule_set: RuleSet) -> list[Expression]:
+    """Replace the expressions that are refused. A rule that would lose one keeps none, and RE2 searches for it."""
+    parts = [(one.probe.rule, _compilable(one, rule_set.rules[one.probe.rule])) for one in expressions]
+    lost = {rule for rule, found in parts if not found}
+    return [one for rule, found in parts if rule not in lost for one in found]
+
+
 def _compilable(one: Expression, rule: Rule) -> list[Expression]:
     """Return the first that compiles: the expression, its prefilter form, or its rule's keywords (if any)."""
-    if _compile({0: one}) is not None:
+    if _database({0: one}) is not None:
         return [one]
     relaxed = Expression(one.text, one.probe, one.width, hyperscan.HS_FLAG_PREFILTER)
-    if _compile({0: relaxed}) is not None:
+    if _database({0: relaxed}) is not None:
         return [relaxed]
     return _by_keywords(one.probe.rule, rule, MATCH_BYTES_MAX)
 

@@ -41,7 +41,7 @@ _RULE_SOURCES = (
 """The built-in rules, the code that interprets them, and the files that the scorer's version is made of."""
 _PROGRAM_SOURCES = (
     *("anchors.py", "compiler.py", "decorated.py", "patterns.py", "probes.py", "program.py", "syntax/*.py"),
-    *("causes.py", "../decode/transforms/*.py", "../limits.py", "../structure/readers.py"),
+    *("causes.py", "shufti.py", "../decode/transforms/*.py", "../limits.py", "../structure/readers.py"),
     *("../structure/languages.py", "../structure/visible.py", "../structure/vocabulary.py"),
 )
 """The code that decides what rules compile to."""

@@ -10,6 +10,7 @@ import re2
 from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
+from gossip.engine.rules import shufti
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin
@@ -23,7 +24,8 @@ from gossip.engine.rules.patterns import (
     re2_matcher,
     read_pattern,
 )
-from gossip.engine.rules.program import Program
+from gossip.engine.rules.probes import Expression
+from gossip.engine.rules.program import Probe, Program
 from gossip.engine.rules.syntax import forms
 from gossip.engine.rules.syntax.forms import render, unbounded, widths, within
 from gossip.schemas.errors import MisuseError
@@ -147,26 +149,29 @@ def missed(program: Program, databases: list[Any], rule: int, text: bytes) -> li
     return [(a, b) for a, b in found if not any(low <= a and b <= high for low, high in places)]
 
 
-DEAR = (
-    "braintree-private-key",
-    "clickhouse-connection-url",
-    "datadog-api-key",
-    "smtp-connection-url",
-    "virustotal-api-key",
-)
-
-
 def test_long_texts_hide_no_match() -> None:
-    """Random matches of rules whose expressions Vectorscan 5.4.12 misses amid other text."""
-    rules = RuleSet(tuple(rule for rule in load_builtin().rules if rule.id in DEAR))
-    program = compile_rules(rules, "off")
+    """Random matches of every built-in rule are found amid other text, at several alignments."""
+    rules = load_builtin()
+    program = compile_rules(rules)
     databases, rng = databases_of(program), Random(1)
     lost = []
     for number, rule in enumerate(rules.rules):
-        node = read_pattern(rule.regex or "").node
-        texts = [AROUND + sample(node, rng) + b"\n" + AROUND for _ in range(60)]
-        lost += [rule.id for text in texts if missed(program, databases, number, text)]
-    assert (lost, len(rules.rules)) == ([], len(DEAR))
+        if rule.regex and not rule.scorer:
+            node = read_pattern(rule.regex).node
+            after = "\n".join(("", *rule.keywords[:1], "")).encode()  # some rules are found by their keywords
+            text = b"".join(AROUND[shift:] + sample(node, rng) + after for shift in range(32)) + AROUND
+            lost += [rule.id] if missed(program, databases, number, text) else []
+    assert lost == []
+
+
+@given(regexes.ascii_patterns(), regexes.ascii_text())
+@settings(max_examples=100)
+def test_rewrites_for_vectorscan_keep_every_hit(pattern: str, text: bytes) -> None:
+    """Over ordinary text, each rewrite that avoids double shufti matches exactly what the expression matches."""
+    reference(pattern)
+    original = Expression(render(read_pattern(pattern).node, "vectorscan").encode(), Probe(0, 0, 0), None)
+    found = [spans(compile_bytes(one.text), text) for one in shufti._variants(original)]
+    assert found == [found[0]] * len(found)
 
 
 @given(regexes.ascii_patterns(), regexes.ascii_text())

@@ -39,6 +39,9 @@ POSIX: dict[str, int] = {
     "xdigit": DIGIT | mask_of(b"abcdefABCDEF"),
 }
 
+VECTORSCAN_PERL = PERL | {"s": POSIX["space"], "S": ALL_BYTES & ~POSIX["space"]}
+"""Unlike RE2, Vectorscan counts the vertical tab as white space."""
+
 # Unicode properties over bytes: the ASCII members, and any byte of a multi-byte character.
 UNICODE: dict[str, int] = {
     "L": ALPHA | NON_ASCII,

@@ -61,6 +61,11 @@ def parse(pattern: str) -> Parsed:
     return Parsed(node, exact=parser.exact and pattern.isascii())
 
 
+def parse_expression(expression: bytes) -> Node:
+    """Return the tree of an expression that Gossip wrote for Vectorscan, in which `\\xNN` is always one byte."""
+    return _Parser(expression.decode("latin-1"), raw=True).alternation(_Flags())
+
+
 def _unquoted(pattern: str) -> str:
     """The pattern with `\\Q...\\E` written out, so that a repetition after it takes the last character, as in RE2."""
 
@@ -71,8 +76,11 @@ def _unquoted(pattern: str) -> str:
 
 
 class _Parser:
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, *, raw: bool = False) -> None:
         self.text = text
+        self.last_byte = 0xFF if raw else 0x7F
+        """The last character that stands for a single byte."""
+        self.perl = classes.VECTORSCAN_PERL if raw else classes.PERL
         self.pos = 0
         self.exact = True
 
@@ -181,9 +189,8 @@ class _Parser:
             return self.escape(flags)
         return self.literal(ord(char), flags)
 
-    @staticmethod
-    def literal(char: int, flags: _Flags) -> Node:
-        if char > 0x7F:
+    def literal(self, char: int, flags: _Flags) -> Node:
+        if char > self.last_byte:
             return classes.utf8_atoms(char)
         return Atom(classes.fold(1 << char) if flags.fold else 1 << char)
 
@@ -210,8 +217,8 @@ class _Parser:
             return Look(_LOOKS[char])
         if char == "C":
             return Atom(ALL_BYTES)
-        if char in classes.PERL:
-            return Atom(classes.PERL[char])
+        if char in self.perl:
+            return Atom(self.perl[char])
         if char in "pP":
             return Atom(self.unicode_property(flags, negated=char == "P"))
         code = self.char_code(char)
@@ -270,8 +277,8 @@ class _Parser:
             if self.peek("-") and not self.peek("-]"):
                 self.pos += 1
                 high = self.class_char()
-            mask |= mask_of(range(low, min(high, 0x7F) + 1))
-            if high > 0x7F:
+            mask |= mask_of(range(low, min(high, self.last_byte) + 1))
+            if high > self.last_byte:
                 wide.append((max(low, 0x80), high))
         self.pos += 1
         if flags.fold:
@@ -293,9 +300,9 @@ class _Parser:
                 return ALL_BYTES & ~mask if name.startswith("^") else mask
         if self.peek("\\") and self.pos + 1 < len(self.text):
             char = self.text[self.pos + 1]
-            if char in classes.PERL:
+            if char in self.perl:
                 self.pos += 2
-                return classes.PERL[char]
+                return self.perl[char]
             if char in "pP":
                 self.pos += 2
                 return self.unicode_property(flags, negated=char == "P")
