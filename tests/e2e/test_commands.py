@@ -17,6 +17,7 @@ from tests import tiers
 from tests.support.broker import Mesh
 from tests.support.cli import TIMEOUT_SECONDS, TOKEN_RULES, Ran, environment, gossip
 from tests.support.hooks import git, needs_git, secret, write
+from tests.support.packages import needs
 from tests.support.pages import data_of
 from tests.support.provider import LIVE, ONE, Desk, Provider, desk, lines_of, provider, verdicts
 from tests.support.repos import plain_token
@@ -217,6 +218,7 @@ def test_verify(desk: Desk, provider: Provider) -> None:
     assert (ran.code, verdicts(ran)) == (1, ["live"]), ran.err
 
 
+@needs("bytewax")
 def test_watch(tree: str, rules: str, tmp_path: Path) -> None:
     """A file that appears while the watch runs is scanned too."""
     config = tmp_path / "watch.yaml"

@@ -19,6 +19,7 @@ from tests.released.offers import offers
 from tests.released.outputs import outputs
 from tests.support.cli import ROOT, Ran, gossip, scan
 from tests.support.notes import assert_package_brings_scheme, assert_suite_passes
+from tests.support.packages import needs
 from tests.support.unpacking import unpack
 
 RELEASES = sorted(folder.parent for folder in Path(__file__).parent.glob("*/offers.txt"))
@@ -74,6 +75,7 @@ def test_what_was_offered_is_offered(release: Path) -> None:
 
 
 @by_release
+@needs("bytewax")
 def test_what_was_put_out_is_put_out(release: Path) -> None:
     """Fields with their types, columns in their order, exit codes."""
     lost = sorted(set((release / "outputs.txt").read_text().splitlines()) - now(outputs))

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 from tests.support.cli import ROOT, TOKEN_RULES, environment
+from tests.support.packages import needs
 from tests.support.repos import BUILDERS, plain_token
 
 STOP = re.compile(r"^\| \d+ \w+ \| `(.+?)`: `(.+?)` \|", re.MULTILINE)
@@ -34,6 +35,7 @@ finally:
 """
 
 
+@needs("bytewax")
 def test_the_stops_come_in_their_order(tmp_path: Path) -> None:
     """Fewer than fifteen; each is first called after the one before it."""
     stops = {name: file for file, name in STOP.findall((ROOT / "docs/inside/architecture.md").read_text("utf-8"))}

@@ -329,7 +329,7 @@ def test_files_that_are_something_else(text: str, kind: str) -> None:
 @pytest.mark.parametrize(
     ("text", "kind", "why"),
     [
-        ('{"results": {},\n}', "detect-secrets", "line 2, column 1: Expecting property name enclosed in double quotes"),
+        ('{"results": {},\n]', "detect-secrets", "line 2, column 1: Expecting property name enclosed in double quotes"),
         ('{"a": 1}\n{"a" 1}', "trufflehog", "line 2, column 6: Expecting ':' delimiter"),
         ("ExactFindings:\n\tmatches: []\n", "kingfisher", "line 2, column 1: found character '\\t' that cannot"),
         ("[]", "detect-secrets", "a baseline has results"),

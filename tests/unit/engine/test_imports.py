@@ -7,8 +7,11 @@ import sys
 
 import pytest
 
+from tests.support.packages import needs
+
 
 @pytest.mark.parametrize("module", ["rules.compiler", "rules.program", "rules.cache", "detect.prefilter"])
+@needs("pyarrow")
 def test_arrow_can_be_loaded_after_the_engine(module: str) -> None:
     """Whichever module of it came first: a lake is opened when the rules are compiled."""
     command = [sys.executable, "-c", f"import gossip.engine.{module}, pyarrow"]

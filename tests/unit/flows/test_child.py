@@ -77,10 +77,13 @@ from gossip.flows.process import child
 libc, key, lock, unlocked = ctypes.CDLL(None), ctypes.c_uint(), ctypes.c_int(), []
 libc.pthread_spin_init(ctypes.byref(lock), 0)
 libc.pthread_spin_lock(ctypes.byref(lock))
-libc.pthread_key_create(ctypes.byref(key), libc.pthread_spin_lock)
-thread = threading.Thread(target=libc.pthread_setspecific, args=(key, ctypes.byref(lock)))
-thread.start()
-thread.join()
+if sys.version_info < (3, 13):
+    libc.pthread_key_create(ctypes.byref(key), libc.pthread_spin_lock)
+    thread = threading.Thread(target=libc.pthread_setspecific, args=(key, ctypes.byref(lock)))
+    thread.start()
+    thread.join()
+else:  # `join` waits for destructors, so only a library's own thread can be in this state
+    libc.pthread_create(ctypes.byref(ctypes.c_ulong()), None, libc.pthread_spin_lock, ctypes.byref(lock))
 """
 """A thread that was joined, and is still busy with the destructor of a library's own data: until `lock` is unlocked."""
 
