@@ -62,6 +62,7 @@ def pytest_pycollect_makemodule(module_path, parent) -> pytest.Module | None:
 
 
 def _skipping() -> Generator[None, object, object]:
+    __tracebackhide__ = True
     try:
         return (yield)
     except Exception as err:
@@ -72,10 +73,12 @@ def _skipping() -> Generator[None, object, object]:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_setup() -> Generator[None, object, object]:
     """Skip a test whose fixture imports an absent package."""
+    __tracebackhide__ = True
     return (yield from _skipping())
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call() -> Generator[None, object, object]:
     """Skip a test that imports an absent package."""
+    __tracebackhide__ = True
     return (yield from _skipping())

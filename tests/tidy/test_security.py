@@ -11,8 +11,6 @@ from pathlib import Path
 import pytest
 
 from gossip.engine.yamltext import read_yaml
-from tests.models.test_commit import FAULTS as COMMIT_FAULTS
-from tests.models.test_splits import FAULTS as SPLIT_FAULTS
 from tests.tidy.test_tidy import PRODUCT, ROOT
 
 RUNS_CODE = frozenset({"cloudpickle", "dill", "jsonpickle", "marshal", "pickle", "shelve"})
@@ -124,6 +122,9 @@ def test_every_claim_has_its_tests(page: str) -> None:
 
 def test_every_guard_is_in_the_table() -> None:
     """The page lists the guards that the searches take out, and no others."""
+    from tests.models.test_commit import FAULTS as COMMIT_FAULTS
+    from tests.models.test_splits import FAULTS as SPLIT_FAULTS
+
     text = (ROOT / "docs/inside/correctness.md").read_text("utf-8")
     listed = re.findall(r"(?m)^\| ([^|]+) \| [^|]+ \|$", text[text.index("| without this guard") :].split("\n\n")[0])
     names = [fault.guard for fault in (*(guard for guard, _ in COMMIT_FAULTS), *SPLIT_FAULTS)]

@@ -17,6 +17,7 @@ from gossip.flows.targets.sources import open_source
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.summary import Loss
 from tests.support.cli import ROOT, TOKEN_RULES, Ran, environment, gossip, scan
+from tests.support.packages import needs
 from tests.support.repos import BUILDERS, plain_token
 
 IN_PROCESS = """
@@ -73,6 +74,7 @@ def test_histories_are_scanned_without_bytewax(tmp_path: Path) -> None:
         assert whole(ours) == whole(flow)
 
 
+@needs("bytewax")
 def test_an_incremental_scan_in_the_calling_process(tmp_path: Path) -> None:
     """It reports what the dataflow reports, and leaves a sound lake in which the dataflow finds nothing to do."""
     targets, options = targets_in(tmp_path, "packed"), ("--rules", "rules.toml", "--tenant-key-file", "key")

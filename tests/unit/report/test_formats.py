@@ -13,6 +13,7 @@ import pytest
 
 from gossip.connectors.report import FORMATS, format_of, open_reporter
 from gossip.schemas.errors import MisuseError
+from tests.support.packages import needs
 from tests.unit.report.examples import FINDINGS, TEXTS, Terminal, summary, written
 
 if TYPE_CHECKING:
@@ -111,6 +112,7 @@ def test_open_reporter_stdout(capfdbinary: pytest.CaptureFixture[bytes]) -> None
     assert capfdbinary.readouterr().out == written("csv", "empty") * 2
 
 
+@needs("pyarrow")
 def test_lazy() -> None:
     """No format loads rich; the table alone loads no format at all."""
     program = (

@@ -13,12 +13,14 @@ import pytest
 
 from gossip.connectors.report import FORMATS, Output, open_reporter
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
+from tests.support.packages import needs
 from tests.unit.report.examples import FINDINGS, reporter, summary, written
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-WHOLE = sorted(name for name, row in FORMATS.items() if not row.streamed)
+EVERY = {name: pytest.param(name, marks=needs(*row.needs)) for name, row in FORMATS.items()}
+WHOLE = [EVERY[name] for name, row in FORMATS.items() if not row.streamed]
 FULL_DEVICE = Path("/dev/full")
 
 
@@ -107,7 +109,7 @@ def test_null_device() -> None:
     assert Path(os.devnull).is_char_device()
 
 
-@pytest.mark.parametrize("fmt", FORMATS)
+@pytest.mark.parametrize("fmt", EVERY.values())
 def test_missing_folder(fmt: str, tmp_path: Path) -> None:
     """A missing folder is misuse, found before the scan."""
     path = tmp_path / "no" / "report"
@@ -117,7 +119,7 @@ def test_missing_folder(fmt: str, tmp_path: Path) -> None:
     assert str(caught.value) == f"cannot open the output '{path}': {why}"
 
 
-@pytest.mark.parametrize("fmt", FORMATS)
+@pytest.mark.parametrize("fmt", EVERY.values())
 def test_folder(fmt: str, tmp_path: Path) -> None:
     """A folder is no output; its name is shown in one line whatever it is."""
     path = tmp_path / "a\nb"
@@ -127,7 +129,7 @@ def test_folder(fmt: str, tmp_path: Path) -> None:
     assert str(caught.value) == f"cannot open the output '{tmp_path}/a\\nb': is a directory; name a file inside it"
 
 
-@pytest.mark.parametrize("fmt", FORMATS)
+@pytest.mark.parametrize("fmt", EVERY.values())
 def test_file_as_folder(fmt: str, tmp_path: Path) -> None:
     """A file in the middle of the path is misuse."""
     (tmp_path / "file").touch()
@@ -203,7 +205,7 @@ class Broken(io.BytesIO):
         raise self.error
 
 
-@pytest.mark.parametrize("fmt", FORMATS)
+@pytest.mark.parametrize("fmt", EVERY.values())
 def test_broken_pipe(fmt: str) -> None:
     """BrokenPipeError reaches the caller as it is, from each call that writes."""
     error = BrokenPipeError(errno.EPIPE, "Broken pipe")

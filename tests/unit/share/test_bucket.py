@@ -16,6 +16,7 @@ from gossip.connectors.share.store import OvertakenError, Store, require_conditi
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 from tests.support import s3
 from tests.support.lake_store import LakeStore, options_of
+from tests.support.packages import needs
 from tests.support.stores.s3 import error
 from tests.support.stores.service import NO_ROUTE, SILENCE, Reply
 
@@ -211,6 +212,7 @@ def test_azure_is_told_the_conditions(mock: LakeStore, uri: str) -> None:
     assert {key.partition("_")[0] for method, key in mock.requests if method == "PUT"} == {"lake/a/"}
 
 
+@needs("obstore")
 def test_a_fork_is_refused_once_the_client_has_run(mock: LakeStore) -> None:
     """It would hang. Before that it is served, and the parent always."""
     ran = subprocess.run(
