@@ -247,17 +247,18 @@ class Confirmer:
 
     def _first_seen(self, text: bytes, rules: Sequence[int], low: int, root: Buffer) -> Iterator[Kept]:
         """Yield the matches in a block that was not seen before, and cache it. `low` is the offset of its text."""
-        high = low + len(text)
-        seen = [self._confirm_window(rule, low, high, root) for rule in rules]
+        high, seen, quiet, rejected = low + len(text), [], True, 0
+        for rule in rules:
+            seen.append(outcome := self._confirm_window(rule, low, high, root))
+            quiet = quiet and outcome.quiet
+            rejected += outcome.suppressed.get("scorer", 0)
         if len(self._quiet) >= QUIET_LINES_MAX:
             self._quiet.clear()
-        if not all(outcome.quiet for outcome in seen):
-            self._quiet[text] = _NOT_QUIET
+        self._quiet[text] = rejected if quiet else _NOT_QUIET
+        if not quiet:
             for rule, outcome in zip(rules, seen, strict=True):
                 self._outcomes.keep(self._outcomes.window_key(rule, root.data, low, high), outcome)
                 yield from outcome.found(low)
-        else:
-            self._quiet[text] = sum(outcome.suppressed.get("scorer", 0) for outcome in seen)
 
     def _known(self, rule: int, low: int, high: int, root: Buffer) -> Iterable[Kept]:
         """Return the matches in one window of a document, from the cache if possible."""
@@ -281,7 +282,8 @@ class Confirmer:
         for found in self.found(rule, root.data, (low, high), len(root.data)):
             for one in self._kept(rule, found, root, root, outcome.suppressed):
                 outcome.kept.append(one.moved(-low))
-        add_counts(self._suppressed, outcome.suppressed)
+        if outcome.suppressed:
+            add_counts(self._suppressed, outcome.suppressed)
         return outcome
 
     def decided_matches(
@@ -334,7 +336,9 @@ class Confirmer:
                 yield found
 
     def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer, rejected: dict[str, int]) -> list[Kept]:
-        return self._judged(self._judge.candidates(rule, found, buffer), top, rejected)
+        # In decoded text, a candidate is counted only if `Buffer.reveals` it.
+        candidates = self._judge.candidates(rule, found, buffer, rejected if buffer.parent is None else None)
+        return self._judged(candidates, top, rejected) if candidates else []
 
     def _judged(self, candidates: Iterable[Candidate], top: Buffer, rejected: dict[str, int]) -> list[Kept]:
         kept = []

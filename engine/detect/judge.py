@@ -52,8 +52,13 @@ class Judge:
         self.lost = 0
         """The number of matches whose values may lie beyond the reach of their readers, until it is reset."""
 
-    def candidates(self, number: int, found: Found, buffer: Buffer) -> list[Candidate]:
-        """Return the candidates of a match of rule `number`: the match itself or, if scored, the entries there."""
+    def candidates(
+        self, number: int, found: Found, buffer: Buffer, rejected: dict[str, int] | None = None
+    ) -> list[Candidate]:
+        """Return the candidates of a match of rule `number`: the match itself or, if scored, the entries there.
+
+        The scorer rejects nearly all entries. If `rejected` is given, they may be counted there and left out.
+        """
         rule = self._rules[number]
         full, group = found.spans[0], secret_span(found, rule.secret_group)
         if not rule.scorer:
@@ -61,7 +66,13 @@ class Judge:
         read, enough, lost = READERS[rule.reader].entries(buffer.data, full, group)
         self.full_reads += not enough
         self.lost += lost
-        return [Candidate(number, rule, buffer, whole, span, self.instruments, entry) for entry, whole, span in read]
+        candidates = []
+        for entry, whole, span in read:
+            if rejected is None or self._witness is not None or self.instruments.scorer.confidence(entry):
+                candidates.append(Candidate(number, rule, buffer, whole, span, self.instruments, entry))
+            else:
+                rejected["scorer"] = rejected.get("scorer", 0) + 1
+        return candidates
 
     def walked(self, number: int, entries: Iterable[Placed], buffer: Buffer) -> Iterator[Candidate]:
         """Yield the candidates for the entries that the walk of rule `number` has read."""

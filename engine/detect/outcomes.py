@@ -68,7 +68,7 @@ class Outcome:
     @property
     def quiet(self) -> bool:
         """Whether no candidate got past the scorer, so that no gate has read the surrounding text."""
-        return not self.kept and self.suppressed.keys() <= {"scorer"}
+        return not self.kept and len(self.suppressed) == ("scorer" in self.suppressed)
 
     def found(self, at: int) -> list[Kept]:
         """Return the matches, shifted for an occurrence of the cached bytes at offset `at`."""

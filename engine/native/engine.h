@@ -62,3 +62,4 @@ PyObject *searched(PyObject *self, PyObject *args);
 PyObject *shannon_bits(PyObject *self, PyObject *args);
 PyObject *sifted(PyObject *self, PyObject *args);
 PyObject *summation(PyObject *self, PyObject *args);
+PyObject *with_shortcut(PyObject *self, PyObject *args);

@@ -28,6 +28,7 @@ static PyMethodDef functions[] = {
     {"shannon_bits", shannon_bits, METH_VARARGS, NULL},
     {"sifted", sifted, METH_VARARGS, NULL},
     {"summation", summation, METH_VARARGS, NULL},
+    {"with_shortcut", with_shortcut, METH_VARARGS, NULL},
     {NULL, NULL, 0, NULL},
 };
 

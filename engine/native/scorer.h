@@ -2,15 +2,10 @@
 
    values.c and facts.c follow scorer/features.py function by function. Both read bytes as Latin-1. */
 
-#include "engine.h"
+#include "text.h"
 
 #define VALUE_CHARS_MAX 80
 #define GRAMS_CHARS_MAX 24
-
-typedef struct {
-    const unsigned char *at;
-    Py_ssize_t size;
-} Text;
 
 typedef struct {
     const unsigned char *at;
@@ -19,7 +14,7 @@ typedef struct {
 } Row;
 
 typedef struct {
-    uint32_t *slots, mask, count; /* A slot holds 0, or the index of a row plus 1. */
+    uint32_t *slots, mask, count; /* A slot holds 0, or 8 bits of the hash and the index of a row plus 1. */
     Row *rows;
     PyObject *owner; /* of the bytes that the rows point to */
 } Table;
@@ -49,17 +44,6 @@ typedef struct {
     int size;
 } Value;
 
-static inline Text part(Text text, Py_ssize_t start, Py_ssize_t end) { return (Text){text.at + start, end - start}; }
-
-static inline Text text_of(const char *string) { return (Text){(const unsigned char *)string, strlen(string)}; }
-
-static inline int equal(Text one, Text other) { return one.size == other.size && !memcmp(one.at, other.at, one.size); }
-
-static inline int among(int byte, const char *bytes) {
-    while (*bytes && *bytes != byte) bytes++;
-    return *bytes != 0;
-}
-
 static inline int kind_of(int byte) {
     return Py_ISLOWER(byte) ? 'a' : Py_ISUPPER(byte) ? 'A' : Py_ISDIGIT(byte) ? '0' : Py_MIN(128, byte);
 }
@@ -67,7 +51,6 @@ static inline int kind_of(int byte) {
 /* Add the weight of a fact, unless it was added before. In the format, %s is a string, %d an int, %c a byte, %t a Text,
    and %l a Text in lower case. */
 void fact(Weighing *w, const char *format, ...);
-int contains(Text text, Text wanted);
 /* Return the next match of `WORD` from `*at` on, and advance `*at`. It is empty if there is none. */
 Text next_word(Text text, Py_ssize_t *at);
 int digits_of(Text text);

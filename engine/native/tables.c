@@ -4,30 +4,38 @@
 
 #include "scorer.h"
 
-static uint32_t *slot_of(const Table *table, Text key) {
+#define ROW_MASK 0xffffffu
+
+static uint32_t hash_of(Text key) {
     uint32_t hash = 2166136261u; /* FNV-1a */
     for (Py_ssize_t i = 0; i < key.size; i++) hash = (hash ^ key.at[i]) * 16777619u;
-    for (hash ^= hash >> 15;; hash++) {
-        uint32_t *slot = &table->slots[hash & table->mask];
+    return hash ^ hash >> 15;
+}
+
+static uint32_t *slot_of(const Table *table, Text key, uint32_t hash) {
+    for (uint32_t index = hash;; index++) {
+        uint32_t *slot = &table->slots[index & table->mask];
         if (!*slot) return slot;
-        const Row *row = &table->rows[*slot - 1];
+        if ((*slot ^ hash) & ~ROW_MASK) continue;
+        const Row *row = &table->rows[(*slot & ROW_MASK) - 1];
         if (row->size == key.size && !memcmp(row->at, key.at, key.size)) return slot;
     }
 }
 
 Row *look_up(const Table *table, Text key) {
-    uint32_t number = *slot_of(table, key);
+    uint32_t number = *slot_of(table, key, hash_of(key)) & ROW_MASK;
     return number ? &table->rows[number - 1] : NULL;
 }
 
 static Row *insert(Table *table, Text key) {
-    uint32_t *slot = slot_of(table, key);
-    if (!*slot) table->rows[table->count] = (Row){key.at, key.size}, *slot = ++table->count;
-    return &table->rows[*slot - 1];
+    uint32_t hash = hash_of(key), *slot = slot_of(table, key, hash);
+    if (!*slot) table->rows[table->count] = (Row){key.at, key.size}, *slot = (hash & ~ROW_MASK) | ++table->count;
+    return &table->rows[(*slot & ROW_MASK) - 1];
 }
 
 static int allocate(Table *table, Py_ssize_t count) {
     size_t slots = 1;
+    if (count >= ROW_MASK) return PyErr_NoMemory(), -1;
     while (slots <= 2 * (size_t)count) slots *= 2;
     table->mask = slots - 1;
     table->slots = PyMem_Calloc(slots, sizeof *table->slots), table->rows = PyMem_New(Row, count + 1);

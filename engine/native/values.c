@@ -32,24 +32,9 @@ PyObject *shannon_bits(PyObject *self, PyObject *args) {
     return PyArg_ParseTuple(args, "y#", &text.at, &text.size) ? PyFloat_FromDouble(entropy_of(text)) : NULL;
 }
 
-int contains(Text text, Text wanted) {
-    for (Py_ssize_t at = 0; at + wanted.size <= text.size; at++) {
-        const unsigned char *found = memchr(text.at + at, wanted.at[0], text.size - wanted.size + 1 - at);
-        if (!found || !memcmp(found, wanted.at, wanted.size)) return found != NULL;
-        at = found - text.at;
-    }
-    return 0;
-}
-
 static int contains_any(Text text, const char *const *strings) {
     while (*strings && !contains(text, text_of(*strings))) strings++;
     return *strings != NULL;
-}
-
-/* Return the end of the run from `at` on of bytes that have one of Python's ASCII `classes`, or are among `others`. */
-static inline Py_ssize_t past(Text text, Py_ssize_t at, unsigned classes, const char *others) {
-    while (at < text.size && (_Py_ctype_table[text.at[at]] & classes || among(text.at[at], others))) at++;
-    return at;
 }
 
 Text next_word(Text text, Py_ssize_t *at) {

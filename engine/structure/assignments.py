@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 
+from gossip.engine.native import in_c
 from gossip.engine.structure.entry import Entry, Placed, Span, placed
 from gossip.engine.structure.literals import QUOTES, closing, past, unwrapped
-from gossip.engine.structure.names import NAME_BYTES, read_name
+from gossip.engine.structure.names import NAME_BYTES, Name, read_name
 from gossip.schemas import lazy
 
+_Read = Callable[[bytes, Span, Span], list[Placed]]
 BEFORE_BYTES, AFTER_BYTES = 120, 60
 """Bytes of the line on each side that are passed to the scorer."""
 _NAME = lazy.regex(rb"(?i:[a-z_-]{2,20} (?=key))?[\w.$/\x80-\xff-]*")
@@ -54,9 +57,22 @@ def login(text: bytes, full: Span, value: Span) -> list[Placed]:
     return [(Entry(b"password", text[value[0] : value[1]], b"://", before, _after(text, value[1])), value)]
 
 
-def assignment(text: bytes, full: Span, value: Span) -> list[Placed]:
+def assignment_in_python(text: bytes, full: Span, value: Span) -> list[Placed]:
     """Return the value that begins at the regex's group, extended to its real end."""
     return assigned(text, value[0], *_named(text, full[0], value[0]))
+
+
+@in_c
+def with_shortcut(in_python: _Read, _read_name: Callable[[bytes], Name], _entry: type[Entry]) -> _Read:
+    """Return the fastest form of `assignment_in_python`.
+
+    The C implementation reads the usual cases itself, and leaves any sign of a rarer one to `in_python`. So a new case
+    in `assigned` needs such a sign in `native/assignments.c`.
+    """
+    return in_python
+
+
+assignment = with_shortcut(assignment_in_python, read_name, Entry)
 
 
 def assigned(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -> list[Placed]:

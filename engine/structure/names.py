@@ -12,6 +12,7 @@ Kind = Literal["password", "secret", "token", "key", "any token", "any key", "au
 """The `any` kinds lack a qualifier such as `api`, and so may be a parser's token, a coin or a dictionary key."""
 
 WORD = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
+_LETTERS = lazy.regex(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 NAME_BYTES = bytes(c for c in range(256) if c > 127 or re.match(r"[\w.$/-]", chr(c)))
 _SYNONYM = lazy.regex("securestring", re.IGNORECASE)
 _KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
@@ -94,14 +95,14 @@ class Name(NamedTuple):
 def read_name(name: bytes) -> Name:
     """Analyse a name in any style: `DB_PASSWORD`, `dbPassword`, `db password`, `PGPASSWORD`."""
     text = _SYNONYM.sub(" password ", name.decode("utf-8", "replace"))
-    words = tuple(word.lower() for word in WORD.findall(text) if not word.isdigit())
+    words = tuple(map(str.lower, _LETTERS.findall(text)))
     kind, at = _kind(words)
     plain = name.isascii() and b"\\u" not in name
     if not (plain and kind and b" " not in name) and (english := _in_english(name, words if plain else None)):
         words = english
         kind, at = _kind(words)
     spelled = " ".join(words)
-    if _MISNAMED.search(text):
+    if text.endswith(("d", "D", "o", "O")) and _MISNAMED.search(text):
         return Name(words, kind, last=True, against="")
     about = words and (words[-1] in _ABOUT or _NO_SECRET.search(spelled) or _FILE.search(text))
     against: Literal["public", "about", ""] = "public" if _PUBLIC.search(spelled) else "about" if about else ""
@@ -142,10 +143,14 @@ def _in_english(name: bytes, ascii_words: tuple[str, ...] | None) -> tuple[str, 
 def _kind(words: tuple[str, ...]) -> tuple[Kind, int]:
     """Return the kind of secret, and the index of the word that names it."""
     for at in reversed(range(len(words))):
-        for kind, pattern in _KINDS:
-            if pattern.search(words[at]):
-                if kind.startswith("any") and _OPENING.search(" ".join(words[max(0, at - 2) : at + 1])):
-                    return "key" if kind == "any key" else "token", at
-                return kind, at
+        if kind := _word_kind(words[at]):
+            if kind.startswith("any") and _OPENING.search(" ".join(words[max(0, at - 2) : at + 1])):
+                return "key" if kind == "any key" else "token", at
+            return kind, at
     inside = _INSIDE.search(" ".join(words))
     return (_kind((inside[0],))[0] if inside else ""), -1
+
+
+@lru_cache(maxsize=4096)
+def _word_kind(word: str) -> Kind:
+    return next((kind for kind, pattern in _KINDS if pattern.search(word)), "")

@@ -19,6 +19,7 @@ from gossip.engine.native import ENGINE, IN_PYTHON
 from gossip.engine.rules.patterns import matcher, re2_matcher
 from gossip.engine.scorer.features import facts_of
 from gossip.engine.scorer.model import Scorer, load_scorer
+from gossip.engine.structure.assignments import assignment, assignment_in_python
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
 
@@ -191,6 +192,47 @@ def check_summation(data: bytes) -> None:
             assert scorer.total(entry, name) == scorer.total_in_python(entry, name), entry
 
 
+LINE_PARTS = (
+    (
+        b"",
+        b"",
+        b"  ",
+        b"# ",
+        b"export ",
+        b"x?",
+        b"a&",
+        b"a;",
+        b"${",
+        b'href="',
+        b'href="#',
+        b"Protection ",
+        b"a\n",
+        b"(" * 130,
+    ),
+    (b"password", b"password", b"db_token", b"api key", b"x Key", b"my.key", b"secretName", b"name", b"\xe9pwd"),
+    (*b"= = = : := => > :: , =&quot; ><![CDATA[ </td><td>".split(), b": ", b" is ", b":\n ", b"':\r\n - ", b" value: "),
+    (b"", b"", b"", b'"', b'"', b"'", b"`", b'\\"'),
+)
+"""The text before a name, the name, the glue, and a quote."""
+VALUE_PARTS = (
+    *rb"""x9Qz word Word 1A2F usable Bearer token pass: ${a:- {{a|default('b')}} ${ {"id":"a } ( ) [ ] , ; . | &""".split(),
+    *rb"""ab= </b <br # " " ' ` \ \" : "+" ')or' ","password" '??' &quot;""".split(),
+    *(b" ", b" ", b'" . "', b'"] => "', b"\r", b"\n", b"\t", b"\0", b"\xe9", b"a1B2" * 16),
+)
+
+
+def check_with_shortcut(data: bytes) -> None:
+    """An assignment of random parts is read as in Python, wherever the match and its group begin."""
+    rng = Random(data)
+    before, *head = map(rng.choice, LINE_PARTS)
+    lead = before + b"".join(head)
+    text = lead + b"".join(rng.choices(VALUE_PARTS, k=rng.randrange(6))) + rng.choice((b"", head[-1], data))
+    usual = len(before) + rng.randrange(len(head[0])), len(lead)
+    for at, start in (usual, sorted(rng.randint(0, len(text)) for _ in range(2))):
+        call = text, (at, len(text)), (start, len(text))
+        assert repr(assignment(*call)) == repr(assignment_in_python(*call)), call
+
+
 def check_shannon_bits(data: bytes) -> None:
     """The entropy is equal to the last bit, because thresholds are compared with it."""
     for text in (data, data.translate(LETTERS), data * 3):
@@ -203,4 +245,5 @@ CHECKS = {
     "shannon_bits": check_shannon_bits,
     "sifted": check_sifted,
     "summation": check_summation,
+    "with_shortcut": check_with_shortcut,
 }

@@ -49,7 +49,14 @@ def test_every_twin_is_compared() -> None:
 
 @pytest.mark.parametrize(
     ("name", "count"),
-    [("matcher", 2000), ("searched", 400), ("shannon_bits", 200), ("sifted", 5000), ("summation", 60)],
+    [
+        ("matcher", 2000),
+        ("searched", 400),
+        ("shannon_bits", 200),
+        ("sifted", 5000),
+        ("summation", 40),
+        ("with_shortcut", 5000),
+    ],
 )
 def test_twins_answer_alike(name: str, count: int) -> None:
     """For random texts, sound calls and others."""

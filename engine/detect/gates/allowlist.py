@@ -7,6 +7,7 @@ the indexes of undecided allowlists are stored with the match.
 from __future__ import annotations
 
 from enum import Enum
+from itertools import repeat
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.engine.rules.patterns import Pattern, checked_pattern
@@ -66,6 +67,8 @@ class CompiledAllowlist:
         self._paths: list[Pattern] | None = None
         self._stopwords = tuple(word.encode() for word in allowlist.stopwords)
         self._located = bool(allowlist.paths or allowlist.commits or allowlist.place)
+        undecided = Verdict.NOT_ALLOWED if allowlist.condition == "OR" else Verdict.ALLOWED
+        self._otherwise = Verdict.DEPENDS if self._located else undecided
         self._content: Test | None = None
         self._place: Test | None = None
 
@@ -76,22 +79,18 @@ class CompiledAllowlist:
             if not self._content(parts.scope()):
                 return Verdict.NOT_ALLOWED
             return Verdict.DEPENDS if self._located else Verdict.ALLOWED
-        checks = []
-        if self.allowlist.regexes:
-            if self._regexes is None:
-                self._regexes = [checked_pattern(regex) for regex in self.allowlist.regexes]
-            text = getattr(parts, self.allowlist.regex_target)
-            checks.append(any(regex.holds(text) for regex in self._regexes))
-        if self._stopwords:
-            lowered = parts.secret.lower()
-            checks.append(any(map(lowered.__contains__, self._stopwords)))
-        if self.allowlist.condition == "OR":
-            if any(checks):
-                return Verdict.ALLOWED
-            return Verdict.DEPENDS if self._located else Verdict.NOT_ALLOWED
-        if not all(checks):
-            return Verdict.NOT_ALLOWED
-        return Verdict.DEPENDS if self._located else Verdict.ALLOWED
+        # One check that holds decides an OR, and one that fails decides an AND.
+        decisive = self.allowlist.condition == "OR"
+        if (self.allowlist.regexes and self._has_regex(parts) is decisive) or (
+            self._stopwords and any(map(parts.secret.lower().__contains__, self._stopwords)) is decisive
+        ):
+            return Verdict.ALLOWED if decisive else Verdict.NOT_ALLOWED
+        return self._otherwise
+
+    def _has_regex(self, parts: Parts) -> bool:
+        if self._regexes is None:
+            self._regexes = [checked_pattern(regex) for regex in self.allowlist.regexes]
+        return any(map(Pattern.holds, self._regexes, repeat(getattr(parts, self.allowlist.regex_target))))
 
     def allows_place(self, path: bytes, commit: str) -> bool:
         """Whether this path and commit turn a verdict of DEPENDS into ALLOWED."""

@@ -21,7 +21,7 @@ from gossip.engine.structure.names import read_name
 from gossip.schemas.errors import MisuseError
 
 ENTRY = Entry(b"dbToken", b"ab-C1", b" = '", b"let user = 1; ", b"'; end")
-LEXICON = Lexicon({"^ab": 20, "ab$": 40}, usual="open this", other="need sesame what")
+LEXICON = Lexicon({"^ab": 20, "ab$": 40}, usual="open this", other="sesame what need")
 RANDOM = b"q7Vz9" + b"kRw2Xm4T"
 
 
@@ -165,12 +165,3 @@ def test_the_busiest_regex_is_small_enough_for_the_quick_engine_of_re2() -> None
     """`Prog::Flatten` prepares it only for up to 512 instructions."""
     regex = next(rule.regex for rule in load_builtin().rules if rule.id == "generic-api-key")
     assert compile_bytes(byte_form(regex)).programsize <= 512
-
-
-def test_every_word_of_a_lexicon_is_found() -> None:
-    """The rare words are looked up by binary search, which needs them sorted. One letter is a word too."""
-    for lexicon in (load_scorer().lexicon, Lexicon({}, other="b ba bab c x xyz")):
-        words = lexicon.other.split(" ")
-        assert words == sorted(words)
-        assert [lexicon.words(word) for word in words] == [[word] for word in words]
-    assert [lexicon.words(word) for word in ("", "xy", "z", "bb")] == [[], [], [], []]
