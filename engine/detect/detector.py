@@ -108,7 +108,7 @@ class Detector:
         """The generic rules, whose matches are shadowed by those of specific rules."""
         self._silent = frozenset(i for i, rule in enumerate(rule_set.rules) if rule.skip_report)
         self._decode_depth = decode_depth
-        self._decodes = any(probe.transform >= 0 for probe in program.probes)
+        self._decodes = bool(program.probes) and program.probes[-1].transform >= 0  # those of rules come first
         self._widest = max(
             (plan.width + (plan.ahead and plan.ahead + READ_BEHIND_BYTES) for plan in program.plans), default=0
         )

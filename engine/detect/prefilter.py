@@ -10,7 +10,8 @@ searched whole.
 
 Nearly all expressions match at most LINED_BREAKS_MAX line breaks, and these have their own database. Its hits in a line
 depend only on that line and that many lines before it, and most lines have been seen before, in this document or
-another. The C implementation caches their hits; in Python the cache would be slower than the search.
+another. The C implementation caches their hits; in Python the cache would be slower than the search. Where few lines
+repeat, as in most trees, it is slower in C too, so documents without a base may bypass it (see `_Payoff`).
 
 A program that is combined from others has several databases of each kind. Their hits are renumbered or dropped as they
 are reported, so the line cache and all later steps see one program.
@@ -48,6 +49,8 @@ Zone = tuple[int, int]
 Scan = Callable[[bytes], "array[int] | None"]
 """Returns the sorted hits of one kind of database in a text, or None if there are too many."""
 _KEY_BYTES = 48
+_TRIAL_BYTES = 512 * 1024
+_BYPASS_BYTES_MIN, _BYPASS_BYTES_MAX = 4 * 1024 * 1024, 32 * 1024 * 1024
 
 _NO_HITS = array("Q")
 
@@ -133,19 +136,57 @@ def _joined(copies: bytes, size: int, base_size: int) -> Iterator[Copy]:
     yield start, source, length
 
 
+class _Payoff:
+    """Decides whether documents are searched through the line cache, by how much it has spared recently.
+
+    The cache costs half as much as the search. If it spares less than a third of a trial's bytes, it is bypassed for a
+    while, which doubles with each failed trial.
+    """
+
+    def __init__(self) -> None:
+        self.searched = 0
+        """The bytes that the cache has passed on to Vectorscan."""
+        self._tried = self._missed = self._bypassed = 0
+        self._pause = _BYPASS_BYTES_MIN
+
+    def bypasses(self, size: int) -> bool:
+        """Whether the next document, of this size, bypasses the cache. One that outlasts the pause is a trial."""
+        self._bypassed = max(0, self._bypassed - size)
+        return self._bypassed > 0
+
+    def note(self, size: int, missed: int) -> None:
+        """Count a document that went through the cache, and the bytes of it that had to be searched."""
+        self._tried += size
+        self._missed += missed
+        if self._tried < _TRIAL_BYTES:
+            return
+        if 3 * self._missed > 2 * self._tried:
+            self._bypassed, self._pause = self._pause, min(2 * self._pause, _BYPASS_BYTES_MAX)
+        else:
+            self._pause = _BYPASS_BYTES_MIN
+        self._tried = self._missed = 0
+
+    def scan(self, group: Sequence[_Database], data: bytes) -> array[int] | None:
+        """Search the lines that the cache does not have."""
+        self.searched += len(data)
+        return _scanned(group, data)
+
+
 class Prefilter:
     """The databases of one program. One instance per thread: it owns their scratch spaces."""
 
     def __init__(self, program: Program, observer: Observer = UNOBSERVED) -> None:
         self._scanned = observer.timed(MATCH, _scanned)
+        self._stream = observer.timed(MATCH, _stream)
         self._probes = program.probes
         parts = program.parts or ((program.database, program.other, None),)
         lined, other = (
             [_Database(loaded, part[2]) for part in parts if (loaded := load_database(part[kind]))] for kind in (0, 1)
         )
         self._groups = [group for group in (lined, other) if group]
-        scans = (partial(_scanned, group) if group else None for group in (lined, other))
-        self._searcher = Searcher(next(scans), next(scans), line_memory(), Bounds())
+        self._all, self._payoff = lined + other, _Payoff()
+        scans = partial(self._payoff.scan, lined) if lined else None, partial(_scanned, other) if other else None
+        self._searcher = Searcher(*scans, line_memory(), Bounds())
         self._near = program.near
 
     def quiet(self, data: bytes) -> bool:
@@ -156,18 +197,19 @@ class Prefilter:
         self, data: bytes, known: array[int] = _NO_HITS, copies: bytes = b"", size: int = 0
     ) -> array[int] | None:
         """Return all hits in order, or None if there are more than HITS_HELD_MAX. See `searched`."""
+        payoff, before = self._payoff, self._payoff.searched
+        if not size and payoff.bypasses(len(data)):
+            return _scanned(self._all, data)
         hits = searched(self._searcher, data, known, copies if self._near else b"", size)
+        if not size:
+            payoff.note(len(data), payoff.searched - before)
         return None if hits is None else array("Q", hits)
 
     def streamed(self, data: bytes) -> Hits:
         """Search every byte and return the grouped hits, however many there are."""
         grouped = Hits(self._probes)
         for group in self._groups:
-            held: array[int] | None = self._scanned(group, data)
-            if held is None:
-                _stream(group, data, grouped)
-            elif held:
-                grouped.add_all(held)
+            self._stream(group, data, grouped)
         return grouped
 
     def read(self, hits: Iterable[int]) -> Hits:
@@ -180,10 +222,10 @@ class Prefilter:
 class _Database:
     """A loaded database, and the callback that adds each of its hits to a list. See `Part` for `numbers`."""
 
-    __slots__ = ("add", "scan")
+    __slots__ = ("add", "numbers", "scan")
 
     def __init__(self, database: hyperscan.Database, numbers: Sequence[int] | None) -> None:
-        self.scan = database.scan
+        self.scan, self.numbers = database.scan, numbers
         self.add = _add if numbers is None else _renumbering(numbers)
 
 
@@ -213,13 +255,15 @@ def _renumbering(numbers: Sequence[int]) -> Callable[[int, int, int, int, Any], 
 
 
 def _stream(group: Sequence[_Database], data: bytes, grouped: Hits) -> None:
-    """Add the hits of a text that has too many to hold as a list. `grouped` needs them in the order of their ends.
+    """Add the hits of a text, which may be too many to hold as a list. `grouped` needs them in the order of their ends.
 
     So those of the small databases, which follow the first one, are packed and then merged into the hits of the first.
     """
     waiting = array("Q")
     for database in group[1:]:
         _in_batches(database, data, waiting.extend)
+    if len(group) > 2:
+        waiting = array("Q", sorted(waiting))
     taken = 0
 
     def merge(batch: list[int]) -> None:
@@ -233,12 +277,15 @@ def _stream(group: Sequence[_Database], data: bytes, grouped: Hits) -> None:
 
 def _in_batches(database: _Database, data: bytes, take: Callable[[list[int]], None]) -> None:
     batch: list[int] = []
+    numbers = database.numbers
 
-    def add(number: int, start: int, end: int, flags: int, _context: object) -> None:
-        if database.add(number, start, end, flags, batch):
-            take(batch)
-            batch.clear()
+    def add(number: int, _start: int, end: int, _flags: int, _context: object) -> None:
+        if numbers is None or (number := numbers[number]) != DROPPED:
+            batch.append(end << HIT_BITS | number)
+            if len(batch) > HITS_HELD_MAX:
+                take(sorted(batch))
+                batch.clear()
 
-    database.scan(data, match_event_handler=add)
+    database.scan(data, add)
     if batch:
-        take(batch)
+        take(sorted(batch))

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.git.detect import small_text
 from gossip.connectors.report.display import counted, shell_line, visible
-from gossip.connectors.report.formats import format_of
+from gossip.connectors.report.formats import FORMATS, format_of
 from gossip.connectors.report.places import from_here
 from gossip.connectors.report.summary import Shown, summary_lines
 from gossip.connectors.report.terminal import ROWS_SHOWN, columns_of, use_color
@@ -26,6 +26,7 @@ from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
 from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.options import options_of
+from gossip.schemas.packages import is_installed
 from gossip.schemas.permits import Permits
 from gossip.schemas.summary import PARKED
 
@@ -117,6 +118,9 @@ class Advice:
         pages = [path for path in options.outputs if format_of(None, path) == "html"]
         if pages:
             yield f"Next: open {visible(pages[0])} in a browser"
+        elif cut and not all(map(is_installed, FORMATS["html"].needs)):
+            yield "Next: see all of them:"
+            yield self._again("--all")
         elif cut:
             yield "Next: see all of them, here with --all, or on a page:"
             yield self._again("-o", _free_name())
