@@ -26,7 +26,7 @@ class Division(NamedTuple):
     reused: dict[int, int]
     """Maps the index of a built-in rule to its index in the set."""
     own: RuleSet
-    """What must be compiled or checked. A reused rule is here, without its regex, if it has other patterns to check."""
+    """The rules to compile or check. A reused rule with a new path or allowlist is here without its regex."""
     compiled: dict[int, int]
     """Maps an index in `own` to the index in the set, for the rules that are not reused."""
 

@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from gossip.schemas.detection import DecodeMode
 
 TOKEN = Rule("token", regex=r"\b(tok_[0-9]{8})")
-TWIN = Rule("twin", regex=r"\b(tok_[a-f]{8})")
+SIMILAR = Rule("similar", regex=r"\b(tok_[a-f]{8})")
 """Has the same literal as TOKEN, so both need the same expressions for encoded text."""
 PIN = Rule("pin", regex=r"(?i)\bpincode=([0-9]{6})")
 BLOCK = Rule("block", regex=r"=BEGIN BLOCK=\n((?:[a-z0-9]{8}\n){3})=END=")
 WORDLESS = Rule("wordless", regex=r"([G-K][0-9]{2}[G-K][0-9]{6})")
 NAMED = Rule("named", regex=r"(?i)pass[a-z]{0,8} ?[:=]", keywords=("pass",), scorer=True, reader="assignment")
-BUILTIN = RuleSet((TOKEN, Rule("file", path=r"\.key$"), TWIN, PIN, BLOCK, WORDLESS, NAMED))
+BUILTIN = RuleSet((TOKEN, Rule("file", path=r"\.key$"), SIMILAR, PIN, BLOCK, WORDLESS, NAMED))
 
 OWN = Rule("own", regex=r"\b(acme-[0-9]{8})")
 FAR = Rule("far", regex=r"[a-z]+(?:[0-9]{3}-)+9999")
@@ -63,15 +63,15 @@ def changed(*rules: Rule, without: tuple[Rule, ...] = ()) -> RuleSet:
 
 CASES: dict[str, tuple[RuleSet, DecodeMode]] = {
     "one of two with a literal": (changed(without=(TOKEN, NAMED)), "anchors"),
-    "both with a literal": (changed(without=(TOKEN, TWIN, BLOCK)), "anchors"),
+    "both with a literal": (changed(without=(TOKEN, SIMILAR, BLOCK)), "anchors"),
     "other order": (RuleSet(BUILTIN.rules[::-1]), "anchors"),
     "added": (changed(OWN, replace(TOKEN, id="copy"), Rule("pem", path=r"\.pem$")), "anchors"),
-    "unbounded": (changed(FAR, replace(OWN, components=(Component("pin"),)), without=(TWIN,)), "anchors"),
+    "unbounded": (changed(FAR, replace(OWN, components=(Component("pin"),)), without=(SIMILAR,)), "anchors"),
     "overridden": (
         changed(replace(TOKEN, regex="tok_[0-9]{4}"), replace(NAMED, keywords=("pass", "clave"))),
         "anchors",
     ),
-    "gates": (changed(replace(PIN, allowlists=(Allowlist(regexes=("^27",)),)), replace(TWIN, entropy=7)), "anchors"),
+    "gates": (changed(replace(PIN, allowlists=(Allowlist(regexes=("^27",)),)), replace(SIMILAR, entropy=7)), "anchors"),
     "off": (changed(OWN, without=(PIN,)), "off"),
     "thorough": (BUILTIN, "thorough"),
 }
