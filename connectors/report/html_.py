@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +26,7 @@ class HtmlReporter(CollectingReporter):
         from gossip.connectors.lake.overview import overview
         from gossip.connectors.lake.views import connect_rows
         from gossip.connectors.report.tables import scan_tables
+        from gossip.engine.rules.cache import cached_builtin
         from gossip.engine.rules.loader import advice
 
         now = datetime.now(UTC)
@@ -36,4 +38,4 @@ class HtmlReporter(CollectingReporter):
         rules = self._options.rules
         notes = tuple(text for _, text in sentences(summary.notes))
         about = About(", ".join(summary.targets), now, summary.version, kept=False, notes=notes)
-        yield build_page(found, about, *advice(Path(rules) if rules else None))
+        yield build_page(found, about, *advice(Path(rules) if rules else None, partial(cached_builtin, None)))

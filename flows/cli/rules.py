@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from functools import partial
 from typing import TYPE_CHECKING
 
 import click
@@ -129,6 +130,9 @@ def _level(rule: Rule) -> str | None:
 def _rule_set(path: str | None) -> RuleSet:
     from pathlib import Path
 
-    from gossip.engine.rules.loader import load_builtin, load_file
+    from gossip.engine.rules.cache import cached_builtin
+    from gossip.engine.rules.loader import load_file
+    from gossip.engine.rules.loading import Loading
 
-    return load_builtin() if path is None else load_file(Path(path))
+    builtin = partial(cached_builtin, None)
+    return builtin() if path is None else load_file(Path(path), Loading(builtin=builtin))

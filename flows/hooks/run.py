@@ -15,7 +15,7 @@ from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.scope import Scope, scope_of
 from gossip.flows.hooks.text import HookReporter
 from gossip.flows.process.stdio import say_compiling, tell
-from gossip.flows.run.config import scan_config
+from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.scan import Scan
 from gossip.flows.targets.sources import open_source
@@ -110,8 +110,7 @@ def warm_up(options: HookOptions) -> None:
 
 
 def _config(options: HookOptions, target: Target) -> ScanConfig:
-    config = scan_config([os.curdir], tenant_key=tenant_key_of(options.tenant_key_file), **options.detection())
-    return replace(config, targets=(target,))
+    return config_of(options, target, tenant_key=tenant_key_of(options.tenant_key_file))
 
 
 class _Suppressed:

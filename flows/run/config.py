@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.flows.run.cache_folder import default_cache_folder
 from gossip.flows.run.keys import checked_key
-from gossip.flows.targets.naming import targets_of
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.detection import DETECTION_OPTIONS, Detection
 from gossip.schemas.errors import MisuseError
@@ -40,6 +39,8 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
 
     `mode`, `since`, `refs` and `excluded_refs` apply to Git targets.
     """
+    from gossip.flows.targets.naming import targets_of
+
     _refuse_empty_rules(detection.get("rules"))
     switches = {"gitignore": gitignore, "ignored": ignored or no_git, "verify": verify_packs}
     switches |= {"all_refs": all_refs, "whole_files": whole_files, "no_git": no_git}

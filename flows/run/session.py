@@ -100,7 +100,8 @@ class Session:
 
         def send() -> None:
             for shard in shards:
-                self.memory.outbox(shard)
+                if outbox := self.memory.outbox(shard):
+                    outbox.close()  # without a fork, this process goes on
 
         shards = staged_shards(self.state.folder)
         if shards:

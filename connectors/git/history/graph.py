@@ -8,10 +8,8 @@ from __future__ import annotations
 
 import codecs
 import contextlib
-import heapq
 import re
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta, timezone
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.native import in_c
@@ -75,6 +73,8 @@ class Graph:
 
     def ordered(self) -> Iterator[tuple[bytes, Commit]]:
         """Every commit, ancestors first. Parents that are not in the graph do not hold a commit back."""
+        import heapq
+
         commits = self.commits
         children: dict[bytes, list[bytes]] = {}
         waiting: dict[bytes, int] = {}
@@ -249,6 +249,8 @@ class _FrontierWalk:
 
     def add(self, name: bytes, where: str, *, hidden: bool) -> None:
         """Queue a commit. An unreadable hidden commit is not a loss, since it is not needed."""
+        import heapq
+
         if hidden:
             self._hide(name)
         if name in self._known:
@@ -281,6 +283,8 @@ class _FrontierWalk:
 
     def run(self) -> None:
         """Walk until no wanted commit is left, then WALK_ON_MAX commits further."""
+        import heapq
+
         oldest, slop = 0, WALK_ON_MAX
         while self._queue and (self._wanted or slop):
             negative, name = heapq.heappop(self._queue)
@@ -346,6 +350,8 @@ def commit_fields(data: bytes) -> tuple[bytes, tuple[bytes, ...], int] | None:
 
 def author_of(data: bytes) -> tuple[str, str, str]:
     """(name, email, ISO 8601 date) of a commit's author or a tag's tagger; empty strings for what is not there."""
+    from datetime import UTC, datetime, timedelta, timezone
+
     head = data.partition(b"\n\n")[0]
     found = _AUTHOR.search(head)
     if not found:
