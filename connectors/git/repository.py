@@ -167,6 +167,11 @@ class Repository:
         head = self.head()
         return files_of(trees, parse_commit(store.read(head)[1]).tree) if head else set()
 
+    @property
+    def index_file(self) -> Path:
+        """The index that the next commit is made of."""
+        return self._worktree.index_file
+
     def staged(self, head: set[File]) -> list[File]:
         """The files of the index that are not in `head`, in path order. Raises PermanentError."""
         return list(filterfalse(head.__contains__, self.indexed()))

@@ -16,11 +16,11 @@ from gossip.connectors.git.packs.formats import offset_number
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Container, Iterable, Iterator
 
     from gossip.connectors.git.packs.formats import ObjectFormat
 
-_HEADER, _TIMES = struct.Struct(">4s2L"), struct.Struct(">4L")
+HEADER, _TIMES = struct.Struct(">4s2L"), struct.Struct(">4L")
 _EXTENDED, _TRUSTED, _STAGE, _NAME = 0x4000, 0x8000, 0x3000, 0x0FFF
 _SKIPPED, _INTENDED = 0x4000 << 16, 0x2000 << 16
 """Flags of an entry; the last two are in a second word."""
@@ -117,11 +117,23 @@ def read_index(path: Path, form: ObjectFormat, folder: Path, below: Callable[[by
         raise PermanentError("the index cannot be read: it is empty or cut short") from err
     except ValueError as err:
         raise PermanentError(f"the index cannot be read: {err}") from err
-    return Index(tuple(entries), not extensions.keys() & {_LINKED, _SPARSE})
+    return Index(tuple(entries), is_whole(extensions))
+
+
+def is_whole(extensions: Container[bytes]) -> bool:
+    """Whether an index with these extensions lists every file itself, being neither split nor sparse."""
+    return _LINKED not in extensions and _SPARSE not in extensions
 
 
 def _read(path: Path, form: ObjectFormat) -> tuple[list[Entry], dict[bytes, bytes]]:
     """The entries of a file, and its extensions by name. Raises ValueError."""
+    body, version, count = read_body(path, form)
+    entries, at = entries_in(body, version, count, form.size)
+    return entries, extensions_in(body, at)
+
+
+def read_body(path: Path, form: ObjectFormat) -> tuple[bytes, int, int]:
+    """The content of an index file without its checksum, its version and its number of entries. Raises ValueError."""
     with open(os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK), "rb") as file:
         if not stat.S_ISREG(os.fstat(file.fileno()).st_mode):
             raise ValueError("it is no file")
@@ -129,10 +141,14 @@ def _read(path: Path, form: ObjectFormat) -> tuple[list[Entry], dict[bytes, byte
     body, checksum = data[: -form.size], data[-form.size :]
     if any(checksum) and form.digest(body) != checksum:  # `index.skipHash` leaves it zero
         raise ValueError("its checksum does not fit its content")
-    signature, version, count = _HEADER.unpack_from(body)
+    signature, version, count = HEADER.unpack_from(body)
     if signature != b"DIRC" or version not in (2, 3, 4):
         raise ValueError(f"version {version} is not 2, 3 or 4")
-    entries, at = _entries(body, version, count, form.size)
+    return body, version, count
+
+
+def extensions_in(body: bytes, at: int) -> dict[bytes, bytes]:
+    """The extensions that begin at `at`, by name. Raises ValueError."""
     extensions = {}
     while at < len(body):
         name, size = struct.unpack_from(">4sL", body, at)
@@ -140,15 +156,15 @@ def _read(path: Path, form: ObjectFormat) -> tuple[list[Entry], dict[bytes, byte
             raise ValueError(f"it needs the extension {name.decode('ascii', 'backslashreplace')}")
         extensions[name] = body[at + 8 : at + 8 + size]
         at += 8 + size
-    return entries, extensions
+    return extensions
 
 
-def _entries(data: bytes, version: int, count: int, size: int) -> tuple[list[Entry], int]:
+def entries_in(data: bytes, version: int, count: int, size: int) -> tuple[list[Entry], int]:
     """The entries, and where they end."""
     fixed = struct.Struct(f">16s8xL8xL{size}sH")
     unpack, find, add = fixed.unpack_from, data.index, (entries := list[Entry]()).append
     new, fixed_size = tuple.__new__, fixed.size  # twice as fast as calling `Entry`
-    at, path = _HEADER.size, b""
+    at, path = HEADER.size, b""
     for _ in range(count):
         times, mode, length, blob, flags = unpack(data, at)
         name = at + fixed_size

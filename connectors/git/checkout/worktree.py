@@ -47,7 +47,7 @@ class Worktree:
         self._common = common
         self._opened = store
         self._folder = Path(git.path)
-        self._index_file = Path(index_file) if index_file else self._folder / "index"
+        self.index_file = Path(index_file) if index_file else self._folder / "index"
         self._other_index = bool(index_file)
         self._ignores_folder: Callable[[bytes], bool] = lambda folder: self._ignored(folder + b"/")
         """Replaced by libgit2's test once libgit2 has compared the checkout, which spares loading Dulwich."""
@@ -59,7 +59,7 @@ class Worktree:
     @cached_property
     def index(self) -> Index:
         """The parsed index. Raises PermanentError."""
-        return read_index(self._index_file, self._git.form, self._folder, self._below)
+        return read_index(self.index_file, self._git.form, self._folder, self._below)
 
     def _below(self, tree: bytes) -> Iterator[File]:
         """The files of a sparse directory entry. Missing trees are missing in HEAD too, and are counted there."""
@@ -202,7 +202,7 @@ class Worktree:
 
     @cached_property
     def _indexed_at(self) -> int:
-        return os.stat(self._index_file).st_mtime_ns
+        return os.stat(self.index_file).st_mtime_ns
 
     def _files(self, known: Collection[bytes], *, ignored: bool) -> Iterator[tuple[bytes, os.stat_result]]:
         """Files and links of the checkout that the index has, or that are not ignored."""

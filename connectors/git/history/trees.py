@@ -22,7 +22,7 @@ from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from gossip.connectors.git.packs.entries import Added
 
@@ -239,13 +239,20 @@ def introduced(
             stack.pop()
 
 
-def files_of(trees: TreeReader, tree: bytes) -> set[tuple[bytes, bytes]]:
-    """(path, blob id) of every file in `tree`. Equal to `introduced` without parents, but three times as fast."""
+def files_of(
+    trees: TreeReader, tree: bytes, skip: Callable[[bytes, bytes], bool] | None = None
+) -> set[tuple[bytes, bytes]]:
+    """(path, blob id) of every file in `tree`. Equal to `introduced` without parents, but three times as fast.
+
+    A folder is left out if `skip` holds for its path, with a final slash unless it is the root, and its id.
+    """
     found: set[tuple[bytes, bytes]] = set()
     size, add = len(tree), found.add
     waiting = [(b"", tree, 1)]
     while waiting:
         prefix, name, depth = waiting.pop()
+        if skip is not None and skip(prefix, name):
+            continue
         try:
             entries = parse_entries(trees.tree(name, prefix).data, size)
         except PermanentError as err:

@@ -8,12 +8,13 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 from functools import cached_property
-from itertools import islice, product
+from itertools import filterfalse, islice, product
 from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.presence import raw_paths
+from gossip.connectors.git.checkout.cache_tree import Comparison, quick_comparison
 from gossip.connectors.git.detect import small_text
 from gossip.connectors.git.history.graph import Graph, commits_at, read_graph, tree_of
 from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, introduced, tree_entry
@@ -120,14 +121,47 @@ class StagedChange:
 
     def __init__(self, repository: Repository, store: ObjectStore) -> None:
         self._repository, self._store = repository, store
-        self._compared: tuple[set[File], list[File]] | None = None
-        """The files of the parents and the staged ones that they lack, once `blobs` has read all of them."""
+        self._complete: Comparison | None = None
+        """The comparison that `blobs` has made, if it could read HEAD and the index."""
         self.losses: list[Loss] = []
         """The losses, complete once `blobs` is exhausted."""
 
     def blobs(self) -> Iterator[BlobAt]:
         """The staged files whose blob no parent has at any path."""
         trees, self.losses = TreeReader(self._store), []
+        compared = self._quick() or Comparison(self._held(trees), self._repository.indexed)
+        try:
+            new = list(filterfalse(compared.held.__contains__, compared.indexed()))
+        except PermanentError as err:
+            new = []
+            self.losses.append(Loss("unreadable", INDEX, str(err)))
+        self._complete = None if self.losses else compared
+        # Files that were only moved or copied are skipped.
+        unknown = {blob for _, blob in new}.difference(map(itemgetter(1), compared.held), compared.left_out())
+        yield from ((blob, path, b"") for path, blob in new if blob in unknown)
+        self.losses.extend(trees.losses)
+
+    def before(self) -> Before:
+        """The state before the change."""
+        head, trees = self._repository.head(), TreeReader(self._store)
+        parents = trees_of(self._store, [*([head] if head else []), *self._merged()])
+        compared = self._complete or self._quick()  # another process may have made the plan
+        if compared is None:
+            compared = Comparison(set().union(*(files_of(trees, tree) for tree in parents)), self._repository.indexed)
+        new = frozenset(filterfalse(compared.held.__contains__, compared.indexed()))
+        return _before(trees, parents, _unmoved(compared.held.difference(compared.indexed()), new), [new])
+
+    def _quick(self) -> Comparison | None:
+        """The comparison without unchanged folders, which needs a commit with one parent."""
+        try:
+            head = self._repository.head()
+        except PermanentError:
+            return None
+        tree = tree_of(self._store, head) if head and not self._merged() else None
+        return None if tree is None else quick_comparison(self._repository.index_file, self._store, tree)
+
+    def _held(self, trees: TreeReader) -> set[File]:
+        """All files of the parents. If HEAD cannot be read, that is a loss."""
         known: set[File] = set()
         try:
             known = self._repository.head_files(self._store, trees)
@@ -135,26 +169,7 @@ class StagedChange:
                 known.update(files_of(trees, tree))
         except PermanentError as err:
             self.losses.append(Loss("unreadable", "HEAD", f"{err}; all of the index was scanned"))
-        try:
-            new = self._repository.staged(known)
-        except PermanentError as err:
-            new = []
-            self.losses.append(Loss("unreadable", INDEX, str(err)))
-        self._compared = None if self.losses else (known, new)
-        unmoved = {blob for _, blob in new}.difference(map(itemgetter(1), known))  # others were only moved or copied
-        yield from ((blob, path, b"") for path, blob in new if blob in unmoved)
-        self.losses.extend(trees.losses)
-
-    def before(self) -> Before:
-        """The state before the change."""
-        head = self._repository.head()
-        parents = trees_of(self._store, [*([head] if head else []), *self._merged()])
-        trees = TreeReader(self._store)
-        if self._compared is None:  # another process has planned the scan
-            held: set[File] = set().union(*(files_of(trees, tree) for tree in parents))
-            self._compared = held, self._repository.staged(held)
-        held, new = self._compared
-        return _before(trees, parents, _unmoved(held.difference(self._repository.indexed()), new), [frozenset(new)])
+        return known
 
     def _merged(self) -> list[bytes]:
         """The commits that are being merged, cherry-picked or rebased onto HEAD."""
