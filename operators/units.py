@@ -113,12 +113,12 @@ def _scan_messages(tools: Tools, unit: ScanUnit) -> UnitResult:
 
 def scanned(worker: Worker, unit: ScanUnit, known: UnitResult | None = None) -> UnitResult:
     """The result of a unit, with a ledger record in an incremental scan. A `known` result spares the scan."""
-    started = worker.clock()
+    started = worker.clock() if worker.incremental else None
     worker.tools.follow(unit.target, unit.round, unit.item)
     with worker.observer.phase(CONTENT):
         scan = _scan_messages if unit.kind in _MESSAGE_KINDS else scan_unit
         result = known or scan(worker.tools, unit)
         result.pathless = unit.kind in ("pack", "objects") and has_history(worker.config.targets[unit.target])
-        if worker.incremental:
+        if started is not None:
             result.record = worker.tools.records(unit.target).unit(unit, result, started)
         return result

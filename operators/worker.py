@@ -6,7 +6,6 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
 
@@ -22,6 +21,8 @@ from gossip.schemas.protocols import Head, HistorySource, IncrementalSource, Sou
 from gossip.schemas.units import Place
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from gossip.engine.detect.delta import DeltaDetector
     from gossip.engine.incremental.records import Records
     from gossip.operators.rounds import Rounds
@@ -34,8 +35,16 @@ def _no_precheck(_rules: frozenset[int]) -> Detector:
     raise AssertionError("only an incremental scan checks content against changed rules")
 
 
+def _now() -> datetime:
+    from datetime import UTC, datetime
+
+    return datetime.now(UTC)
+
+
 def steady_now() -> datetime:
     """The monotonic clock as a date. Only the difference between two such dates has a meaning."""
+    from datetime import UTC, datetime, timedelta
+
     return datetime.min.replace(tzinfo=UTC) + timedelta(seconds=time.monotonic())
 
 
@@ -57,7 +66,7 @@ class Worker:
     observer: Observer = UNOBSERVED
     rounds: Rounds | None = None
     """The rounds of targets that are scanned repeatedly; None if each target is scanned once."""
-    clock: Callable[[], datetime] = lambda: datetime.now(UTC)
+    clock: Callable[[], datetime] = _now
     steady: Callable[[], datetime] = steady_now
     ledger: Callable[[int], LedgerState] | None = None
     """Returns what is done in a target, given by index, in a flow that does not simply ask `memory`."""

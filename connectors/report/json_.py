@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.report.base import CollectingReporter
 from gossip.connectors.report.display import json_utf8
-from gossip.connectors.report.live import live_first
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,6 +20,8 @@ class JsonReporter(CollectingReporter):
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
         """Yield the document, one finding at a time."""
+        from gossip.connectors.report.live import live_first
+
         yield b'{"findings":['
         for index, finding in enumerate(live_first(findings)):
             yield (b",\n" if index else b"\n") + json_utf8(finding.to_record())

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import string
 import subprocess
 import sys
+from random import Random
 from typing import TYPE_CHECKING
 
 import pytest
@@ -19,12 +21,14 @@ pytestmark = needs_git
 
 SLOW_TO_LOAD = (
     *("bytewax", "cryptography", "logging", "multiprocessing", "pydantic", "pygit2", "tempfile", "tomli"),
-    *("gossip.engine.rules.anchors", "gossip.engine.validators.registry", "gossip.schemas.ledger"),
-    "gossip.engine.decode.archives.expansion",
+    *("click", "datetime", "hmac", "html", "importlib.metadata", "platform", "rich", "shutil", "subprocess", "uuid"),
+    *("gossip.engine.rules.anchors", "gossip.engine.validators.jwt", "gossip.schemas.ledger", "gossip.schemas.live"),
+    *("gossip.engine.decode.content", "gossip.engine.decode.documents.parts", "gossip.engine.detect.delta"),
+    *("gossip.connectors.git.history.walk", "gossip.connectors.git.modes.push", "gossip.connectors.git.packs.plan"),
 )
 LOADED = f"""
 import sys
-from gossip.flows.cli.main import main
+from gossip.__main__ import main
 try:
     main()
 finally:
@@ -32,20 +36,21 @@ finally:
 """
 
 
-def loaded(folder: Path, *arguments: str) -> tuple[int, list[str]]:
-    """The exit code of a command with a warm cache, and which of the slow modules it has loaded."""
+def loaded(folder: Path, *arguments: str, runs: int = 1) -> tuple[int, list[str]]:
+    """The exit code of the last run of a command, and which of the slow modules it has loaded."""
     command = [sys.executable, "-P", "-c", LOADED, *arguments]
-    for _ in range(2):
+    for _ in range(runs):
         done = subprocess.run(command, cwd=folder, env=environment(), capture_output=True, text=True, check=False)
     return done.returncode, done.stdout.splitlines()[-1].split()
 
 
 @pytest.mark.parametrize("arguments", [("hook", "pre-commit"), ("scan", "--staged"), ("scan", "settings.py")])
 def test_a_short_run_loads_nothing_slow(tmp_path: Path, arguments: tuple[str, ...]) -> None:
-    """With the built-in rules, of which none is parsed."""
+    """With the built-in rules, of which none is parsed, and with a secret that is validated and reported."""
     _, local = clone(tmp_path)
-    write(local, "settings.py", 'password = os.environ["PASSWORD"]\n')
-    assert loaded(local, *arguments) == (0, [])
+    token = "glpat-" + "".join(Random(1).sample(string.ascii_letters + string.digits, 20))
+    write(local, "settings.py", f'password = os.environ["PASSWORD"]\nTOKEN = "{token}"\n')
+    assert loaded(local, *arguments, runs=3) == (1, [])  # the hook's early exit fills its cache in the second
 
 
 @pytest.mark.skipif(usable_cpus() == 1, reason="one processor has nothing to spread")
