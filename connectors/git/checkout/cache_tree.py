@@ -7,7 +7,6 @@ at the same path adds nothing. This is a fast path: whatever is unusual or damag
 
 from __future__ import annotations
 
-import re
 import struct
 from bisect import bisect_left
 from operator import itemgetter
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.connectors.git.checkout.index import HEADER, Index, entries_in, extensions_in, is_whole, read_body
 from gossip.connectors.git.history.trees import TREE_DEPTH_MAX, TreeReader, files_of
 from gossip.connectors.git.packs.pack import TREE
+from gossip.schemas import lazy
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
@@ -28,6 +28,18 @@ if TYPE_CHECKING:
 _ID_AT = 40
 """Offset of the blob id in an entry. Two bytes of flags follow it, and two more if the first has `_EXTENDED`."""
 _EXTENDED = 0x40
+_ENTRY = {
+    20: lazy.regex(rb"(?s).{60}(?:[\x00-\x3f\x80-\xbf].{2}|[\x40-\x7f\xc0-\xff].{10})(?:[^\0].{7})*\0|.+"),
+    32: lazy.regex(rb"(?s).{79}(?:[^\0].{7})*\0|.+"),
+}
+"""An entry of version 2 or 3, by the size of an id. NULs pad it to a multiple of 8 bytes, so it ends with the first
+such block after its flags that ends in a NUL. `.+` takes whatever is left, which keeps the search linear.
+"""
+_NODE = {
+    20: lazy.regex(rb"(?s)([^\0/]*)\0(?:-[0-9]+ ([0-9]+)\n|([0-9]+) ([0-9]+)\n(.{20}))"),
+    32: lazy.regex(rb"(?s)([^\0/]*)\0(?:-[0-9]+ ([0-9]+)\n|([0-9]+) ([0-9]+)\n(.{32}))"),
+}
+"""A folder of the cache tree: its name, its numbers of entries (negative if it has changed) and subfolders, its id."""
 _PATH_BYTES_MAX = 1024
 """Bounds the memory for the paths of folders, of which the cache tree stores only the last names."""
 
@@ -62,7 +74,7 @@ def _compared(index: Path, store: ObjectStore, tree: bytes) -> Comparison | None
     body, version, count = read_body(index, store.form)
     if version == 4:  # each path depends on the one before it
         return None
-    entries = _raw_entries(body, size)[:count]
+    entries = _ENTRY[size].findall(body, HEADER.size)[:count]
     extensions = extensions_in(body, HEADER.size + sum(map(len, entries)))
     if len(entries) != count or b"TREE" not in extensions or not is_whole(extensions):
         return None
@@ -84,20 +96,9 @@ def _compared(index: Path, store: ObjectStore, tree: bytes) -> Comparison | None
     return Comparison(held, Index(tuple(parsed)).files, lambda: map(blob_of, unchanged)) if end == len(rest) else None
 
 
-def _raw_entries(body: bytes, size: int) -> list[bytes]:
-    """Split an index of version 2 or 3 into its entries, followed by meaningless pieces of its extensions.
-
-    NULs pad an entry to a multiple of 8 bytes, so it ends with the first such block after its flags that ends in a NUL.
-    """
-    flags = _ID_AT + size
-    plain, extended = ((-(flags + length + 1)) % 8 + length - 1 for length in (2, 4))
-    fixed = rb".{%d}(?:[\x00-\x3f\x80-\xbf].{%d}|[\x40-\x7f\xc0-\xff].{%d})" % (flags, plain, extended)
-    return re.compile(rb"%s(?:[^\0].{7})*\0|.+" % fixed, re.DOTALL).findall(body, HEADER.size)
-
-
 def _folders(extension: bytes, size: int) -> Iterator[tuple[bytes, _Folder]]:
     """Yield the folders of a cache tree, each before those in it, by their paths with a final slash."""
-    node = re.compile(rb"([^\0/]*)\0(?:-[0-9]+ ([0-9]+)\n|([0-9]+) ([0-9]+)\n(.{%d}))" % size, re.DOTALL).match
+    node = _NODE[size].match
     at, above = 0, list[tuple[bytes, int]]()  # the open folders, with the number of their subfolders still to come
     while at < len(extension):
         found = node(extension, at)
