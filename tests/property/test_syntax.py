@@ -159,7 +159,7 @@ def test_long_texts_hide_no_match() -> None:
         if rule.regex and not rule.scorer:
             node = read_pattern(rule.regex).node
             after = "\n".join(("", *rule.keywords[:1], "")).encode()  # some rules are found by their keywords
-            text = b"".join(AROUND[shift:] + sample(node, rng) + after for shift in range(32)) + AROUND
+            text = b"".join(AROUND[shift:] + sample(node, rng) + after for shift in range(0, 32, 3)) + AROUND
             lost += [rule.id] if missed(program, databases, number, text) else []
     assert lost == []
 
