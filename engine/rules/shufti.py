@@ -17,7 +17,7 @@ from itertools import islice, takewhile
 from operator import and_
 
 import hyperscan
-from hyperscan import _hs_ext
+from hyperscan import _hs_ext  # type: ignore[attr-defined]
 
 from gossip.engine.rules.probes import Expression
 from gossip.engine.rules.program import Probe
