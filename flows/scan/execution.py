@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from importlib import import_module
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -17,6 +18,7 @@ from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.units import has_history, ledger_state
 from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import ENUMERATE, OUTPUT
+from gossip.schemas.results import PlanResult, Result
 from gossip.schemas.units import HistoryUnit, ScanUnit
 
 if TYPE_CHECKING:
@@ -112,12 +114,37 @@ def _run_flow(
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in scan.config.targets):
         flows, write = scan.cluster(processes), observer.timed(OUTPUT, report.write)
         exit_report = profiles.exit_report() if profiles else None
-        run_cluster(processes, make_flow, write, started, exit_report=exit_report, recovery=recovery)
+        if profiles is None and scan.session is None and not any(map(has_history, scan.config.targets)):
+            write = _until_complete(write, len(scan.config.targets))
+        with suppress(_Complete):
+            run_cluster(processes, make_flow, write, started, exit_report=exit_report, recovery=recovery)
     else:
         started()
         run_single(scan.flow(lambda: DirectWriter(report, observer, owner=False)), recovery)
     if profiles is not None:
         say(profiles.table())
+
+
+class _Complete(Exception):
+    """Ends a cluster whose results have all arrived."""
+
+
+def _until_complete(write: Callable[[Result], None], targets: int) -> Callable[[Result], None]:
+    """Return `write` for a flow that has only one result for each plan and each unit. After the last one it raises
+    _Complete: the workers have nothing to save, and would take some 20 ms to agree that their flow has ended.
+    """
+    units = 0
+
+    def counted(result: Result) -> None:
+        nonlocal targets, units
+        write(result)
+        units -= result.totals.units
+        if isinstance(result, PlanResult):
+            targets, units = targets - 1, units + result.planned_units
+        if targets == units == 0:
+            raise _Complete
+
+    return counted
 
 
 def processes_for(scan: Scan) -> int:

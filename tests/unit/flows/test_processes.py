@@ -14,7 +14,8 @@ from gossip.flows.run.scan import Scan
 from gossip.flows.scan import execution
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.memory import LedgerState
-from gossip.schemas.summary import Loss
+from gossip.schemas.results import PlanResult, Result
+from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import PlanReport, ScanUnit
 
 if TYPE_CHECKING:
@@ -103,3 +104,21 @@ def test_where_the_child_dies_one_process_asks_for_itself(tmp_path: Path) -> Non
     scan = scan_of(tmp_path, lambda: LedgerState() if os.getpid() == here else os._exit(1))
     assert execution.processes_for(scan) == 1
     assert plan_of(scan) == plan_of(scan_of(tmp_path, LedgerState))
+
+
+@pytest.mark.parametrize("order", ["uuUpP", "pPuuU", "uPUpu"])
+def test_a_cluster_is_ended_by_its_last_result(order: str) -> None:
+    """Of two targets with two units and one. A plan may be reported before or after its units."""
+    results = {
+        "u": Result(0, totals=Totals(units=1)),
+        "U": Result(1, totals=Totals(units=1)),
+        "p": PlanResult(0, planned_units=2),
+        "P": PlanResult(1, planned_units=1),
+    }
+    written: list[Result] = []
+    write = execution._until_complete(written.append, 2)
+    for name in order[:-1]:
+        write(results[name])
+    with pytest.raises(execution._Complete):
+        write(results[order[-1]])
+    assert written == [results[name] for name in order]
