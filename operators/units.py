@@ -69,10 +69,12 @@ def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[
     units = size = 0
     for one in plan:
         if isinstance(one, PlanReport):
-            yield replace(one, units=one.units - units, bytes=one.bytes - size, item=item)
+            # The units are counted here, whatever the source says: a scan ends once this many results have arrived.
+            yield replace(one, units=units, bytes=one.bytes - size, item=item)
         elif isinstance(one, ScanUnit) and one.kind in unwanted:
-            units, size = units + 1, size + one.bytes
+            size += one.bytes
         else:
+            units += isinstance(one, ScanUnit)
             yield replace(one, item=item) if worker.incremental and isinstance(one, ScanUnit) else one
 
 

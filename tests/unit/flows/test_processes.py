@@ -122,3 +122,11 @@ def test_a_cluster_is_ended_by_its_last_result(order: str) -> None:
     with pytest.raises(execution._Complete):
         write(results[order[-1]])
     assert written == [results[name] for name in order]
+
+
+def test_units_are_counted_whatever_the_source_says(tmp_path: Path) -> None:
+    """A source that names too few must not end a scan before its last units."""
+    plan = [ScanUnit(0, "own", 1), ScanUnit(0, "own", 2), PlanReport(0, 1, 0, 0)]
+    detector = Mock(**{"rule_set.policy_hash": bytes(32)})
+    scan = Scan(scan_config([str(tmp_path)]), sources=lambda _target: Mock(plan=lambda: iter(plan)), detector=detector)
+    assert plan_of(scan) == [*plan[:2], PlanReport(0, 2, 0, 0)]
