@@ -26,6 +26,8 @@ class BuildWithRules(build_py):
     def run(self) -> None:
         """Build the package. A build without isolation may lack Vectorscan; the first scan then compiles the rules."""
         super().run()
+        if sys.platform == "win32":
+            return  # the installation must succeed, so that `gossip` can point to WSL
         folder = os.curdir if self.editable_mode else self.build_lib
         command = [sys.executable, "-B", "-c", f"import sys; sys.path.insert(0, ''){_COMPILE}"]
         done = subprocess.run(command, cwd=folder, check=False)

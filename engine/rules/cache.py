@@ -3,76 +3,23 @@
 from __future__ import annotations
 
 import contextlib
-import json
-import os
 from collections.abc import Callable
-from dataclasses import fields
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import hyperscan
 
 from gossip.engine.rules import stored
 from gossip.engine.rules.databases import preload_database
-from gossip.engine.rules.model import Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet
 from gossip.engine.rules.program import PROGRAM_FORMAT, Program
+from gossip.engine.rules.serialized import restored_rules, stored_rules
 
 if TYPE_CHECKING:
+    from gossip.engine.rules.model import RuleSet
     from gossip.schemas.detection import DecodeMode
 
-_KINDS: dict[str, type] = {
-    kind.__name__: kind for kind in (Allowlist, CharClass, Component, EntropyGate, LocalContext, Rule, RuleSet)
-}
-_KIND = ""
-"""The key under which an object names its class."""
-_TREES = frozenset({"content", "place"})
-"""Fields that hold nested tuples."""
-_IN_PACKAGE = "\0"
-"""Replaces the package's folder in the path of a rule's file, because a package is built elsewhere than it is used."""
 _MALFORMED = (ValueError, LookupError, TypeError)
 Compiling = Callable[[], contextlib.AbstractContextManager[None] | None]
 """Called before rules are compiled, which takes seconds. A returned context manager is entered for that time."""
-
-
-def stored_rules(rule_set: RuleSet) -> bytes:
-    """Serialize a rule set and its fingerprints as JSON, which is read back quickly because nothing is validated."""
-    fingerprints = [rule.fingerprint.hex() for rule in rule_set.rules]
-    return json.dumps([rule_set, fingerprints], default=_to_json, separators=(",", ":")).encode()
-
-
-def restored_rules(data: bytes) -> RuleSet:
-    """The inverse of `stored_rules`. Raises ValueError, LookupError or TypeError for any other data."""
-    rule_set, fingerprints = json.loads(data, object_hook=_from_json)
-    if not isinstance(rule_set, RuleSet):
-        raise TypeError("no rule set")
-    for rule, fingerprint in zip(rule_set.rules, fingerprints, strict=True):
-        vars(rule)["fingerprint"] = bytes.fromhex(fingerprint)  # where the cached property looks
-    return rule_set
-
-
-def _to_json(value: Any) -> dict[str, Any]:
-    values = {one.name: getattr(value, one.name) for one in fields(value) if getattr(value, one.name) != one.default}
-    if values.get("source", "").startswith(stored.PACKAGE + os.sep):
-        values["source"] = _IN_PACKAGE + values["source"].removeprefix(stored.PACKAGE)
-    return {_KIND: type(value).__name__, **values}
-
-
-def _from_json(values: dict[str, Any]) -> object:
-    kind = _KINDS[values.pop(_KIND)]
-    for name, value in values.items():
-        if type(value) is list:
-            values[name] = _tuples(value) if name in _TREES else tuple(value)
-    if values.get("source", "").startswith(_IN_PACKAGE):
-        values["source"] = stored.PACKAGE + values["source"].removeprefix(_IN_PACKAGE)
-    if kind is not Rule:
-        return kind(**values)
-    # Skip the constructor: it would set thirty fields one by one, most of them to the class's defaults.
-    rule = object.__new__(Rule)
-    vars(rule).update(values)
-    return rule
-
-
-def _tuples(values: list[Any]) -> tuple[Any, ...]:
-    return tuple([_tuples(value) if type(value) is list else value for value in values])
 
 
 def cached_builtin(folder: stored.Folder) -> RuleSet:

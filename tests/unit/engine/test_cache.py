@@ -13,15 +13,14 @@ from gossip.engine.rules.cache import (
     cached_builtin,
     cached_program,
     program_entry,
-    restored_rules,
     stored_program,
-    stored_rules,
 )
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin, load_selected
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
 from gossip.engine.rules.program import Program
+from gossip.engine.rules.serialized import restored_rules, stored_rules
 from gossip.schemas.detection import DecodeMode
 from gossip.schemas.errors import MisuseError
 

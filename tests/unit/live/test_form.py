@@ -15,8 +15,8 @@ from gossip.engine.live.answers import judge, spelled
 from gossip.engine.live.form import check_of
 from gossip.engine.live.model import Answer, Check, NoResponse
 from gossip.engine.live.requests import host_of, made_up, request_of
-from gossip.engine.rules.cache import restored_rules, stored_rules
 from gossip.engine.rules.loader import load_builtin, load_file
+from gossip.engine.rules.serialized import restored_rules, stored_rules
 from gossip.schemas.errors import MisuseError
 from tests.support.cli import ROOT
 
