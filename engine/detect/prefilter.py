@@ -180,9 +180,8 @@ class Prefilter:
         self._stream = observer.timed(MATCH, _stream)
         self._probes = program.probes
         parts = program.parts or ((program.database, program.other, None),)
-        lined, other = (
-            [_Database(loaded, part[2]) for part in parts if (loaded := load_database(part[kind]))] for kind in (0, 1)
-        )
+        lined = [_Database(loaded, numbers) for data, _, numbers in parts if (loaded := load_database(data))]
+        other = [_Database(loaded, numbers) for _, data, numbers in parts if (loaded := load_database(data))]
         self._groups = [group for group in (lined, other) if group]
         self._all, self._payoff = lined + other, _Payoff()
         scans = partial(self._payoff.scan, lined) if lined else None, partial(_scanned, other) if other else None

@@ -16,7 +16,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from blake3 import blake3
-from hyperscan import _hs_ext
+from hyperscan import _hs_ext  # type: ignore[attr-defined]
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -85,7 +85,7 @@ def compiler_digest() -> bytes:
 
 def source_digest(patterns: Sequence[str]) -> bytes:
     """Return the digest of files that are named relative to this folder. A name may begin with `*`."""
-    parts = []
+    parts: list[bytes] = []
     for pattern in patterns:
         folder, name = os.path.split(os.path.join(PACKAGE, pattern))
         names = [one for one in os.listdir(folder) if one.endswith(name[1:])] if name[0] == "*" else [name]
