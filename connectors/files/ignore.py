@@ -9,13 +9,14 @@ from __future__ import annotations
 import os
 import re
 import warnings
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
 from gossip.connectors.git.detect import enclosing
 from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     import pathspec
     from pathspec.patterns.gitignore.spec import GitIgnoreSpecPattern
 
@@ -45,6 +46,8 @@ class IgnoreRules:
 
     def within(self, folder: bytes, prefix: bytes) -> IgnoreRules:
         """The rules that apply below `folder`, whose path in the tree is `prefix` (ends in a slash, or is empty)."""
+        from pathlib import Path
+
         return self.beside(Path(folder.decode("utf-8", "surrogateescape")) / ".gitignore", prefix)
 
     def beside(self, file: Path, prefix: bytes) -> IgnoreRules:
@@ -164,6 +167,8 @@ def worktree_rules(folder: bytes) -> Rules | None:
 
 def _global_excludes(named: str | None) -> Path:
     """The user's global ignore file: `named` (from `core.excludesFile`), else the default of git-config(1)."""
+    from pathlib import Path
+
     base = os.environ.get("XDG_CONFIG_HOME") or "~/.config"
     return Path(os.path.expanduser(named or os.path.join(base, "git", "ignore")))
 

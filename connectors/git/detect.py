@@ -3,29 +3,32 @@
 from __future__ import annotations
 
 import os
-from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 
 def is_repository(path: str) -> bool:
     """Whether the path is itself a worktree root or a bare repository, as opposed to lying inside one."""
-    return os.path.exists(os.path.join(path, ".git")) or _is_whole(Path(path))
+    return os.path.exists(os.path.join(path, ".git")) or _is_whole(path)
 
 
 def is_git_folder(path: str) -> bool:
     """Whether a folder is a Git directory: a `.git`, a bare repository, or that of a linked worktree."""
-    folder = Path(path)
-    return _is_whole(folder) or ((folder / "HEAD").is_file() and (folder / "commondir").is_file())
+    return _is_whole(path) or all(os.path.isfile(os.path.join(path, name)) for name in ("HEAD", "commondir"))
 
 
-def _is_whole(folder: Path) -> bool:
-    return (folder / "HEAD").is_file() and (folder / "objects").is_dir() and (folder / "refs").is_dir()
+def _is_whole(folder: str) -> bool:
+    head, objects, refs = (os.path.join(folder, name) for name in ("HEAD", "objects", "refs"))
+    return os.path.isfile(head) and os.path.isdir(objects) and os.path.isdir(refs)
 
 
 def git_folder(root: str) -> str:
     """The real path of the Git directory of the repository at `root`, following a `.git` file."""
     beside = os.path.join(root, ".git")
     if os.path.isfile(beside):
-        return os.path.realpath(os.path.join(root, small_text(Path(beside)).removeprefix("gitdir:").strip()))
+        return os.path.realpath(os.path.join(root, small_text(beside).removeprefix("gitdir:").strip()))
     return os.path.realpath(beside if os.path.exists(beside) else root)
 
 
@@ -41,7 +44,7 @@ def enclosing(path: str) -> str | None:
     across = os.environ.get("GIT_DISCOVERY_ACROSS_FILESYSTEM", "").lower() in ("1", "on", "true", "yes")
     here = os.path.realpath(path)
     device = _device(here)
-    while not (os.path.isfile(os.path.join(here, ".git")) or _is_whole(Path(git_folder(here)))):
+    while not (os.path.isfile(os.path.join(here, ".git")) or _is_whole(git_folder(here))):
         above = os.path.dirname(here)
         if above in (here, *ceilings) or (_device(above) != device and not across):
             return None
@@ -56,10 +59,11 @@ def _device(path: str) -> int:
         return -1
 
 
-def small_text(path: Path) -> str:
+def small_text(path: str | Path) -> str:
     """The stripped text of one of Git's small files; empty if it cannot be read."""
     try:
-        return os.fsdecode(path.read_bytes()).strip()
+        with open(path, "rb") as file:
+            return os.fsdecode(file.read()).strip()
     except OSError:
         return ""
 

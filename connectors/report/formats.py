@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import importlib
 import sys
-from pathlib import PurePath
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
@@ -75,6 +74,8 @@ def _chosen(fmt: str | None, path: str | None) -> str:
         return fmt
     if path is None or path == STDOUT:
         return "text" if sys.stdout is not None and sys.stdout.isatty() else "jsonl"
+    from pathlib import PurePath
+
     file = PurePath(path.lower())
     for name, row in FORMATS.items():
         if row.name and file.name.endswith(row.name):

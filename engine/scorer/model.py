@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache, lru_cache
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from gossip.engine.native import in_c
@@ -24,8 +24,8 @@ from gossip.engine.scorer.words import Lexicon
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import Name, read_name
 
-WEIGHTS_FILE = Path(__file__).parent / "weights.json"
-_VOCABULARY_FILE = Path(__file__).parent.parent / "structure" / "vocabulary.py"
+WEIGHTS_FILE = os.path.join(os.path.dirname(__file__), "weights.json")
+_VOCABULARY_FILE = os.path.join(os.path.dirname(os.path.dirname(__file__)), "structure", "vocabulary.py")
 _DIGEST_BYTES = 16
 _MEMO_MAX = 4096
 """The size of each cache of values, names and whole entries, all of which repeat often."""
@@ -121,7 +121,12 @@ def read_scorer(stored: bytes) -> Scorer:
 
 @cache
 def _shipped() -> bytes:
-    return WEIGHTS_FILE.read_bytes()
+    return _content(WEIGHTS_FILE)
+
+
+def _content(path: str) -> bytes:
+    with open(path, "rb") as file:
+        return file.read()
 
 
 def load_scorer() -> Scorer:
@@ -140,4 +145,4 @@ def scorer_version() -> str:
     """Return a hash of the weights and the vocabulary of names. It is part of the identity of every scored rule."""
     from hashlib import blake2b
 
-    return blake2b(_shipped() + _VOCABULARY_FILE.read_bytes(), digest_size=_DIGEST_BYTES).hexdigest()
+    return blake2b(_shipped() + _content(_VOCABULARY_FILE), digest_size=_DIGEST_BYTES).hexdigest()

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.engine.detect.detector import Detector
@@ -17,6 +16,7 @@ from gossip.engine.rules.cache import Compiling, cached_builtin, cached_program
 if TYPE_CHECKING:
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.program import Program
+    from gossip.engine.rules.stored import Folder
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.detection import DecodeMode
 
@@ -36,6 +36,8 @@ def _loaded(config: ScanConfig, *, checks: bool = False) -> tuple[RuleSet, RuleS
         return used[0]
 
     if config.rules:
+        from pathlib import Path
+
         from gossip.engine.rules.loader import load_selected
 
         rules = load_selected(Path(config.rules), config.enabled_rules, config.disabled_rules, builtin, checks=checks)
@@ -58,7 +60,7 @@ def detector_maker(config: ScanConfig, compiling: Compiling = nullcontext) -> Ca
 
 
 def program_of(
-    rules: RuleSet, builtin: RuleSet | None, folder: Path | None, decode: DecodeMode, compiling: Compiling = nullcontext
+    rules: RuleSet, builtin: RuleSet | None, folder: Folder, decode: DecodeMode, compiling: Compiling = nullcontext
 ) -> Program:
     """Return the program of a rule set, compiling only what that of `builtin` lacks. Raises MisuseError."""
     if builtin is None or (
@@ -97,8 +99,8 @@ def build_precheck(config: ScanConfig, detector: Detector, again: frozenset[int]
     return _maker(config, rules, program)()
 
 
-def _folder(config: ScanConfig) -> Path | None:
-    return Path(config.cache_folder) if config.cache_folder else None
+def _folder(config: ScanConfig) -> str | None:
+    return config.cache_folder or None
 
 
 def _maker(config: ScanConfig, rules: RuleSet, program: Program) -> Callable[..., Detector]:

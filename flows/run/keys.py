@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from pathlib import Path
 
 from gossip.engine.identity import HASH_BYTES, TAG_OPEN_KEY, derive
 from gossip.schemas.config import parsed_key
@@ -24,6 +23,8 @@ def tenant_key_of(path: str | None) -> bytes | None:
     """Return the key in the file `path`, or None without a path. Raises MisuseError."""
     if path is None:
         return None
+    from pathlib import Path
+
     from gossip.engine.usertext import text_of
 
     try:

@@ -11,7 +11,6 @@ from collections import Counter
 from collections.abc import Collection
 from dataclasses import asdict, replace
 from itertools import chain, count
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.git.detect import small_text
@@ -132,10 +131,10 @@ class Advice:
 
     def _lacks_hook(self) -> bool:
         """Return whether the only target is a plain clone with no pre-commit hook and no core.hooksPath."""
-        folder = Path(self._targets[0].name, ".git")
-        if len(self._targets) > 1 or not os.path.isdir(folder) or os.path.lexists(folder / "hooks" / "pre-commit"):
+        folder = os.path.join(self._targets[0].name, ".git")
+        if len(self._targets) > 1 or not os.path.isdir(folder) or os.path.lexists(f"{folder}/hooks/pre-commit"):
             return False
-        return "hookspath" not in small_text(folder / "config").lower()
+        return "hookspath" not in small_text(f"{folder}/config").lower()
 
     def _again(self, *more: str) -> str:
         """Return this scan's command with `more` options, and without outputs, topic, state or verification."""

@@ -9,7 +9,6 @@ import os
 import threading
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.refs.selection import RefSelection
@@ -166,6 +165,7 @@ def remove_abandoned() -> None:
     """Remove temporary mirrors of processes that were killed: those whose lock nobody holds."""
     import shutil
     import tempfile
+    from pathlib import Path
 
     from gossip.connectors.locks import locked
 
