@@ -1,4 +1,4 @@
-"""Confirmation of prefilter hits: RE2 matches a rule inside each window, then the gates judge the matches.
+"""Confirmation of prefilter hits: a rule's pattern is matched in each window, then the gates judge the matches.
 
 Rules with a scorer are confirmed line by line. Names such as `key` occur in every other line of a source file, and are
 almost never followed by a secret. So these rules are run together on blocks of a few lines, and quiet blocks (in which
@@ -247,7 +247,8 @@ class Confirmer:
 
     def _first_seen(self, text: bytes, rules: Sequence[int], low: int, root: Buffer) -> Iterator[Kept]:
         """Yield the matches in a block that was not seen before, and cache it. `low` is the offset of its text."""
-        high, seen, quiet, rejected = low + len(text), [], True, 0
+        seen: list[Outcome] = []
+        high, quiet, rejected = low + len(text), True, 0
         for rule in rules:
             seen.append(outcome := self._confirm_window(rule, low, high, root))
             quiet = quiet and outcome.quiet

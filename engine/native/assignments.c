@@ -91,7 +91,11 @@ static int needs_more(Text text, Py_ssize_t start, Py_ssize_t end, Text glue, Te
     const char *sign = starts_with(value, "${") ? ":" : starts_with(value, "{{") ? "|" : "";
     if (starts_with(value, "pass:")) return 1;
     if (holds_any(text, start, end, among(byte_at(value, 0), "aAbBtT") ? " " : sign)) return 1;
-    if (holds_any(glue, 0, glue.size, "lL") || equal(glue, text_of(" is "))) return 1;
+    for (Py_ssize_t at = 0; at + 3 <= glue.size; at++) { /* the middle of `value` or `default` */
+        const char *letters = (const char *)glue.at + at;
+        if (!PyOS_strnicmp("alu", letters, 3) || !PyOS_strnicmp("ult", letters, 3)) return 1;
+    }
+    if (equal(glue, text_of(" is "))) return 1;
     if (value.size == 4 && contains(before, text_of("Protection "))) return 1;
     return among(byte_at(text, end), "\"'") && holds_any(text, end + 2, end + 7, "\"'");
 }

@@ -2,15 +2,15 @@
 
    RE2 compiles a pattern twice and builds the states of its automata as it meets them, which takes much longer than
    the searches of a usual scan. Backtracking needs no such preparation, but has no linear bound. So each pattern has
-   a credit of steps. It starts at about what RE2's preparation costs, and grows with each call and with each byte
-   that a search leaves behind. A search that runs out of it is done by RE2. */
+   a credit of steps. It starts at about what RE2's preparation costs, and grows by about what RE2 would take for
+   each call and for each byte that a search leaves behind. A search that runs out of it is done by RE2. */
 
 #include "regex.h"
 
-#define CREDIT_MIN 1000000
-#define CREDIT_PER_PATTERN_BYTE 200
-#define CREDIT_PER_CALL 512
-#define CREDIT_PER_BYTE 32
+#define CREDIT_MIN 500000
+#define CREDIT_PER_PATTERN_BYTE 2000
+#define CREDIT_PER_CALL 4096
+#define CREDIT_PER_BYTE 4
 #define WINDOW_BYTES_MAX 32768 /* RE2 is faster in longer windows. */
 #define FRAMES_MAX 512
 

@@ -109,7 +109,7 @@ def re2_matcher(pattern: bytes) -> Matcher:
 
     It calls RE2 directly, because the Python wrapper takes longer than most searches.
     """
-    call = None
+    call: Any = None
     anchors = re2._Anchor.UNANCHORED, re2._Anchor.ANCHOR_START  # noqa: SLF001 no public name
 
     def spans(data: bytes, start: int, end: int, anchored: bool) -> Spans | None:  # noqa: FBT001

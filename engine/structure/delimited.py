@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from codecs import BOM_UTF8
 from collections.abc import Callable
-from itertools import takewhile
+from itertools import islice, pairwise, takewhile
 from typing import NamedTuple
 
 from gossip.engine.structure.entry import Placed, Span
@@ -87,14 +87,13 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
         if mark not in line:
             continue
         record = _record(data, margin.end(), reach(data, start), mark, quote)
-        names = [column for column, text in enumerate(record.texts) if is_secret_name(text.strip())]
-        if not names or sum(_WORDED.search(text) is not None for text in record.texts) == 1:
+        worded = list(islice(filter(_WORDED.search, record.texts), 2))
+        if len(worded) == 1 or not any(map(is_secret_name, map(bytes.strip, record.texts))):
             continue
         if mark in _RARE_MARKS and not all(is_label(text) for text in record.texts):
             return None
         spaced = mark + b" " in line and all(text[:1] in b" " for text in record.bare[1:])
-        values = {record.texts[column + 1] for column in names if column + 1 < len(record.texts) and not spaced}
-        if (spaced and line.startswith((b"  ", b"\t"))) or any(_is_code(text, values) for text in record.bare):
+        if (spaced and line.startswith((b"  ", b"\t"))) or _has_code(record, spaced=spaced):
             return None
         table = _Delimited(mark, margin.start(1), margin[1], len(record.texts), strict=spaced or mark in _RARE_MARKS)
         table.quote = quote
@@ -111,9 +110,18 @@ def _is_lone_heading(line: bytes) -> bool:
     return not _NOT_ALONE.search(name) and is_secret_name(name)
 
 
-def _is_code(text: bytes, values: set[bytes]) -> bool:
+def _has_code(record: _Record, *, spaced: bool) -> bool:
+    """Whether an unquoted cell is source code. A minified line has thousands of cells, so it stops at the first."""
+    before: dict[bytes, list[bytes]] = {text: [] for text in record.bare}
+    for left, text in () if spaced else pairwise(record.texts):
+        if text in before:
+            before[text].append(left.strip())
+    return any(_is_code(text, is_value=any(map(is_secret_name, names))) for text, names in before.items())
+
+
+def _is_code(text: bytes, *, is_value: bool) -> bool:
     """Whether an unquoted cell is a piece of source code. The value beside a name may have any punctuation inside."""
-    if text in values:
+    if is_value:
         closes = text.endswith(b")") and b"(" not in text
         return closes or text.endswith((b";", b"{", b"(")) or text.startswith((b"= ", b":= "))
     return _CODE.search(_REMARK.sub(b"", WIDE_CHARACTER.sub(b"a", text)).strip()) is not None
@@ -176,7 +184,7 @@ class _Delimited(Table):
         cells = filled(texts)
         if len(cells) == 1 or self.form in _RARE_MARKS or not any(map(is_secret_name, cells.values())):
             return []
-        if any(_is_code(text, {texts[-1]}) for text in texts):
+        if any(_is_code(text, is_value=text == texts[-1]) for text in texts):
             return []
         self._widths, self._after_stray, self.open = (len(texts), self._widths[0]), False, True
         return self.entries(cells, span)

@@ -112,6 +112,7 @@ RARE_ATOMS = rb"\pL [[:alpha:]] \101 \x{61} \Qa\E \C (?U) [b-a] \ ( ) [ * a{1001
 """Syntax that is left to RE2, or that is invalid."""
 REPEATS = (*[b""] * 12, *b"? ? * + ?? *? +? {0} {2} {0,2} {1,3} {2,} {1,2}?".split())
 OPENINGS = b"( ( (?: (?: (?i: (?-i: (?ms: (?P<name>".split()
+SYNTAX = bytes(rb"ab()[]{}?*+|\^$.-:,12iswP<>xb\()"[byte % 32] for byte in range(256))
 SUBJECTS = bytes(b"aaaaabbbAkK1 \n-\xe9"[byte % 16] for byte in range(256))
 
 
@@ -130,7 +131,7 @@ def random_regex(rng: Random, depth: int = 2) -> bytes:
 def check_matcher(data: bytes) -> None:
     """A random pattern has the same matches and groups as in RE2 in any window. An invalid one is left to RE2."""
     rng = Random(data)
-    pattern = random_regex(rng) if rng.random() < 0.95 else data
+    pattern = random_regex(rng) if rng.random() < 0.8 else data[: rng.choice((4, 8, 256))].translate(SYNTAX)
     reference = re2_matcher(pattern)
     ours = matcher(pattern, reference)
     if ours is reference:
@@ -183,7 +184,7 @@ def random_entry(rng: Random) -> Entry:
 def check_summation(data: bytes) -> None:
     """Random entries have equal sums in the shipped model, and in one in which all their facts have random weights."""
     rng, shipped = Random(data), shipped_scorer()
-    entries = [Entry(b"key", data), *(random_entry(rng) for _ in range(30))]
+    entries = [Entry(b"key", data), *(random_entry(rng) for _ in range(min(len(data), 30)))]
     facts = [fact for entry in entries if entry.value for fact in chain(*facts_of(entry, shipped.lexicon))]
     weights = {**shipped.weights, **{fact: rng.randint(1, 10**6) for fact in facts}}
     for scorer in (shipped, Scorer(1, weights, shipped.lexicon, (), -(10**6))):
@@ -210,7 +211,16 @@ LINE_PARTS = (
         b"(" * 130,
     ),
     (b"password", b"password", b"db_token", b"api key", b"x Key", b"my.key", b"secretName", b"name", b"\xe9pwd"),
-    (*b"= = = : := => > :: , =&quot; ><![CDATA[ </td><td>".split(), b": ", b" is ", b":\n ", b"':\r\n - ", b" value: "),
+    (
+        *b"= = = : := => > :: , =&quot; ><![CDATA[ </td><td>".split(),
+        b": ",
+        b" is ",
+        b":\n ",
+        b"':\r\n - ",
+        b" value: ",
+        b"\n envDefault=",
+        b" = get_field(",
+    ),
     (b"", b"", b"", b'"', b'"', b"'", b"`", b'\\"'),
 )
 """The text before a name, the name, the glue, and a quote."""

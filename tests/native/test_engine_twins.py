@@ -54,7 +54,7 @@ def test_every_twin_is_compared() -> None:
         ("searched", 400),
         ("shannon_bits", 200),
         ("sifted", 5000),
-        ("summation", 40),
+        ("summation", 60),
         ("with_shortcut", 5000),
     ],
 )
