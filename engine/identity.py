@@ -31,6 +31,7 @@ TAG_OCCURRENCE = "gossip/occurrence/v1"
 TAG_INSTANCE = "gossip/connector-instance-id/v1"
 TAG_TENANT = "gossip/tenant/v1"
 TAG_NORM = "gossip/norm-hash/v1"
+TAG_CACHE = "gossip/cache/v1/program"
 TAG_OPEN_KEY = "gossip/open-tenant-key/v1"
 TAG_KEY_ID = "gossip/tenant-key-id/v1"
 TAG_SPLIT_ID = "gossip/coord/v1/split-id"
@@ -55,6 +56,7 @@ TAGS: tuple[str, ...] = tuple(
             TAG_INSTANCE,
             TAG_TENANT,
             TAG_NORM,
+            TAG_CACHE,
             TAG_OPEN_KEY,
             TAG_KEY_ID,
             TAG_SPLIT_ID,

@@ -18,6 +18,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from blake3 import blake3
 from hyperscan import _hs_ext  # type: ignore[attr-defined]
 
+from gossip.engine.identity import TAG_CACHE
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
@@ -29,7 +31,6 @@ PACKAGE = os.path.dirname(__file__)
 SHIPPED = os.path.join(PACKAGE, "compiled")
 """The folder that the build of the package fills. A checkout that was never installed does not have it."""
 
-_CONTEXT = "gossip/cache/v2"
 _MAGIC = b"GOSSIPDB"
 _DIGEST_BYTES, _LENGTH_BYTES = 32, 8
 _PARTS_MAX = 8
@@ -64,7 +65,7 @@ class Entry(NamedTuple):
 
 def digest_of(*parts: bytes) -> bytes:
     """Return a digest that tells apart any two sequences of byte strings."""
-    digest = blake3(derive_key_context=_CONTEXT)
+    digest = blake3(derive_key_context=TAG_CACHE)
     for part in parts:
         digest.update(_length(len(part))).update(part)
     return digest.digest()

@@ -38,6 +38,6 @@ def read_units(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         read.append(unit.id)
         return scan(tools, unit)
 
-    for name in ("scan_unit", "scan_messages"):
+    for name in ("scan_unit", "_scan_messages"):
         monkeypatch.setattr(units, name, partial(noted, getattr(units, name)))
     return read
