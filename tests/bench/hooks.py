@@ -42,7 +42,7 @@ def main() -> None:
     first = {"scan FILE": (*GOSSIP, "scan", "source.py")}
     if arguments.betterleaks:
         staged[PEER] = (arguments.betterleaks, "git", "--staged")
-        first[PEER] = (arguments.betterleaks, "dir", "source.py")
+        first[PEER] = (arguments.betterleaks, "filesystem", "source.py")
     with tempfile.TemporaryDirectory() as folder:
         local, server, old = build(Path(folder), arguments)
         with (local / "dir0" / "file0.txt").open("a") as file:
@@ -141,6 +141,9 @@ def measured(  # noqa: PLR0913 - the last two are keywords
             taken[name].append((time.perf_counter() - start, cpu_seconds() - used))
             if done.returncode != code:
                 sys.exit(f"{name}: exit code {done.returncode}, not {code}: {done.stderr.decode(errors='replace')}")
+            # Betterleaks also exits with 1 if it refuses its arguments, which takes it no time.
+            if code and not any(sign in done.stdout + done.stderr for sign in (b"gitlab-pat", b"leaks found: 1")):
+                sys.exit(f"{name}: the secret is not reported: {done.stderr.decode(errors='replace')}")
     return {name: runs[1:] for name, runs in taken.items()}
 
 
