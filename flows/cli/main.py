@@ -23,6 +23,15 @@ _EXIT_CODE: list[int] = []
 """The exit code of a scan or hook, once it has returned."""
 
 
+def __getattr__(name: str) -> object:
+    """Give programs that embed the command line its click group, which is too slow to import for every command."""
+    if name not in {"cli", "COMMANDS", "LazyGroup", "VARIABLE"}:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from gossip.flows.cli import group
+
+    return getattr(group, name)
+
+
 def main() -> None:
     """Entry point: runs a command and turns errors into one line and an exit code."""
     debug = "--debug" in sys.argv
