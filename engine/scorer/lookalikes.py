@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from gossip.engine.rules.patterns import Pattern
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
 from gossip.schemas import lazy
@@ -12,51 +13,51 @@ _TRANSLATED = (
     "|jelszó|kata sandi|mot de passe"
 )
 """The word `password` in other languages, as it appears in the labels of forms."""
+_LABELS = "".join(char if char.isascii() else f"(?-i:{char})" for char in _TRANSLATED)
+"""The same for a pattern that ignores case, which would take the bytes of UTF-8 for letters of Latin-1."""
+_BEYOND_ASCII = "(?:[1-9A-Fa-f][0-9A-Fa-f]{2}|0[1-9A-Fa-f][0-9A-Fa-f]|00[89A-Fa-f])[0-9A-Fa-f]"
 _FORMS = {
     "reference": (
-        r"\$\{|\$\(|\$[A-Za-z_]\w{0,14}\Z|\$[A-Za-z_.:]+\d{0,2}\Z|[#%]?\{[\w .:|$'\"\[\]()-]*\}",
-        r"\{[{%]|<[%?]|%\(|%\w+%\Z|__[A-Z_]+__\Z|\$\$?[A-Z]+(?:_[A-Z0-9]+)+\Z",
-        r".*(?:<[A-Za-z\[][\w :.\[\]-]{2,40}[>{]|[$#]\{[\w.]+[}(]|\{\{ ?[\w.]+ ?\}\}|\{[a-z_]{3,}\})|<.*>\Z",
+        r"\$\{|\$\(|\$[A-Za-z_]\w{0,14}\z|\$[A-Za-z_.:]+\d{0,2}\z|[#%]?\{[\w .:|$'\"\[\]()-]*\}",
+        r"\{[{%]|<[%?]|%\(|%\w+%\z|__[A-Z_]+__\z|\$\$?[A-Z]+(?:_[A-Z0-9]+)+\z",
+        r".*(?:<[A-Za-z\[][\w :.\[\]-]{2,40}[>{]|[$#]\{[\w.]+[}(]|\{\{ ?[\w.]+ ?\}\}|\{[a-z_]{3,}\})|<.*>\z",
     ),
     "code": (
-        r"[\"'`]? ?[+.,] |[\"'`]?\+[\w.]+\+[\"'`]?\Z|0x[0-9a-fA-F]{1,8}\Z|0x[0-9a-fA-F]{1,16}[uUlL]{1,3}\Z",
-        r"[!&*@$]?(?:(?:[A-Z]?[a-z_]{2,}|[a-z])(?:[A-Z][a-z]+)*(?:\.|::|->))+[A-Za-z_]+(?:[(\[,;?=]|\Z)",
-        r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\Z|\[\]\w+[({]",
-        r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\Z)",
-        r"[A-Za-z_][\w.]*\[\w+(?:[+-]\d)?\]\Z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\Z",
+        r"[\"'`]? ?[+.,] |[\"'`]?\+[\w.]+\+[\"'`]?\z|0x[0-9a-fA-F]{1,8}\z|0x[0-9a-fA-F]{1,16}[uUlL]{1,3}\z",
+        r"[!&*@$]?(?:(?:[A-Z]?[a-z_]{2,}|[a-z])(?:[A-Z][a-z]+)*(?:\.|::|->))+[A-Za-z_]+(?:[(\[,;?=]|\z)",
+        r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\z|\[\]\w+[({]",
+        r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\z)",
+        r"[A-Za-z_][\w.]*\[\w+(?:[+-]\d)?\]\z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\z",
         # Validation rules such as `required|max:64`, and options such as `id=a,env=b`
-        r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\Z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
+        r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
     ),
     "pattern": (r".*\[[^\]]*(?:[aA]-[zZfF]|0-9)|\(\?[:<=!iPms]|\(?\[\^|.*(?:\\[sSdw]|\[\^[^\]]+\])[*+{]",),
-    "escaped": (r".*\\(?:u(?!00[0-7])|U000)[0-9A-Fa-f]{4}|.*\\x1b\[",),
+    "escaped": (rf".*\\(?:u{_BEYOND_ASCII}|U000[0-9A-Fa-f]{{4}}|x1b\[)",),
     "binary": (r".*[\x00-\x08\x0e-\x1f\x7f]",),
-    "cut": (r".*(?:\.\.\.|\xe2\x80\xa6|\*{4})|eyJ[\w-]+\.eyJ[\w-]{1,400}\.[a-z_-]{0,19}\Z",),
-    "repeated": (
-        r".?(?P<unit>.{1,8})(?P=unit){3,}.{0,3}\Z|.*(?P<one>[^A])(?P=one){11}",
-        r".*(?:00000000-|0102030405|11223344|2233445566|(?i:a1b2c3d4|1a2b3c4d|abcd.?efgh))",
-    ),
+    "cut": (r".*(?:\.\.\.|\xe2\x80\xa6|\*{4})|eyJ[\w-]+\.eyJ[\w-]{1,400}\.[a-z_-]{0,19}\z",),
+    "repeated": (r".*(?:00000000-|0102030405|11223344|2233445566|(?i:a1b2c3d4|1a2b3c4d|abcd.?efgh))",),
     # Example UUIDs from encyclopedias and Swagger, the example client of RFC 6749, the passphrase of xkcd 936
     "sample": (
         r"123e4567-e89b|550e8400-e29b|3fa85f64-5717|12345678-|czZCaGRSa3F0Mz|(?i:correct.?horse.?battery)",
         # Plain words that include `secret` or `password`
-        r"(?:[a-z]+[ -])*(?:secret|password)(?:[ -][a-z]+)*!?\Z",
+        r"(?:[a-z]+[ -])*(?:secret|password)(?:[ -][a-z]+)*!?\z",
     ),
-    "label": (rf"(?i:(?:.*[ -])?(?:{_TRANSLATED}))(?:[:?!.]?\Z|[a-z]{{0,2}} |-\D+\Z)",),
-    "message": (r"[^ ]+ .*[.?:]\Z",),
+    "label": (rf"(?i:(?:.*[ -])?(?:{_LABELS}))(?:[:?!.]?\z|[a-z]{{0,2}} |-\D+\z)",),
+    "message": (r"[^ ]+ .*[.?:]\z",),
     "address": (
-        r"\[?0x[0-9a-fA-F]{40}\Z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\Z",
-        r"addr1\w{50}|[GC][A-D][A-Z2-7]{54}\Z|eip155:|did:[a-z]+:",
-        r"[\w./:-]+@sha256:|[\w.+-]+@[a-z0-9.-]+\.(?:com|org|net|io|dev|edu)\Z",
+        r"\[?0x[0-9a-fA-F]{40}\z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\z",
+        r"addr1\w{50}|[GC][A-D][A-Z2-7]{54}\z|eip155:|did:[a-z]+:",
+        r"[\w./:-]+@sha256:|[\w.+-]+@[a-z0-9.-]+\.(?:com|org|net|io|dev|edu)\z",
         r"[a-z][a-z0-9+.-]*://|[au]rn:|projects/[\w-]+/|/subscriptions/|alias/|@Microsoft\.KeyVault",
         r"(?:~|\.{1,2})?/[a-z._-]{2,}/[a-z]{2}|(?:~|\.{1,2})/[a-z.]{3}|[A-Z]:\\\\?[A-Za-z ]+\\",
-        r"[\w./-]+\.(?:pem|crt|key|p12|pfx|jks|json|ya?ml|txt|png|jpe?g|svg|pdf|csv|html|js|gz|zip|com|org|net|io)\Z",
+        r"[\w./-]+\.(?:pem|crt|key|p12|pfx|jks|json|ya?ml|txt|png|jpe?g|svg|pdf|csv|html|js|gz|zip|com|org|net|io)\z",
     ),
-    "version": (r"(?:npm:|workspace:)?[\^~>=<v ]*\d{1,4}\.\d{1,4}\.[\dx]{1,5}(?![0-9A-Za-z])",),
-    "time": (r"\d{4}-\d\d-\d\d|(?:\d{1,4}h)?\d{1,2}m\d{1,2}s\Z|P\d{1,3}DT\d{1,2}H",),
+    "version": (r"(?:npm:|workspace:)?[\^~>=<v ]*\d{1,4}\.\d{1,4}\.[\dx]{1,5}(?:[^0-9A-Za-z]|\z)",),
+    "time": (r"\d{4}-\d\d-\d\d|(?:\d{1,4}h)?\d{1,2}m\d{1,2}s\z|P\d{1,3}DT\d{1,2}H",),
     "hash": (
         r"\\?\$+(?:[0-9][a-z]?|[yPHS]|apr1|argon2i?d?|scrypt|pbkdf2[\w-]*)\\?\$|pbkdf2|scrypt:|SCRAM-SHA",
-        r"[*][0-9A-F]{40}\Z",
-        r"(?i:sha-?(?:1|256|384|512)|md5|h1)[-:$=/]|md5[0-9a-f]{32}\Z|(?:[0-9A-Fa-f]{2}:){5}",
+        r"[*][0-9A-F]{40}\z",
+        r"(?i:sha-?(?:1|256|384|512)|md5|h1)[-:$=/]|md5[0-9a-f]{32}\z|(?:[0-9A-Fa-f]{2}:){5}",
     ),
     "encrypted": (
         # Jasypt, SOPS and eyaml; dotenvx; Vault's transit; Ansible; OpenSSL's `Salted__`; ejson; Jenkins and Maven
@@ -72,13 +73,14 @@ _FORMS = {
         r"0024000004800000",
         r"ssh-(?:rsa|dss|ed25519)|ecdsa-|AAAA[BC]3NzaC1|AAAAE2VjZHNh|age1[a-z0-9]{58}|-----BEGIN",
         # Publishable keys for web pages: Stripe and Clerk, Supabase, PostHog, Mapbox, Datadog
-        r"pk_(?:live|test)_|sb_publishable_|phc_|pk\.eyJ|pub[0-9a-f]{32}\Z",
+        r"pk_(?:live|test)_|sb_publishable_|phc_|pk\.eyJ|pub[0-9a-f]{32}\z",
     ),
     # The content of an embedded document is judged separately.
-    "document": (r"data:\w+/|iVBORw0KGgo|ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[]\s*\\*[\"'{]",),
+    "document": (r"data:\w+/|iVBORw0KGgo|ewo[gJ]|ew0K|LS0tLS1CRUdJTi|[{\[][\s\v]*\\*[\"'{]",),
 }
-_ANY_FORM = "|".join(f"(?P<{kind}>{'|'.join(forms)})" for kind, forms in _FORMS.items())
-_FORM = lazy.regex(_ANY_FORM.encode())
+"""The patterns of each kind, in RE2's syntax: compiling them with `re` would take a thirtieth of a hook's time."""
+_FORM = Pattern("|".join(f"({'|'.join(forms)})" for forms in _FORMS.values()).encode())
+_REPEATED = lazy.regex(rb".?(.{1,8})\1{3,}.{0,3}\Z|.*([^A])\2\2{10}")
 _FOREIGN_BYTES_MAX = 4
 """Most bytes that may be invalid UTF-8. A Latin-1 password has a few; a decoded image has many."""
 _CONTROL = lazy.regex(rb"[\x00-\x08\x0e-\x1a]")
@@ -108,8 +110,9 @@ def by_form(value: bytes) -> str:
     """Return the kind of look-alike that a value is by its form, or an empty string."""
     if not value.isascii() and value.decode("utf-8", "replace").count("\ufffd") > _FOREIGN_BYTES_MAX:
         return "binary"
-    found = _FORM.match(value)
-    return found.lastgroup or "" if found else ""
+    if found := _FORM.match(value, 0, len(value)):
+        return next(kind for kind, (start, _) in zip(_FORMS, found.spans[1:], strict=True) if start >= 0)
+    return "repeated" if _REPEATED.match(value) else ""
 
 
 def by_place(entry: Entry) -> str:
