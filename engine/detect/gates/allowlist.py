@@ -7,16 +7,15 @@ the indexes of undecided allowlists are stored with the match.
 from __future__ import annotations
 
 from enum import Enum
-from itertools import repeat
+from functools import cache
+from itertools import accumulate, chain, repeat
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.engine.rules.patterns import Pattern, checked_pattern
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from gossip.engine.rules.filters.evaluate import Test
-    from gossip.engine.rules.model import Allowlist, Rule, RuleSet
+    from gossip.engine.rules.model import Allowlist, RuleSet
 
 
 class Verdict(Enum):
@@ -112,23 +111,25 @@ class Allowlists:
     """All allowlists of a rule set, numbered, with the numbers (own and global) that apply to each rule."""
 
     def __init__(self, rule_set: RuleSet) -> None:
-        self._all = [CompiledAllowlist(allowlist) for allowlist in rule_set.allowlists]
-        shared = list(enumerate(rule_set.allowlists))
-        self._of_rule: list[tuple[int, ...]] = []
-        for rule in rule_set.rules:
-            numbers = [n for n, a in shared if not a.target_rules or rule.id in a.target_rules]
-            self._of_rule.append((*numbers, *self._add(rule)))
+        self._rule_set = rule_set
+        lists = (rule_set.allowlists, *(rule.allowlists for rule in rule_set.rules))
+        self._all = list(chain.from_iterable(lists))
+        self._ends = list(accumulate(map(len, lists)))
+        # Most scans need those of a few rules only.
+        self._numbered = cache(lambda number: CompiledAllowlist(self._all[number]))
+        self._of_rule = cache(self._applying_to)
 
-    def _add(self, rule: Rule) -> Iterable[int]:
-        first = len(self._all)
-        self._all.extend(CompiledAllowlist(allowlist) for allowlist in rule.allowlists)
-        return range(first, len(self._all))
+    def _applying_to(self, rule: int) -> list[tuple[int, CompiledAllowlist]]:
+        name, shared = self._rule_set.rules[rule].id, enumerate(self._rule_set.allowlists)
+        numbers = [number for number, one in shared if not one.target_rules or name in one.target_rules]
+        numbers += range(self._ends[rule], self._ends[rule + 1])
+        return [(number, self._numbered(number)) for number in numbers]
 
     def judge(self, rule: int, parts: Parts) -> tuple[int, ...] | None:
         """Return None if an allowlist suppresses the match, else the numbers of those that depend on its location."""
         pending = []
-        for number in self._of_rule[rule]:
-            verdict = self._all[number].content_verdict(parts)
+        for number, allowlist in self._of_rule(rule):
+            verdict = allowlist.content_verdict(parts)
             if verdict is Verdict.ALLOWED:
                 return None
             if verdict is Verdict.DEPENDS:
@@ -137,4 +138,4 @@ class Allowlists:
 
     def place_allowed(self, pending: tuple[int, ...], path: bytes, commit: str) -> bool:
         """Whether one of the undecided allowlists suppresses a match at this place."""
-        return any(self._all[number].allows_place(path, commit) for number in pending)
+        return any(self._numbered(number).allows_place(path, commit) for number in pending)
