@@ -1,5 +1,6 @@
 """The entry point of `gossip` and `python -m gossip`. It imports the command line only when that is needed."""
 
+import os
 import sys
 
 from gossip import WINDOWS
@@ -19,7 +20,7 @@ def main() -> None:
             from gossip.flows.hooks.early import adds_no_secret
 
             if adds_no_secret(sys.argv[3:]):
-                sys.exit(0)
+                os._exit(0)  # nothing was written, and freeing all objects would take a twentieth of the time
         from gossip.flows.cli.main import main as run_command
     except KeyboardInterrupt:
         sys.exit(130)
