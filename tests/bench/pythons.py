@@ -1,14 +1,15 @@
-"""The same findings with every Python: `python -m tests.bench.pythons PYTHON...`, run by hand.
+"""The same findings with every Python: `python -m tests.bench.pythons [--repository REPO] PYTHON...`, run by hand.
 
-Each PYTHON is that of an environment with Gossip in it. All scan one repository of 10,000 blobs, made in a fixed way from
-a seed: its folders are wide, so that a tree is hardly ever read from its first byte. One commit in 50 plants a token of a
-public form, made here. Needs `git`.
+Each PYTHON is that of an environment with Gossip in it. By default all scan one repository of 10,000 blobs, made in a
+fixed way from a seed: its folders are wide, so that a tree is hardly ever read from its first byte. One commit in 50
+plants a token of a public form, made here. Needs `git`.
 """
 
 from __future__ import annotations
 
 import argparse
 import hashlib
+import json
 import random
 import subprocess
 import sys
@@ -43,30 +44,32 @@ def history(seed: int) -> Iterator[bytes]:
 
 
 def findings(python: str, repository: Path) -> list[bytes]:
-    """What one Python finds, sorted."""
-    command = [python, "-m", "gossip", "scan", "-q", "-f", "jsonl", str(repository)]
+    """Return the sorted findings of one Python, followed by one line with the counts of its losses."""
+    command = [python, "-P", "-m", "gossip", "scan", "-q", "-f", "jsonl", str(repository)]
     done = subprocess.run(command, capture_output=True, check=False)
     *found, summary = done.stdout.splitlines()
-    if done.returncode != 1 or b'"status":"complete"' not in summary:
+    if done.returncode not in {1, 3} or not found:
         raise SystemExit(f"{python}: exit code {done.returncode}\n{done.stderr.decode(errors='replace')}")
-    return sorted(found)
+    return [*sorted(found), json.dumps(json.loads(summary)["losses"], sort_keys=True).encode()]
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Print the number of findings and their hash for each Python."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("pythons", nargs="+", metavar="PYTHON")
-    pythons = parser.parse_args(arguments).pythons
+    parser.add_argument("--repository", type=Path, metavar="REPO", help="scan this instead of a generated one")
+    given = parser.parse_args(arguments)
     hashes = set()
     with tempfile.TemporaryDirectory() as folder:
-        repository = Path(folder) / "history.git"
-        imported(repository, history(1))
-        packed(repository)
-        for python in pythons:
+        repository = given.repository or Path(folder) / "history.git"
+        if not given.repository:
+            imported(repository, history(1))
+            packed(repository)
+        for python in given.pythons:
             version = subprocess.run([python, "-V"], capture_output=True, text=True, check=True).stdout.strip()
             found = findings(python, repository)
             hashes.add(name := hashlib.sha256(b"\n".join(found)).hexdigest())
-            print(f"{version}: {len(found)} findings, {name}", flush=True)
+            print(f"{version}: {len(found) - 1} findings, {name}", flush=True)
     return len(hashes) > 1
 
 
