@@ -99,7 +99,7 @@ def _source() -> str | None:
 
 
 def source_of(origin: Mapping[str, Any]) -> str | None:
-    """What to give an installer for the content of a `direct_url.json` (PEP 610); None if that would not work.
+    """Return an installer's argument for the content of a `direct_url.json` (PEP 610), or None if there is none.
 
     >>> source_of({"url": "https://ada:word@host/gossip.git", "vcs_info": {"vcs": "git", "commit_id": "0a088bb"}})
     'git+https://host/gossip.git@0a088bb'

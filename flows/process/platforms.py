@@ -1,4 +1,4 @@
-"""What Gossip may do on this operating system."""
+"""The limits of Gossip on this operating system."""
 
 from __future__ import annotations
 

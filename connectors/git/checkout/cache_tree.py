@@ -141,9 +141,8 @@ def _divided(entries: list[bytes], counts: dict[bytes, int], size: int) -> tuple
     outside, inside, at = [], [], 0
     for prefix, count in sorted(counts.items()):
         start = bisect_left(entries, prefix, at, key=path_of)
-        end = (
-            bisect_left(entries, prefix[:-1] + b"0", start, key=path_of) if prefix else len(entries)
-        )  # "0" follows "/"
+        # "0" is the byte after "/".
+        end = bisect_left(entries, prefix[:-1] + b"0", start, key=path_of) if prefix else len(entries)
         if end - start != count:
             raise ValueError("the cache tree does not fit the entries")
         outside += entries[at:start]
