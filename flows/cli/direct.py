@@ -49,7 +49,7 @@ def _scan(args: Sequence[str]) -> Callable[[], int] | None:
     found = parsed(args, SCAN_OPTIONS)
     if found is None:
         return None
-    values = found[1] | {"targets": found[0]}
+    values: dict[str, Any] = found[1] | {"targets": found[0]}
     # Click's command checks that this installation can run a shared scan.
     return partial(scan_with, **values) if has_target(values) and values["share"] is None else None
 

@@ -40,7 +40,8 @@ def has_target(values: dict[str, Any]) -> bool:
 def scan_with(*, lists: tuple[str, ...], verbose: bool, as_json: bool, **values: Any) -> int:
     """Run the scan that the values of `SCAN_OPTIONS` and the `targets` describe. Returns the exit code."""
     targets = (*values["targets"], *(name for path in lists for name in _listed(path)))
-    options = ScanOptions(**values | {"targets": targets or (os.curdir,)})
+    values["targets"] = targets or (os.curdir,)
+    options = ScanOptions(**values)
     options = replace(options, fmt=_format(options, verbose=verbose, as_json=as_json))
     return _run(_with_state(options))
 

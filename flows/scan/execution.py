@@ -112,7 +112,8 @@ def _run_flow(
 
     observer = scan.worker.observer
     if processes > 1 and supported() and not any(target.kind == "stdin" for target in scan.config.targets):
-        flows, write = scan.cluster(processes), observer.timed(OUTPUT, report.write)
+        flows = scan.cluster(processes)
+        write: Callable[[Result], None] = observer.timed(OUTPUT, report.write)
         exit_report = profiles.exit_report() if profiles else None
         if profiles is None and scan.session is None and not any(map(has_history, scan.config.targets)):
             write = _until_complete(write, len(scan.config.targets))
