@@ -29,7 +29,7 @@ class _Re2Pattern:
 
     def __init__(self, pattern: str) -> None:
         """Raises PatternError."""
-        from gossip.engine.rules.patterns import compile_bytes
+        from gossip.engine.matching import compile_bytes
 
         self._regex = compile_bytes(pattern.encode("utf-8", "surrogateescape"))
 

@@ -18,8 +18,8 @@ from gossip.engine.detect.nested import inner_spans
 from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts
 from gossip.engine.detect.windows import HIT_BITS, HIT_MASK
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX, SCORED_BYTES_MAX
+from gossip.engine.matching import LoosePattern, Pattern
 from gossip.engine.native import in_c
-from gossip.engine.rules.patterns import LoosePattern, Pattern
 from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from gossip.engine.detect.buffer import Buffer
     from gossip.engine.detect.gates.candidate import Candidate
     from gossip.engine.detect.walking import Walker
+    from gossip.engine.matching import Found
     from gossip.engine.rules.model import RuleSet
-    from gossip.engine.rules.patterns import Found
     from gossip.engine.rules.program import Program, RulePlan
 
 Block = tuple[int, int, bool, set[int]]

@@ -40,8 +40,9 @@ from gossip.engine.limits import (
     check_segment_bytes,
     overlap_bytes,
 )
+from gossip.engine.matching import Found, Pattern
 from gossip.engine.rules.model import GENERIC_TAG
-from gossip.engine.rules.patterns import Found, Pattern, checked_pattern
+from gossip.engine.rules.patterns import checked_pattern
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from gossip.engine.detect.gates.table import Gate, gates_of
 from gossip.engine.structure.readers import READERS, is_value, judged_part
 
 if TYPE_CHECKING:
+    from gossip.engine.matching import Found
     from gossip.engine.rules.model import RuleSet
-    from gossip.engine.rules.patterns import Found
     from gossip.engine.structure.entry import Placed
     from gossip.schemas.finding import Validation
 

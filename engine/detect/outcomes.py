@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from blake3 import blake3
 
 from gossip.engine.limits import KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES, OUTCOMES_HELD_MAX
-from gossip.engine.rules.patterns import Pattern
+from gossip.engine.matching import Pattern
 from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:

@@ -25,20 +25,18 @@ from array import array
 from bisect import bisect_left
 from collections.abc import Callable
 from functools import partial
-from itertools import chain
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import hyperscan
 
-from gossip.engine.detect.windows import HIT_BITS, Hits
+from gossip.engine.detect.windows import HIT_BITS, Hits, hit_collector
 from gossip.engine.limits import HITS_HELD_MAX, LINE_MEMORY_BYTES, LINED_BREAKS_MAX, NEAR_BYTES_MAX
 from gossip.engine.native import in_c
 from gossip.engine.rules.databases import load_database
-from gossip.engine.rules.program import DROPPED
 from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from gossip.engine.rules.program import Program
 
@@ -211,7 +209,7 @@ class Prefilter:
             self._stream(group, data, grouped)
         return grouped
 
-    def read(self, hits: Iterable[int]) -> Hits:
+    def read(self, hits: array[int]) -> Hits:
         """Group hits into those of rules and those of encodings."""
         grouped = Hits(self._probes)
         grouped.add_all(hits)
@@ -225,7 +223,7 @@ class _Database:
 
     def __init__(self, database: hyperscan.Database, numbers: Sequence[int] | None) -> None:
         self.scan, self.numbers = database.scan, numbers
-        self.add = _add if numbers is None else _renumbering(numbers)
+        self.add = hit_collector(numbers, HITS_HELD_MAX, lambda _hits: True)
 
 
 def _scanned(group: Sequence[_Database], data: bytes) -> array[int] | None:
@@ -238,26 +236,14 @@ def _scanned(group: Sequence[_Database], data: bytes) -> array[int] | None:
     return array("Q", sorted(hits)) if hits else _NO_HITS
 
 
-def _add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | None:
-    hits.append(end << HIT_BITS | number)
-    return len(hits) > HITS_HELD_MAX or None
-
-
-def _renumbering(numbers: Sequence[int]) -> Callable[[int, int, int, int, Any], bool | None]:
-    def add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | None:
-        if (number := numbers[number]) == DROPPED:
-            return None
-        hits.append(end << HIT_BITS | number)
-        return len(hits) > HITS_HELD_MAX or None
-
-    return add
-
-
 def _stream(group: Sequence[_Database], data: bytes, grouped: Hits) -> None:
     """Add the hits of a text, which may be too many to hold as a list. `grouped` needs them in the order of their ends.
 
     So those of the small databases, which follow the first one, are packed and then merged into the hits of the first.
     """
+    if len(group) == 1:
+        _in_batches(group[0], data, grouped.add_all)
+        return
     waiting = array("Q")
     for database in group[1:]:
         _in_batches(database, data, waiting.extend)
@@ -265,26 +251,21 @@ def _stream(group: Sequence[_Database], data: bytes, grouped: Hits) -> None:
         waiting = array("Q", sorted(waiting))
     taken = 0
 
-    def merge(batch: list[int]) -> None:
+    def merge(batch: array[int]) -> None:
         nonlocal taken
         start, taken = taken, bisect_left(waiting, batch[-1], taken)
-        grouped.add_all(sorted(chain(batch, waiting[start:taken])) if taken > start else batch)
+        grouped.add_all(array("Q", sorted(batch + waiting[start:taken])) if taken > start else batch)
 
     _in_batches(group[0], data, merge)
     grouped.add_all(waiting[taken:])
 
 
-def _in_batches(database: _Database, data: bytes, take: Callable[[list[int]], None]) -> None:
+def _in_batches(database: _Database, data: bytes, take: Callable[[array[int]], None]) -> None:
+    def flush(hits: list[int]) -> None:
+        take(array("Q", sorted(hits)))
+        hits.clear()
+
     batch: list[int] = []
-    numbers = database.numbers
-
-    def add(number: int, _start: int, end: int, _flags: int, _context: object) -> None:
-        if numbers is None or (number := numbers[number]) != DROPPED:
-            batch.append(end << HIT_BITS | number)
-            if len(batch) > HITS_HELD_MAX:
-                take(sorted(batch))
-                batch.clear()
-
-    database.scan(data, add)
+    database.scan(data, hit_collector(database.numbers, HITS_HELD_MAX, flush), 0, batch)
     if batch:
-        take(sorted(batch))
+        flush(batch)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.detector import Detector
 from gossip.engine.detect.gates.table import Gate
-from gossip.engine.rules.patterns import Pattern
+from gossip.engine.matching import Pattern
 
 FOUND = "found"
 """The verdict on a match that is a finding. Any other verdict names a gate."""

@@ -2,23 +2,63 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gossip.engine.decode.transforms import TRANSFORMS, Hit
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
+from gossip.engine.native import in_c
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from array import array
+    from collections.abc import Callable, Iterable, Sequence
 
     from gossip.engine.rules.program import Probe
 
 
-_CLOSE_BYTES = 2 * ESCAPE_CONTEXT_BYTES + ESCAPE_GAP_BYTES
-_STRETCH_BYTES = DECODE_REACH_BYTES - 2 * ESCAPE_CONTEXT_BYTES
+_STRETCH_LIMITS = 2 * ESCAPE_CONTEXT_BYTES + ESCAPE_GAP_BYTES, DECODE_REACH_BYTES - 2 * ESCAPE_CONTEXT_BYTES
+"""The widest gap between hits of escapes that are merged, and the greatest length of the result."""
 _ALIKE_BYTES = 1024
 HIT_BITS = 24
 HIT_MASK = (1 << HIT_BITS) - 1
 """A hit is one integer: its end offset, followed by the number of its expression in the lowest HIT_BITS bits."""
+
+
+@in_c
+def hit_collector(
+    numbers: Sequence[int] | None, most: int, overflow: Callable[[list[int]], bool | None]
+) -> Callable[[int, int, int, int, Any], bool | None]:
+    """Return a Vectorscan callback that appends each hit to the list that is its context.
+
+    `numbers` renumbers the expressions, and drops those that it maps to a negative number. `overflow` is called with
+    the list whenever that has more than `most` hits, and ends the search by returning True.
+    """
+
+    def add(number: int, _start: int, end: int, _flags: int, hits: Any) -> bool | None:
+        if numbers is not None and (number := numbers[number]) < 0:
+            return None
+        hits.append(end << HIT_BITS | number)
+        return overflow(hits) if len(hits) > most else None
+
+    return add
+
+
+@in_c
+def extended_stretch(
+    hits: array[int], at: int, widths: dict[int, int], stretch: tuple[int, int], limits: tuple[int, int]
+) -> tuple[int, tuple[int, int]]:
+    """Merge hits from index `at` on into a span, as long as `widths` has their expressions and the limits hold.
+
+    Returns the index of the first hit that was not merged, and the new span. See _STRETCH_LIMITS.
+    """
+    (low, high), (gap, most) = stretch, limits
+    for index in range(at, len(hits)):
+        width, end = widths.get(hits[index] & HIT_MASK), hits[index] >> HIT_BITS
+        if width is None or end - width - high > gap or end - low > most:
+            return index, (low, high)
+        high = end
+        if end - width < low:
+            low = max(0, end - width)
+    return len(hits), (low, high)
 
 
 def windows_of(
@@ -48,40 +88,35 @@ class Hits:
         """The hits of rules, as (probe, end)."""
         self._probes = probes
         self._runs: dict[int, list[Hit]] = {}
-        self._stretches: dict[int, list[list[int]]] = {}
-        """The merged hits of escapes, as [start, end], by transform."""
+        self._escapes: dict[int, tuple[dict[int, int], list[tuple[int, int]]]] = {}
+        """For each transform of escapes: the widths of its expressions seen so far, and the spans of merged hits."""
         self._seen: dict[tuple[int, int], tuple[int, int]] = {}
 
     @property
     def encoded(self) -> dict[int, list[Hit]]:
         """The hits of encodings, by transform."""
-        joined = {t: [Hit(end, end - first) for first, end in found] for t, found in self._stretches.items()}
+        joined = {t: [Hit(end, end - first) for first, end in found] for t, (_, found) in self._escapes.items()}
         return self._runs | joined
 
-    def add_all(self, hits: Iterable[int]) -> None:
+    def add_all(self, hits: array[int]) -> None:
         """Add hits in their integer form. They must be sorted by their ends."""
-        previous, transform, width = -1, -1, 0
-        stretches: list[list[int]] | None = None
-        for hit in hits:
-            number, end = hit & HIT_MASK, hit >> HIT_BITS
-            if number != previous:
-                previous, (_, width, _, transform, _) = number, self._probes[number]
-                joins = transform >= 0 and TRANSFORMS[transform].joins
-                stretches = self._stretches.setdefault(transform, []) if joins else None
-            if stretches is not None:
-                start = end - width
-                if stretches:
-                    last = stretches[-1]
-                    if start - last[1] <= _CLOSE_BYTES and end - last[0] <= _STRETCH_BYTES:
-                        last[1] = end
-                        if start < last[0]:
-                            last[0] = max(0, start)
-                        continue
-                stretches.append([max(0, start), end])
-            elif transform < 0:
+        at = 0
+        while at < len(hits):
+            number, end = hits[at] & HIT_MASK, hits[at] >> HIT_BITS
+            _, width, _, transform, _ = self._probes[number]
+            if transform < 0:
                 self.windows.append((number, end))
-            else:
+            elif not TRANSFORMS[transform].joins:
                 self._add_run(number, max(0, end - width), end)
+            else:
+                widths, stretches = self._escapes.setdefault(transform, ({}, []))
+                widths[number], first = width, at
+                if stretches:
+                    at, stretches[-1] = extended_stretch(hits, at, widths, stretches[-1], _STRETCH_LIMITS)
+                    if at > first:
+                        continue
+                stretches.append((max(0, end - width), end))
+            at += 1
 
     def _add_run(self, number: int, start: int, end: int) -> None:
         kept, seen = self._seen.get((number, end % 4), (-_ALIKE_BYTES, -1))

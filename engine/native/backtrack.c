@@ -1,4 +1,4 @@
-/* The C implementation of `matcher` in rules/patterns.py: a backtracking search that gives way to RE2.
+/* The C implementation of `matcher` in matching.py: a backtracking search that gives way to RE2.
 
    RE2 compiles a pattern twice and builds the states of its automata as it meets them, which takes much longer than
    the searches of a usual scan. Backtracking needs no such preparation, but has no linear bound. So each pattern has

@@ -57,6 +57,8 @@ uint64_t recalled(const Memory *memory, Key key, int64_t index);
 /* Cache `count` hits under a key, subtracting `less` from each. */
 void remember(Memory *memory, Key key, const char *hits, uint64_t count, uint64_t less);
 
+PyObject *extended_stretch(PyObject *self, PyObject *args);
+PyObject *hit_collector(PyObject *self, PyObject *args);
 PyObject *matcher(PyObject *self, PyObject *args);
 PyObject *searched(PyObject *self, PyObject *args);
 PyObject *shannon_bits(PyObject *self, PyObject *args);

@@ -23,6 +23,8 @@ PyObject *bytes_of(const Growing *all) {
 }
 
 static PyMethodDef functions[] = {
+    {"extended_stretch", extended_stretch, METH_VARARGS, NULL},
+    {"hit_collector", hit_collector, METH_VARARGS, NULL},
     {"matcher", matcher, METH_VARARGS, NULL},
     {"searched", searched, METH_VARARGS, NULL},
     {"shannon_bits", shannon_bits, METH_VARARGS, NULL},

@@ -13,8 +13,9 @@ from typing import NamedTuple
 
 from gossip.engine.live.model import Check, Companion, NoResponse
 from gossip.engine.live.near import Near
+from gossip.engine.matching import Pattern
 from gossip.engine.rules.examples import expand
-from gossip.engine.rules.patterns import Pattern, byte_form
+from gossip.engine.rules.patterns import byte_form
 
 _RIVAL_LINES = 50
 """Other values up to this many lines beyond a companion's range still cast doubt on the value within it."""

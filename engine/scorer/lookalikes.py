@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gossip.engine.rules.patterns import Pattern
+from gossip.engine.matching import Pattern
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
 from gossip.schemas import lazy

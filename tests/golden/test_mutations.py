@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from gossip.engine.rules.patterns import Pattern, byte_form, read_pattern
+from gossip.engine.matching import Pattern
+from gossip.engine.rules.patterns import byte_form, read_pattern
 from gossip.engine.rules.syntax.forms import widths
 from gossip.engine.rules.syntax.nodes import Alternate, Concat, Group, Node, Repeat
 from gossip.engine.structure.readers import READERS

@@ -13,10 +13,10 @@ from uuid import UUID
 
 from gossip.engine.detect.confirm import Reach, sifted
 from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
-from gossip.engine.detect.windows import HIT_BITS
+from gossip.engine.detect.windows import HIT_BITS, extended_stretch, hit_collector
 from gossip.engine.entropy import shannon_bits
+from gossip.engine.matching import matcher, re2_matcher
 from gossip.engine.native import ENGINE, IN_PYTHON
-from gossip.engine.rules.patterns import matcher, re2_matcher
 from gossip.engine.scorer.features import facts_of
 from gossip.engine.scorer.model import Scorer, load_scorer
 from gossip.engine.structure.assignments import assignment, assignment_in_python
@@ -249,7 +249,27 @@ def check_shannon_bits(data: bytes) -> None:
         answers(shannon_bits, text)
 
 
+def check_hit_collector(data: bytes) -> None:
+    """The same hits are collected, and the same overflows reported, with and without renumbering."""
+    for numbers in (None, array("i", (2, -1, 0, 2**HIT_BITS - 1))):
+        both = []
+        for make in (hit_collector, IN_PYTHON[ENGINE, "hit_collector"]):
+            add, hits = make(numbers, len(data) // 2, len), []
+            both.append(([add(byte % 4, 0, byte << byte % 32, 0, hits) for byte in data], hits))
+        assert both[0] == both[1]
+
+
+def check_extended_stretch(data: bytes) -> None:
+    """The same hits are merged, from any index and with any limits."""
+    rng = Random(data)
+    hits = array("Q", sorted(byte << HIT_BITS | rng.choice((0, 1) * 5 + (2,)) for byte in data))
+    widths, stretch = {0: rng.randrange(9), 1: rng.randrange(99)}, tuple(sorted(rng.choices(range(256), k=2)))
+    answers(extended_stretch, hits, rng.randint(0, len(hits)), widths, stretch, (rng.randrange(40), rng.randrange(256)))
+
+
 CHECKS = {
+    "extended_stretch": check_extended_stretch,
+    "hit_collector": check_hit_collector,
     "matcher": check_matcher,
     "searched": check_searched,
     "shannon_bits": check_shannon_bits,

@@ -16,8 +16,8 @@ import pytest
 from gossip.engine.decode.transforms import TRANSFORMS
 from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.limits import LINED_BREAKS_MAX
+from gossip.engine.matching import matcher, re2_matcher
 from gossip.engine.native import ENGINE, IN_PYTHON, extension
-from gossip.engine.rules.patterns import matcher, re2_matcher
 from gossip.engine.rules.syntax.forms import breaks
 from gossip.engine.rules.syntax.parser import parse
 from tests.native.engine_cases import CHECKS, LETTERS, LINED, OTHER, answers, scan, whole
@@ -50,6 +50,8 @@ def test_every_twin_is_compared() -> None:
 @pytest.mark.parametrize(
     ("name", "count"),
     [
+        ("extended_stretch", 2000),
+        ("hit_collector", 50),
         ("matcher", 2000),
         ("searched", 400),
         ("shannon_bits", 200),

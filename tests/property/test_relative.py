@@ -155,10 +155,12 @@ def test_a_chain_of_versions_is_scanned_as_if_each_were_alone(
 ) -> None:
     """Whatever the rules, with every way of decoding, and however little is held."""
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(prefilter, "HITS_HELD_MAX", held)
+        for database in OURS._prefilter._all:
+            patch.setattr(database, "add", prefilter._Database(database, database.numbers).add)
         searcher = OURS._prefilter._searcher._replace(memory=line_memory(memory), bounds=Bounds(hits=held))
         patch.setattr(OURS._prefilter, "_searcher", searcher)
         patch.setattr(prefilter._Payoff, "bypasses", lambda _self, _size: False)
-        patch.setattr(prefilter, "HITS_HELD_MAX", held)
         patch.setattr("gossip.engine.detect.outcomes.OUTCOMES_HELD_MAX", outcomes)
         check(OURS, PLAIN, steps)
 

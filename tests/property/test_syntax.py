@@ -10,20 +10,13 @@ import re2
 from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
+from gossip.engine.matching import Pattern, loose_matcher, re2_matcher
 from gossip.engine.rules import shufti
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.databases import load_database
 from gossip.engine.rules.loader import load_builtin
 from gossip.engine.rules.model import Rule, RuleSet
-from gossip.engine.rules.patterns import (
-    Pattern,
-    PatternError,
-    byte_form,
-    compile_bytes,
-    loose_matcher,
-    re2_matcher,
-    read_pattern,
-)
+from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.probes import Expression
 from gossip.engine.rules.program import Probe, Program
 from gossip.engine.rules.syntax import forms

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from gossip.connectors.git.quoting import QUOTED, unquoted
 from gossip.engine.decode.standins import GIT_CRYPT, LFS_POINTER
-from gossip.engine.rules.patterns import PatternError, compile_bytes
+from gossip.engine.matching import PatternError, compile_bytes
 from gossip.schemas import lazy
 from gossip.schemas.errors import PermanentError
 

@@ -11,7 +11,8 @@ from functools import cache
 from itertools import accumulate, chain, repeat
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gossip.engine.rules.patterns import Pattern, checked_pattern
+from gossip.engine.matching import Pattern
+from gossip.engine.rules.patterns import checked_pattern
 
 if TYPE_CHECKING:
     from gossip.engine.rules.filters.evaluate import Test

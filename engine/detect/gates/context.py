@@ -6,8 +6,8 @@ import re
 
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.limits import EVIDENCE_RADIUS_BYTES, KEYWORD_RADIUS_BYTES, LINE_CONTEXT_BYTES, WINDOW_RADIUS_BYTES
+from gossip.engine.matching import Pattern
 from gossip.engine.rules.model import CharClass, LocalContext, Rule
-from gossip.engine.rules.patterns import Pattern
 from gossip.engine.structure.names import read_name
 from gossip.schemas import lazy
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from gossip.engine.rules.patterns import Pattern
+from gossip.engine.matching import Pattern
 from gossip.engine.scorer.tokens import WORDS_RATIO, token_ratio
 from gossip.engine.validators.codec import base64
 from gossip.schemas import lazy

@@ -8,8 +8,9 @@ from functools import cache
 from typing import Any
 
 from gossip.engine.entropy import shannon_bits
+from gossip.engine.matching import Pattern
 from gossip.engine.rules.filters.expr import Node
-from gossip.engine.rules.patterns import Pattern, byte_form, compile_bytes
+from gossip.engine.rules.patterns import byte_form, compile_bytes
 from gossip.engine.scorer.tokens import token_ratio
 
 Scope = Mapping[str, Any]
