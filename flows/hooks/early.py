@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 FILE_BYTES_MAX = 4 << 20
 _SWITCHES = frozenset({"--accept-incomplete", "--no-messages", "--report-only"})
 """The options that can neither add a finding nor be wrong. The whole hook has to check all others."""
-_GIT = ("git", "--no-replace-objects", "-c", "core.fsmonitor=false")
+_GIT = ("git", "--no-replace-objects", "-c", "core.useReplaceRefs=false", "-c", "core.fsmonitor=false")
+"""Some versions of Git, such as 2.39, let the setting for replacement refs override the option."""
 _NO_FETCH = {"GIT_ALLOW_PROTOCOL": "", "GIT_NO_LAZY_FETCH": "1"}
 """Keeps Git from fetching the objects that a partial clone lacks."""
 _DIFF = ("diff", "--cached", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-relative", "--no-color")

@@ -118,6 +118,20 @@ def test_settings_of_diff_hide_nothing(tmp_path):
     assert (adds_no_secret([]), whole_hook_passes()) == REFUSED
 
 
+@pytest.mark.parametrize("replaced", ["blob", "commit"])
+def test_replacement_refs_hide_nothing(tmp_path, replaced):
+    """In some versions of Git, the setting overrides the option that turns replacements off."""
+    git(tmp_path, "config", "core.useReplaceRefs", "true")
+    stage({"new.txt": LINE})
+    if replaced == "blob":
+        git(tmp_path, "replace", ":new.txt", ":clean.txt")
+    else:
+        git(tmp_path, "commit", "-q", "--amend", "-m", "with the secret")
+        git(tmp_path, "reset", "--soft", "HEAD@{1}")
+        git(tmp_path, "replace", "HEAD", "ORIG_HEAD")
+    assert (adds_no_secret([]), whole_hook_passes()) == REFUSED
+
+
 def test_a_missing_blob_is_left_to_the_whole_hook(tmp_path):
     """The whole hook reports the loss."""
     git(tmp_path, "update-index", "--add", "--info-only", "--cacheinfo", f"100644,{'1' * 40},lost.txt")
