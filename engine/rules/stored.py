@@ -114,7 +114,8 @@ def keep(entry: Entry, parts: Parts) -> None:
 
 def _read(path: str, entry: Entry, *, trusted: bool) -> Parts | None:
     try:
-        with open(path, "rb") as file:
+        # A named pipe in the place of the file must not block the scan.
+        with open(path, "rb", opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK)) as file:
             status = os.fstat(file.fileno())
             if not (trusted or _is_trusted(status)) or file.read(len(_MAGIC)) != _MAGIC:
                 return None

@@ -170,6 +170,15 @@ def test_folder_without_permission(tmp_path: Path) -> None:
     assert cached_program(RULES, tmp_path) == compile_rules(RULES)
 
 
+def test_a_pipe_in_the_place_of_a_file(tmp_path, compiled):
+    """It is replaced, and not waited for."""
+    wanted = cached_program(RULES, tmp_path)
+    (file,) = tmp_path.iterdir()
+    file.unlink()
+    os.mkfifo(file)
+    assert (cached_program(RULES, tmp_path), compiled, file.is_file()) == (wanted, [RULES, RULES], True)
+
+
 def test_failed_write_leaves_nothing_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """No temporary file stays where the last step fails."""
 
