@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import gc
 import io
 import os
 import subprocess
@@ -66,6 +67,9 @@ def main() -> None:
     sound = True
     # Loading the rules for each commit would take most of the time.
     with (
+        # A hook runs once in a process, so it hardly collects garbage. Here that would keep a database for each commit.
+        patch.object(gc, "freeze", lambda: None),
+        patch.object(gc, "set_threshold", lambda _objects: None),
         patch.object(screening, "load_screen", cache(screening.load_screen)),
         patch.object(scan, "detector_maker", lambda *given: makers.get(0) or makers.setdefault(0, make(*given))),
     ):
