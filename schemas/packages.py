@@ -78,7 +78,8 @@ def install_advice(extras: Iterable[str] = ()) -> str:
     source = _source()
     requirement = f"{source or '.'}[{','.join(wanted)}]" if wanted else source or "."
     # uv does not replace a command that pipx or `pip --user` has installed, unless it is told to.
-    force = " --force" if os.path.lexists(os.path.expanduser("~/.local/bin/gossip")) else ""
+    folder = os.environ.get("UV_TOOL_BIN_DIR") or os.environ.get("XDG_BIN_HOME") or os.path.expanduser("~/.local/bin")
+    force = " --force" if os.path.lexists(os.path.join(folder, "gossip")) else ""
     where = "" if source else " this in a clone of its repository"
     command = f"uv tool install --python {FULL_PYTHON}{force} {shlex.quote(requirement)}"
     return f"To install all of Gossip, run{where}: {command}"
@@ -107,6 +108,8 @@ def source_of(origin: Mapping[str, Any]) -> str | None:
     from urllib.parse import unquote, urlsplit
 
     url, folder = without_credentials(origin["url"], message=True), origin.get("subdirectory")
+    if url.endswith(".whl") and f"-cp{FULL_PYTHON.replace('.', '')}-" not in url.rpartition("/")[2]:
+        return None  # a wheel fits only the Python that it was built for
     if url.startswith("file:"):
         path = unquote(urlsplit(origin["url"]).path, errors="surrogateescape")
         if not os.path.exists(path):

@@ -87,7 +87,7 @@ def _check_packages(options: ScanOptions) -> None:
         from gossip.schemas.packages import STATE, require
 
         what = f"the state in ${VARIABLE} (--no-state ignores it)" if options.state == usual_state() else "--state"
-        require(what, *STATE, *(("kafka",) if options.to else ()))
+        require("--to" if options.to else what, *STATE, *(("kafka",) if options.to else ()))
 
 
 def _verifying(config: ScanConfig, options: ScanOptions, session: Session | None, to: EventTopic | None) -> Verifying:

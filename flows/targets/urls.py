@@ -34,8 +34,10 @@ def url_target(text: str, index: int, *, exact: bool = False) -> Target:
     scheme = text.partition("://")[0].lower()
     if scheme == "kafka":
         from gossip.connectors.kafka.address import parse_address
+        from gossip.schemas.packages import require
 
         address = str(parse_address(text))
+        require("kafka://", "kafka")
         return Target("kafka", address, address, index=index)
     if has_connector(scheme):
         return Target(scheme, text, without_credentials(text), index=index)

@@ -117,6 +117,18 @@ def test_what_needs_a_package_is_refused(line: str, tmp_path: Path) -> None:
     assert "this command" not in said, "an import failed before any check"
 
 
+@needs("bytewax")
+@pytest.mark.parametrize(
+    ("line", "subject"),
+    [("scan kafka://127.0.0.1:1/a -j 2", "kafka://"), ("scan . --state s --to kafka://127.0.0.1:1/a", "--to")],
+)
+def test_kafka_without_its_extra_is_refused(line, subject, rules, tmp_path):
+    """The refusal comes before a dataflow starts, and names what needs the package."""
+    ran = run("sys.modules['kafka'] = None", *line.split(), "--rules", rules, cwd=tmp_path)
+    said = [one.partition(",")[0] for one in ran.error_lines]
+    assert (ran.code, said) == (2, [f"gossip: {subject} needs the package kafka-python"])
+
+
 def test_a_state_from_the_environment_is_refused(tmp_path: Path) -> None:
     """The message names the variable, because the command line does not show why a state is wanted."""
     ran = run(SMALL, "scan", ".", cwd=tmp_path, GOSSIP_STATE=str(tmp_path / "s"))
@@ -139,7 +151,6 @@ def test_help_needs_no_package(tmp_path: Path) -> None:
     """The help of every command and of subcommands, the manual page and the completion script."""
     lines = [[*name.split(), "--help"] for name in (*COMMANDS, "lake compact", "findings show")]
     code = f"""
-from gossip import WINDOWS
 from gossip.flows.cli.group import cli
 for line in {[*lines, ["man"], ["completion", "bash"]]}:
     assert not cli.main(line, "gossip", standalone_mode=False), line

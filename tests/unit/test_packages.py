@@ -29,10 +29,13 @@ def origin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(packages, "__file__", str(tmp_path / "gossip/schemas/packages.py"))
     monkeypatch.setattr("importlib.metadata.distribution", lambda _name: PathDistribution(tmp_path))
     monkeypatch.setenv("HOME", str(tmp_path))
+    for variable in ("UV_TOOL_BIN_DIR", "XDG_BIN_HOME"):
+        monkeypatch.delenv(variable, raising=False)
     for module in EXTRAS:
         monkeypatch.setitem(sys.modules, module, None)
     (tmp_path / "my clone").mkdir()
-    (tmp_path / "a.whl").touch()
+    (tmp_path / "a-1-cp312-cp312-linux.whl").touch()
+    (tmp_path / "a-1-cp313-cp313-linux.whl").touch()
     return tmp_path / "direct_url.json"
 
 
@@ -40,7 +43,9 @@ def origin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     ("recorded", "advice"),
     [
         ({"url": "file://TMP/my%20clone", "dir_info": {}}, f"{RUN} 'TMP/my clone'"),
-        ({"url": "file://TMP/a.whl", "archive_info": {}}, f"{RUN} TMP/a.whl"),
+        ({"url": "file://TMP/a-1-cp312-cp312-linux.whl", "archive_info": {}}, f"{RUN} TMP/a-1-cp312-cp312-linux.whl"),
+        ({"url": "file://TMP/a-1-cp313-cp313-linux.whl", "archive_info": {}}, IN_A_CLONE),
+        ({"url": "https://host/a-1-cp311-cp311-linux.whl", "archive_info": {}}, IN_A_CLONE),
         ({"url": "file://TMP/my%20clone", "vcs_info": GIT}, f"{RUN} git+file://TMP/my%20clone@0a088bb"),
         ({"url": "https://ada:word@git.example/g.git", "vcs_info": GIT}, f"{RUN} git+https://git.example/g.git@0a088bb"),
         ({"url": "https://ada:word@host:8443/g", "vcs_info": GIT}, f"{RUN} git+https://host:8443/g@0a088bb"),
@@ -61,12 +66,14 @@ def test_the_source_is_where_gossip_came_from(recorded: object, advice: str, ori
     assert str(missing("--state", ["bytewax"])) == wanted.replace("TMP", str(origin.parent))
 
 
-def test_the_new_installation_replaces_this_one(origin: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(("variable", "below"), [("HOME", ".local/bin"), ("UV_TOOL_BIN_DIR", ""), ("XDG_BIN_HOME", "")])
+def test_the_new_installation_replaces_this_one(variable, below, origin, monkeypatch):
     """It keeps the extras that are there, and takes the place of a command that another installer has made."""
     origin.write_text(json.dumps({"url": "https://host/g", "vcs_info": GIT}))
     monkeypatch.setattr(packages, "is_installed", lambda module: module == "s3fs")
-    (origin.parent / ".local/bin").mkdir(parents=True)
-    (origin.parent / ".local/bin/gossip").touch()
+    monkeypatch.setenv(variable, str(origin.parent))
+    (origin.parent / below).mkdir(parents=True, exist_ok=True)
+    (origin.parent / below / "gossip").touch()
     with pytest.raises(MissingPackageError) as raised:
         require("it", "bytewax", "s3fs", "duckdb", "kafka")
     assert str(pickle.loads(pickle.dumps(raised.value))) == (
