@@ -250,8 +250,9 @@ def _library(client: Client, *, first: bool = False) -> Iterator[Any]:
         import kafka
     except ImportError as err:
         raise missing("Kafka", ["kafka"]) from err
-    from gossip.connectors.kafka.quirks import limit_handshakes
+    from gossip.connectors.kafka.quirks import accept_unknown_operations, limit_handshakes
 
+    accept_unknown_operations()
     limit_handshakes(BOOTSTRAP_MS / 1000)
     logger, logged = logging.getLogger("kafka"), _FailureLog()
     logger.propagate = False

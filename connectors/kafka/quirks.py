@@ -6,6 +6,7 @@ import ssl
 import time
 from typing import Any
 
+from kafka.admin import ACLOperation
 from kafka.errors import KafkaConnectionError, UnknownError
 from kafka.net.transport import KafkaSSLTransport
 from kafka.producer.transaction_manager import EndTxnHandler
@@ -100,6 +101,11 @@ def limit_handshakes(seconds: float) -> None:
                 await net.wait_write(sock, deadline)
 
     KafkaSSLTransport.handshake = handshake
+
+
+def accept_unknown_operations() -> None:
+    """Let a description list permitted operations that the library does not know. It would raise ValueError."""
+    ACLOperation._missing_ = classmethod(lambda kind, _number: kind.UNKNOWN)
 
 
 class _Lenient(bytearray):

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 from kafka import errors
+from kafka.admin._acls import valid_acl_operations
 
 from gossip.connectors.kafka.address import Address
 from gossip.connectors.kafka.client import kafka_errors
+from gossip.connectors.kafka.quirks import accept_unknown_operations
 from gossip.schemas.errors import FencedError
 
 
@@ -26,3 +28,9 @@ def test_who_was_overtaken_ends(error: Exception) -> None:
         kafka_errors(Address(("h",), "t")),
     ):
         raise error
+
+
+def test_an_unknown_operation_in_a_description():
+    """A broker may permit operations that are newer than the library."""
+    accept_unknown_operations()
+    assert {one.name for one in valid_acl_operations({3, 30})} == {"READ", "UNKNOWN"}
