@@ -12,7 +12,6 @@ import signal
 import subprocess
 import time
 from pathlib import Path
-from random import Random
 
 import psutil
 import pytest
@@ -20,7 +19,6 @@ import pytest
 from tests.support.cli import TIMEOUT_SECONDS, command, environment, gossip, scan
 from tests.support.processes import still_there
 from tests.support.repos import plain_token
-from tests.support.tokens import github
 
 COUNT = 40
 
@@ -94,8 +92,6 @@ def test_nowhere_to_write(jobs: str, tree: str, rules: str) -> None:
     assert (done.returncode, done.stderr, done.stdout.count(b'"type":"finding"')) == (1, b"", COUNT)
 
 
-ONE_RULE = ("--enable-rule", "github-pat")
-"""For tests of an empty cache: all rules take seconds to compile."""
 AS_A_NUMBER = ["unshare", "--user", "--map-user=4711", "--map-group=4711"]
 """Runs a program as a user whom no file of the system names, as containers do."""
 
@@ -105,14 +101,14 @@ AS_A_NUMBER = ["unshare", "--user", "--map-user=4711", "--map-group=4711"]
     or subprocess.run([*AS_A_NUMBER, "true"], capture_output=True, check=False).returncode,
     reason="needs user namespaces",
 )
-def test_a_user_without_home_and_name(tmp_path: Path) -> None:
+def test_a_user_without_home_and_name(rules: str, tmp_path: Path) -> None:
     """As under cron, `env -i` and `docker --user 4711`: the scan is complete, and what it compiled is kept for the next."""
-    (tmp_path / "a.txt").write_text("token = " + github(Random(8)).decode() + "\n")
+    (tmp_path / "a.txt").write_bytes(plain_token(8))
     (tmp_path / "tmp").mkdir()
     variables = {"PATH": os.defpath, "TMPDIR": str(tmp_path / "tmp"), "PYTHONPATH": environment()["PYTHONPATH"]}
     kept = []
     for _ in range(2):
-        line = [*AS_A_NUMBER, *command("scan", "-q", "--format", "jsonl", *ONE_RULE, str(tmp_path / "a.txt"))]
+        line = [*AS_A_NUMBER, *command("scan", "-q", "--format", "jsonl", "--rules", rules, str(tmp_path / "a.txt"))]
         done = subprocess.run(line, capture_output=True, env=variables, check=False, timeout=100)
         assert (done.returncode, done.stderr, done.stdout.count(b'"type":"finding"')) == (1, b"", 1)
         kept.append([(path.name, path.stat().st_mtime_ns) for path in (tmp_path / "tmp/gossip-4711").iterdir()])
@@ -245,23 +241,22 @@ def test_standard_output_of_the_other_commands(arguments: tuple[str, ...], rules
     assert b"no space left" in done.stderr.lower()
 
 
-def test_two_scans_at_once_with_a_cold_cache(tree: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_two_scans_at_once_with_a_cold_cache(rules: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Both compile, both store, neither sees half a file; a scan by the stored program finds the same."""
     small = tmp_path / "small"
     small.mkdir()
-    # In two parts: no scan of this tree shall find it.
-    (small / "a.txt").write_text("token = " + github(Random(7)).decode() + "\n")
+    (small / "a.txt").write_bytes(plain_token(7))
     monkeypatch.setenv("GOSSIP_CACHE_DIR", str(tmp_path / "cold"))
-    arguments = command("scan", "-q", "--format", "jsonl", "-j", "2", *ONE_RULE, str(small))
+    arguments = command("scan", "-q", "--format", "jsonl", "-j", "2", "--rules", rules, str(small))
     both = [
         subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment()) for _ in range(2)
     ]
     ended = [(child.communicate(timeout=100), child.returncode) for child in both]
     assert [code for _, code in ended] == [1, 1], ended
-    warm = scan(*ONE_RULE, str(small)).findings
+    warm = scan("--rules", rules, str(small)).findings
     for (out, _), _ in ended:
         assert [json.loads(line) for line in out.splitlines() if b'"type":"finding"' in line] == warm
-    assert sorted(file.suffix for file in (tmp_path / "cold").iterdir()) == [".program", ".rules"]
+    assert sorted(file.suffix for file in (tmp_path / "cold").iterdir()) == [".program"]
 
 
 def start(tree: str, rules: str, jobs: str) -> subprocess.Popen[bytes]:

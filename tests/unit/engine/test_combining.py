@@ -42,9 +42,10 @@ BUILTIN = RuleSet((TOKEN, Rule("file", path=r"\.key$"), SIMILAR, PIN, BLOCK, WOR
 OWN = Rule("own", regex=r"\b(acme-[0-9]{8})")
 FAR = Rule("far", regex=r"[a-z]+(?:[0-9]{3}-)+9999")
 SECRETS = (
-    *(b"tok_31415926", b"tok_fadebcad", b"PinCode=271828", b"H31J415926", b'password = "xK9mQ2vL7pR4wZ8n"'),
+    *(b"tok_31415926", b"tok_fadebcad", b"PinCode=271828", b"H31J415926"),
+    b'password = "xK9mQ2vL7pR4wZ8n"',  # gossip:allow
     *(b"=BEGIN BLOCK=\nq1w2e3r4\nt5y6u7i8\no9p0a1s2\n=END=", b"acme-16180339", b"ab123-456-9999", b"tok_2718"),
-    b'clave = "Zp3vT8qW1nB6yH4s"',
+    b'clave = "Zp3vT8qW1nB6yH4s"',  # gossip:allow
 )
 FORMS = (
     *(bytes, bytes, base64.b64encode, lambda text: text.hex().encode()),
