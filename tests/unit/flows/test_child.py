@@ -75,6 +75,7 @@ import ctypes, threading
 from gossip.flows.process import child
 
 libc, key, lock, unlocked = ctypes.CDLL(None), ctypes.c_uint(), ctypes.c_int(), []
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(lock))  # the thread still reads it while the interpreter frees its objects
 libc.pthread_spin_init(ctypes.byref(lock), 0)
 libc.pthread_spin_lock(ctypes.byref(lock))
 if sys.version_info < (3, 13):
