@@ -80,6 +80,8 @@ def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Tabl
         return _Delimited(b",", len(line) - len(line.removeprefix(BOM_UTF8)), b"", 1, strict=True)
     later, start = start, _record_start(data, start, line)
     line = data[start:later] + line
+    if line.startswith(b'{"'):  # the first cell is code, and a source map has thousands more
+        return None
     margin = _MARGIN.match(data, start)
     assert margin is not None, "it matches nothing, too"
     quote = b"'" if _SINGLE_QUOTED.fullmatch(line) else b'"'
