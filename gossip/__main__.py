@@ -20,7 +20,7 @@ def main() -> None:
             from gossip.flows.hooks.early import adds_no_secret
 
             if adds_no_secret(sys.argv[3:]):
-                os._exit(0)  # nothing was written, and freeing all objects would take a twentieth of the time
+                os._exit(0)  # nothing was written, so the interpreter's teardown would only take time
         from gossip.flows.cli.main import main as run_command
     except KeyboardInterrupt:
         sys.exit(130)

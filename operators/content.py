@@ -56,9 +56,9 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
 
 
 class _Batch:
-    """Plain documents of a unit, which are all read, then all searched, then all confirmed, and then all reported.
+    """Plain documents of a unit that were read, and are then all searched before any of their hits are confirmed.
 
-    Each of these steps needs most of the CPU cache. Alternating them per document took a fifth longer.
+    Each of the three needs most of the CPU cache. Alternating them per document took a fifth longer.
     """
 
     def __init__(self, tools: Tools, detector: Detector | DeltaDetector, result: UnitResult) -> None:
@@ -86,14 +86,11 @@ class _Batch:
             _search(detector, lineage, data, result.totals.whole if document.object_id else unreported)
             for document, lineage, data in waiting
         ]
-        confirmed = [
-            (document, _matches(document, (), self._confirm(data, hits), result))
-            for (document, _, data), hits in zip(waiting, searched, strict=True)
-            if not _is_placeholder(document, data, result) and (hits is None or hits or detector.everywhere)
-        ]
-        for document, found in confirmed:
-            if found:
-                _report(self._tools, result.target, document, [(match, ()) for match in found], result)
+        for (document, _, data), hits in zip(waiting, searched, strict=True):
+            if not _is_placeholder(document, data, result) and (hits is None or hits or detector.everywhere):
+                found = _matches(document, (), self._confirm(data, hits), result)
+                if found:
+                    _report(self._tools, result.target, document, [(match, ()) for match in found], result)
 
 
 def _scan_document(tools: Tools, batch: _Batch, unit: ScanUnit, document: Document, result: UnitResult) -> None:

@@ -241,9 +241,6 @@ def _stream(group: Sequence[_Database], data: bytes, grouped: Hits) -> None:
 
     So those of the small databases, which follow the first one, are packed and then merged into the hits of the first.
     """
-    if len(group) == 1:
-        _in_batches(group[0], data, grouped.add_all)
-        return
     waiting = array("Q")
     for database in group[1:]:
         _in_batches(database, data, waiting.extend)

@@ -16,6 +16,8 @@ static inline uint64_t number_at(const void *numbers, Py_ssize_t index) {
 
 static inline int64_t end_of(uint64_t hit) { return hit >> HIT_BITS; }
 
+static inline long expression_of(uint64_t hit) { return hit & ((1 << HIT_BITS) - 1); }
+
 /* The last line break in data[floor:end], and the first in data[start:ceiling]; -1 for none. */
 static inline Py_ssize_t break_before(const char *data, Py_ssize_t floor, Py_ssize_t end) {
     while (end > floor) {

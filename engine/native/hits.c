@@ -42,7 +42,7 @@ PyObject *extended_stretch(PyObject *self, PyObject *args) {
         return NULL;
     for (long previous = -1; 0 <= at && at < hits.len / 8; at++) {
         uint64_t hit = number_at(hits.buf, at);
-        long number = hit & ((1 << HIT_BITS) - 1);
+        long number = expression_of(hit);
         if (number != previous) width = width_of(widths, previous = number);
         if (width < 0 || end_of(hit) - width - high > gap || end_of(hit) - low > most) break;
         high = end_of(hit), low = Py_MAX(0, Py_MIN(low, high - width));

@@ -16,7 +16,7 @@ typedef struct {
 } Block;
 
 static Py_ssize_t probe_of(const Sifting *all, Py_ssize_t index) {
-    return number_at(all->hits.buf, index) & ((1 << HIT_BITS) - 1);
+    return expression_of(number_at(all->hits.buf, index));
 }
 
 static int is_lined(const Sifting *all, Py_ssize_t index) {

@@ -70,12 +70,8 @@ def _commands() -> Iterator[str]:
     """Commands with their options, what these take and what they are by default; exit codes."""
     import click
 
+    from gossip.flows.cli.main import COMMANDS, LazyGroup
     from gossip.schemas import summary
-
-    try:
-        from gossip.flows.cli.group import COMMANDS, LazyGroup
-    except ModuleNotFoundError:  # the first releases had them in `main`
-        from gossip.flows.cli.main import COMMANDS, LazyGroup
 
     def walk(command: click.Command, name: str) -> Iterator[str]:
         yield f"command {name}"
