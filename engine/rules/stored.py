@@ -37,13 +37,13 @@ _PARTS_MAX = 8
 _OTHERS_WRITE = stat.S_IWGRP | stat.S_IWOTH
 _RULE_SOURCES = (
     *("builtin/*.toml", "*.py", "filters/*.py", "formats/*.py", "syntax/*.py"),
-    *("../scorer/weights.json", "../structure/vocabulary.py"),
+    *("../matching.py", "../scorer/weights.json", "../structure/vocabulary.py"),
 )
 """The built-in rules, the code that interprets them, and the files that the scorer's version is made of."""
 _PROGRAM_SOURCES = (
     *("anchors.py", "compiler.py", "decorated.py", "patterns.py", "probes.py", "program.py", "syntax/*.py"),
     *("causes.py", "shufti.py", "../decode/transforms/*.py", "../limits.py", "../structure/readers.py"),
-    *("../structure/languages.py", "../structure/visible.py", "../structure/vocabulary.py"),
+    *("../matching.py", "../structure/languages.py", "../structure/visible.py", "../structure/vocabulary.py"),
 )
 """The code that decides what rules compile to."""
 _KEPT: dict[Entry, Parts] = {}

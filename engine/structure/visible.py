@@ -78,7 +78,11 @@ _REFERENCES = (
     Rewrite((b"&",), lazy.regex(rb"&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z]{2,16});"), _referred),
     Rewrite((b"\\u", b"\\xa"), lazy.regex(rb"\\\\{0,3}(?:u[0-9a-fA-F]{4}|xa[0d])"), _referred),
 )
-_WRITTEN_SIGNS = (*rb"\u001 \x1 \033 \e \u{1 ^[ #033 #x1 %1 _x001 ESC".split(), b"\xe2\x90\x9b", b"\xef\xbf\xbd")
+_WRITTEN_SIGNS = (
+    *rb"\u001 \x1 \033 \e \u{1 ^[ #033 #27 #027 #x1 %1 _x001 ESC".split(),
+    b"\xe2\x90\x9b",
+    b"\xef\xbf\xbd",
+)
 _WRITTEN = rb"\\{0,3}" + WRITTEN_ESCAPE + rb"(?=" + WRITTEN_CODE + rb"|\]8;|\(B|\\)"
 _TERMINAL = (
     Rewrite(_WRITTEN_SIGNS, lazy.regex(rb"(?=[\\^#%_<E\xe2\xef])" + _WRITTEN), b"\x1b"),

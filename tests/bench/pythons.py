@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import argparse
 import hashlib
-import json
 import random
 import subprocess
 import sys
@@ -44,13 +43,13 @@ def history(seed: int) -> Iterator[bytes]:
 
 
 def findings(python: str, repository: Path) -> list[bytes]:
-    """Return the sorted findings of one Python, followed by one line with the counts of its losses."""
+    """Return the sorted findings of one Python."""
     command = [python, "-P", "-m", "gossip", "scan", "-q", "-f", "jsonl", str(repository)]
     done = subprocess.run(command, capture_output=True, check=False)
     *found, summary = done.stdout.splitlines()
-    if done.returncode not in {1, 3} or not found:
+    if done.returncode != 1 or b'"status":"complete"' not in summary:
         raise SystemExit(f"{python}: exit code {done.returncode}\n{done.stderr.decode(errors='replace')}")
-    return [*sorted(found), json.dumps(json.loads(summary)["losses"], sort_keys=True).encode()]
+    return sorted(found)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -69,7 +68,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             version = subprocess.run([python, "-V"], capture_output=True, text=True, check=True).stdout.strip()
             found = findings(python, repository)
             hashes.add(name := hashlib.sha256(b"\n".join(found)).hexdigest())
-            print(f"{version}: {len(found) - 1} findings, {name}", flush=True)
+            print(f"{version}: {len(found)} findings, {name}", flush=True)
     return len(hashes) > 1
 
 
