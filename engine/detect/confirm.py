@@ -46,8 +46,8 @@ _REACH = "reader-reach"
 Windows = dict[int, list[tuple[int, int]]]
 """The windows of each rule, disjoint and ascending."""
 Headings = list[tuple[int, tuple[int, int]]]
-"""The rule and the span of each match of a walking rule that only an excerpt shows (see `Buffer.excerpt`). The spans
-refer to the text that the excerpts are from, where the structures are then read to their ends.
+"""The rule and the span of each match of a walking rule whose structure is still to be read. If only an excerpt shows a
+match (see `Buffer.excerpt`), its span refers to the text that the excerpt is from, which holds the whole structure.
 """
 
 
@@ -195,7 +195,7 @@ class Confirmer:
         return bool(first) or walk.unfinished
 
     def headed(self, buffer: Buffer, headings: Headings, top: Buffer, dropped: dict[str, int]) -> Iterator[Kept]:
-        """Yield the matches in the structures of a whole buffer whose beginnings were found in its excerpts."""
+        """Yield the matches in the structures of a whole buffer that begin at these headings."""
         for rule in sorted({rule for rule, _ in headings}):
             yield from self._walked(rule, buffer, sorted(span for one, span in headings if one == rule), top, dropped)
 
@@ -222,12 +222,15 @@ class Confirmer:
             self._suppressed["scorer"] += rejected
 
     def known_matches(
-        self, root: Buffer, windows: Windows, blocks: Iterable[Block], dropped: dict[str, int]
+        self, root: Buffer, windows: Windows, blocks: Iterable[Block], dropped: dict[str, int], headings: Headings
     ) -> Iterator[Kept]:
-        """Like `matches` for a whole document, but reuses the outcomes of identical bytes in earlier documents."""
+        """Like `matches` for a whole document, but reuses the outcomes of identical bytes in earlier documents.
+
+        Matches that need a walk are added to `headings`: a walk takes them in order with those that excerpts show.
+        """
         for rule in self._rules_to_run(root, windows):
             if rule in self._walks:
-                yield from self._walked(rule, root, self._spans(rule, root, windows[rule]), root, dropped)
+                headings += ((rule, span) for span in self._spans(rule, root, windows[rule]))
                 continue
             for low, high in windows[rule]:
                 yield from self._known(rule, low, high, root)
@@ -337,8 +340,8 @@ class Confirmer:
                 yield found
 
     def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer, rejected: dict[str, int]) -> list[Kept]:
-        # In decoded text, a candidate is counted only if `Buffer.reveals` it.
-        candidates = self._judge.candidates(rule, found, buffer, rejected if buffer.parent is None else None)
+        # A copy without decoration repeats most entries of its parent, where the scorer's rejections were counted.
+        candidates = self._judge.candidates(rule, found, buffer, {} if buffer.undecorated else rejected)
         return self._judged(candidates, top, rejected) if candidates else []
 
     def _judged(self, candidates: Iterable[Candidate], top: Buffer, rejected: dict[str, int]) -> list[Kept]:

@@ -21,12 +21,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.engine.decode.segment import Segment, segments
 from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.confirm import Confirmer
-from gossip.engine.detect.decoration import children, without_decorated
+from gossip.engine.detect.decoration import without_decorated
+from gossip.engine.detect.descent import Descent
 from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.judge import Judge, Witness
 from gossip.engine.detect.match import Match, by_place, without_shadowed
-from gossip.engine.detect.nested import REFUSALS, Budget
-from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, holds_for, more, text_key
+from gossip.engine.detect.nested import Budget
+from gossip.engine.detect.outcomes import Kept, Outcomes, add_counts
 from gossip.engine.detect.parts import Joiner
 from gossip.engine.detect.prefilter import Prefilter
 from gossip.engine.detect.walking import Walker
@@ -151,7 +152,7 @@ class Detector:
             budget.advance(segment.base + len(segment.data))
             windows, encoded = self._read(root.data)
             new = [
-                _placed(kept, root, segment)
+                _placed(kept, segment)
                 for kept in self._confirmer.decided_matches(root, windows, segment, decided, walker)
             ]
             self._confirmer.count_lost(budget.dropped)
@@ -159,14 +160,12 @@ class Detector:
             if encoded:
                 followed_here = followed - segment.base
                 encoded = {t: [h for h in hs if followed_here < h.end <= limit] for t, hs in encoded.items()}
-                headings: Headings = []
-                for child in children(root, encoded, budget):
-                    new.extend(_placed(kept, child, segment) for kept in self._inside(child, child, budget, headings))
-                self._confirmer.queue(headings, segment, walker)
+                descent = self._descent(root, budget)
+                new.extend(_placed(kept, segment) for kept in descent.matches(encoded))
+                self._confirmer.queue(descent.headings, segment, walker)
             if wide := walker.widened(segment):
-                whole = Buffer(wide.data)
-                walked = self._confirmer.walked_matches(whole, wide, walker, budget.dropped)
-                new.extend(_placed(kept, whole, wide) for kept in walked)
+                walked = self._confirmer.walked_matches(Buffer(wide.data), wide, walker, budget.dropped)
+                new.extend(_placed(kept, wide) for kept in walked)
             followed = segment.base + limit
             _add(found, new, budget)
         return Scanned(self._unshadowed(found) if found else found, budget.refused)
@@ -182,32 +181,35 @@ class Detector:
         """Return the result of `scan`, given the hits from `search`. Reuses outcomes cached from earlier documents."""
         if places is None:
             return self.scan((data,))
-        suppressed = dict(self.suppressed)
         others, blocks = self._confirmer.sift(data, places)
         if not others and not blocks and not self.everywhere:
             return _NOTHING
         root, hits = Buffer(data), self._prefilter.read(others)
         windows = windows_of(hits.windows, self.program.probes, len(data))
         lost: dict[str, int] = {}
-        plain = list(self._confirmer.known_matches(root, windows, blocks, lost))
+        headings: Headings = []
+        kept = list(self._confirmer.known_matches(root, windows, blocks, lost, headings))
         encoded = hits.encoded
-        if not plain and not encoded and not lost:
+        if not kept and not encoded and not lost and not headings:
             return _NOTHING
-        segment, budget = Segment(data, 0, 0, 0, last=True), Budget(self._decode_depth)
+        budget = Budget(self._decode_depth)
         budget.advance(len(data))
         add_counts(budget.dropped, lost)
-        new = [_placed(kept, root, segment) for kept in plain]
-        headings: Headings = []
-        for child in children(root, encoded, budget):
-            new.extend(_placed(kept, child, segment) for kept in self._known_inside(child, budget, headings))
-            if headings:
-                # The walks have to take these in order with their own matches. That is rare, so start again.
-                self.suppressed.clear()
-                self.suppressed.update(suppressed)
-                return self.scan((data,))
+        if encoded:
+            descent = self._descent(root, budget)
+            kept += descent.known_matches(encoded, self._texts)
+            headings += descent.headings
+        if headings:
+            kept += self._confirmer.headed(root, headings, root, budget.dropped)
+        if not kept:
+            return Scanned([], budget.refused)
+        segment = Segment(data, 0, 0, 0, last=True)
         found: list[Match] = []
-        _add(found, new, budget)
-        return Scanned(self._joined(self._unshadowed(found)) if found else found, budget.refused)
+        _add(found, [_placed(one, segment) for one in kept], budget)
+        return Scanned(self._joined(self._unshadowed(found)), budget.refused)
+
+    def _descent(self, root: Buffer, budget: Budget) -> Descent:
+        return Descent(root, budget, self._confirmer, self._read, self.suppressed)
 
     def _unshadowed(self, found: list[Match]) -> list[Match]:
         found = without_decorated(found, self.rule_set)
@@ -240,33 +242,6 @@ class Detector:
         """Yield the ungated matches of rules that are not generic, are reported and need no components."""
         for rule in sorted(self._read(text)[0].keys() - self.generic - self.joiner.unsure):
             yield from ((rule, found) for found in self._confirmer.found(rule, text, (0, len(text)), len(text)))
-
-    def _inside(self, buffer: Buffer, top: Buffer, budget: Budget, outer: Headings) -> Iterator[Kept]:
-        """Yield the matches in a decoded buffer and, recursively, in everything decoded from it."""
-        windows, encoded = self._read(buffer.data)
-        headings = outer if buffer.excerpt else []
-        yield from self._confirmer.matches(buffer, windows, top, budget.dropped, headings)
-        for child in children(buffer, encoded, budget):
-            yield from self._inside(child, top, budget, headings)
-        if headings and not buffer.excerpt:
-            yield from self._confirmer.headed(buffer, headings, top, budget.dropped)
-
-    def _known_inside(self, child: Buffer, budget: Budget, headings: Headings) -> list[Kept]:
-        """Like `_inside` for a buffer decoded directly from the document, but cached by its content."""
-        key = text_key(child, budget.depth)
-        outcome = self._texts.find(key)
-        if outcome is not None and holds_for(outcome, child) and budget.take(outcome.items, outcome.size):
-            add_counts(self.suppressed, outcome.suppressed)
-            add_counts(budget.dropped, outcome.dropped)
-            return outcome.kept
-        suppressed, dropped, (items, size) = dict(self.suppressed), dict(budget.dropped), budget.left
-        kept = list(self._inside(child, child, budget, headings))
-        refused = more(budget.dropped, dropped)
-        items, size = items - budget.left[0], size - budget.left[1]
-        outcome = Outcome(kept, more(self.suppressed, suppressed), items, size, refused)
-        if not headings and not refused.keys() & REFUSALS and holds_for(outcome, child):
-            self._texts.keep(key, outcome)
-        return kept
 
     def place_rejects(
         self, rule: int, pending: tuple[int, ...], path: bytes, commit: str, container: tuple[str, ...] = ()
@@ -306,10 +281,10 @@ class Detector:
         return found
 
 
-def _placed(kept: Kept, top: Buffer, segment: Segment) -> Match:
-    """Return a Match with offsets, lines and columns in the document. The spans of `kept` refer to `top`."""
+def _placed(kept: Kept, segment: Segment) -> Match:
+    """Return a Match with offsets, lines and columns in the document. The spans of `kept` refer to the segment."""
     judged, base = kept.judged, segment.base
-    (start, end), (full_start, full_end) = top.outer(*kept.span), top.outer(*kept.full)
+    (start, end), (full_start, full_end) = kept.span, kept.full
     spot = segment.spot(start, end)
     return Match(
         rule=kept.rule,

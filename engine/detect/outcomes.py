@@ -1,8 +1,8 @@
 """A cache of the outcomes of windows and decoded texts, keyed by content: versions of a file share most of them.
 
 An outcome depends only on the bytes that were read, so those form the key: for a window, the surrounding lines as far
-as any gate reads; for a decoded text, its bytes. Offsets are stored relative to those bytes. Line numbers depend on the
-whole document and are computed again.
+as any gate reads; for a decoded text, its bytes or those that it was made from. Offsets are stored relative to those
+bytes. Line numbers depend on the whole document and are computed again.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from gossip.engine.detect.buffer import Buffer
     from gossip.engine.detect.judge import Judged
@@ -64,6 +64,8 @@ class Outcome:
     """The number of decoded buffers that were deducted from the budget. `size` is their total in bytes."""
     size: int = 0
     dropped: dict[str, int] = field(default_factory=dict)
+    headings: Sequence[tuple[int, tuple[int, int]]] = ()
+    """See `confirm.Headings`."""
 
     @property
     def quiet(self) -> bool:
@@ -105,10 +107,10 @@ class Outcomes:
         if key is None or key in self._known:
             return
         self._known[key] = outcome
-        self._held += 1 + len(outcome.kept)
+        self._held += 1 + len(outcome.kept) + len(outcome.headings)
         while self._held > OUTCOMES_HELD_MAX:
             oldest = self._known.popitem(last=False)[1]
-            self._held -= 1 + len(oldest.kept)
+            self._held -= 1 + len(oldest.kept) + len(oldest.headings)
 
     def glance_key(self, rule: int, data: bytes, low: int, high: int) -> bytes | None:
         """Return a narrow key for a scored rule's window, valid only for quiet outcomes that needed just glances."""
@@ -139,6 +141,12 @@ def _key(kind: bytes, rule: int, data: bytes, window: tuple[int, int], seen: tup
     return blake3(head + data[first:last]).digest()
 
 
+def stored_key(transform: int, data: bytes, span: tuple[int, int]) -> bytes:
+    """The key of a window that a transform rewrites. The byte before it shows whether its first line is cut off."""
+    low, high = span
+    return _key(b"stored", transform, data, span, (max(0, low - 1), high))
+
+
 def text_key(child: Buffer, depth: int) -> bytes:
     """The key of a text decoded from a document."""
     head = b"%s %d %d " % (child.steps[0].encode(), child.escaped, depth)
@@ -150,9 +158,8 @@ def text_key(child: Buffer, depth: int) -> bytes:
     return blake3(head + child.data).digest()
 
 
-def holds_for(outcome: Outcome, child: Buffer) -> bool:
-    """Whether a decoded text's outcome depends only on its bytes. An allow comment beside it could change that."""
-    assert child.parent is not None
-    low, high = child.span
+def holds_at(outcome: Outcome, data: bytes, span: tuple[int, int]) -> bool:
+    """Whether the outcome of a decoded span depends only on its bytes. An allow comment beside it could change that."""
+    low, high = span
     around = slice(max(0, low - LINE_CONTEXT_BYTES - 4), high + LINE_CONTEXT_BYTES + 4)
-    return outcome.quiet or not _ALLOW_MARK.holds(child.parent.data[around])
+    return outcome.quiet or not _ALLOW_MARK.holds(data[around])

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, Protocol
 
 from gossip.engine.structure.rewriting import Origin
@@ -58,6 +59,27 @@ class Transform(Protocol):
 
     def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterable[Decoded]:
         """Decode the spans around the hits, each once. Never raises: text in another encoding yields nothing."""
+
+
+class WindowTransform(ABC):
+    """A transform that rewrites the area around its hits. What it makes of a window depends only on the bytes in it."""
+
+    forms: tuple[Form, ...] = ()
+    thorough: tuple[Form, ...] = ()
+    joins = True
+
+    def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
+        """See `Transform.decode`."""
+        for low, high in self.windows(data, hits):
+            yield from self.decode_window(data, low, high)
+
+    @abstractmethod
+    def windows(self, data: bytes, hits: Sequence[Hit]) -> list[tuple[int, int]]:
+        """Return a window for each cluster of nearby hits. None is much longer than DECODE_REACH_BYTES."""
+
+    @abstractmethod
+    def decode_window(self, data: bytes, low: int, high: int) -> Iterator[Decoded]:
+        """Yield the texts that are made from one window."""
 
 
 def run_start(data: bytes, start: int, alphabet: bytes, limit: int) -> int:

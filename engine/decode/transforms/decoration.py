@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from gossip.engine.decode.transforms.base import DECORATION, Decoded, Form, Hit
+from gossip.engine.decode.transforms.base import DECORATION, Decoded, Hit, WindowTransform
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES
 from gossip.engine.structure.rewriting import Rewritten
 from gossip.engine.structure.visible import UNDECORATING
@@ -21,22 +21,32 @@ _HIGHLIGHTED_CONTEXT_BYTES = 8 * ESCAPE_CONTEXT_BYTES
 _LINK = lazy.regex(rb"\x1b\]8;[^;\x07\x1b\n]{0,256};([^\x07\x1b\n]{1,4096})")
 
 
-class Decoration:
+class Decoration(WindowTransform):
     """The transform that removes decoration within lines."""
 
-    forms: tuple[Form, ...] = ()
-    thorough: tuple[Form, ...] = ()
-    joins = True
+    def windows(self, data: bytes, hits: Sequence[Hit]) -> list[tuple[int, int]]:
+        """Return the lines around the hits."""
+        windows: list[tuple[int, int]] = []
+        for hit in sorted(hits):
+            start, context = hit.end - hit.width, ESCAPE_CONTEXT_BYTES
+            if data.find(b"</span><span", max(0, start - context), hit.end + context) >= 0:
+                context = _HIGHLIGHTED_CONTEXT_BYTES
+            low = line_start(data, max(0, start - context))
+            high = line_end(data, min(len(data), hit.end + context))
+            if windows and windows[-1][0] <= low <= windows[-1][1] and high - windows[-1][0] <= DECODE_REACH_BYTES:
+                windows[-1] = (windows[-1][0], max(high, windows[-1][1]))
+            else:
+                windows.append((low, high))
+        return windows
 
-    def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
-        """Yield one result for each cluster of nearby hits, and one for each address of a terminal's link."""
-        for low, high in _windows(data, hits):
-            stored = Rewritten(data[low:high], low)
-            text = stored.through(UNDECORATING)
-            if text is not stored:
-                yield Decoded(DECORATION, text.data, text.origin, low, high)
-            if b"\x1b]8;" in stored.data:
-                yield from _addresses(stored, low, high)
+    def decode_window(self, data: bytes, low: int, high: int) -> Iterator[Decoded]:
+        """Yield the window without its decoration, and the addresses of a terminal's links in it."""
+        stored = Rewritten(data[low:high], low)
+        text = stored.through(UNDECORATING)
+        if text is not stored:
+            yield Decoded(DECORATION, text.data, text.origin, low, high)
+        if b"\x1b]8;" in stored.data:
+            yield from _addresses(stored, low, high)
 
 
 def _addresses(stored: Rewritten, low: int, high: int) -> Iterator[Decoded]:
@@ -45,22 +55,6 @@ def _addresses(stored: Rewritten, low: int, high: int) -> Iterator[Decoded]:
     if spans:
         text = stored.lines(spans)
         yield Decoded(DECORATION, text.data, text.origin, low, high)
-
-
-def _windows(data: bytes, hits: Sequence[Hit]) -> list[tuple[int, int]]:
-    """Return the lines around hits, in windows that are not much longer than DECODE_REACH_BYTES."""
-    windows: list[tuple[int, int]] = []
-    for hit in sorted(hits):
-        start, context = hit.end - hit.width, ESCAPE_CONTEXT_BYTES
-        if data.find(b"</span><span", max(0, start - context), hit.end + context) >= 0:
-            context = _HIGHLIGHTED_CONTEXT_BYTES
-        low = line_start(data, max(0, start - context))
-        high = line_end(data, min(len(data), hit.end + context))
-        if windows and windows[-1][0] <= low <= windows[-1][1] and high - windows[-1][0] <= DECODE_REACH_BYTES:
-            windows[-1] = (windows[-1][0], max(high, windows[-1][1]))
-        else:
-            windows.append((low, high))
-    return windows
 
 
 def line_start(data: bytes, at: int) -> int:

@@ -11,7 +11,7 @@ from binascii import unhexlify
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, lru_cache
 
-from gossip.engine.decode.transforms.base import Decoded, Form, Hit
+from gossip.engine.decode.transforms.base import Decoded, Form, Hit, WindowTransform
 from gossip.engine.limits import DECODE_REACH_BYTES, ESCAPE_CONTEXT_BYTES, ESCAPE_GAP_BYTES
 from gossip.engine.structure.rewriting import Edit, Origin, edited_origin
 from gossip.schemas import lazy
@@ -32,7 +32,7 @@ def _named_entities() -> dict[bytes, bytes]:
     return {name.encode(): chr(code).encode() for name, code in name2codepoint.items()} | {b"apos": b"'"}
 
 
-class _Escape:
+class _Escape(WindowTransform):
     """Base class: decodes the area around hits with one regular expression.
 
     A hit is a few consecutive escapes of printable ASCII, or one escape inside a word. An escape beside a space or a
@@ -40,9 +40,6 @@ class _Escape:
     """
 
     name: str
-    forms: tuple[Form, ...]
-    thorough: tuple[Form, ...] = ()
-    joins = True
     _pattern: re.Pattern[bytes]
     value: Callable[[re.Match[bytes]], bytes | None]
 
@@ -50,12 +47,23 @@ class _Escape:
         # Texts have many escapes but few distinct ones, so cache their values.
         self._undone = lru_cache(_ESCAPES_KNOWN_MAX)(self._undo)
 
-    def decode(self, data: bytes, hits: Sequence[Hit]) -> Iterator[Decoded]:
-        """Yield one result for each cluster of nearby hits."""
-        for low, high in _clusters(hits, len(data)):
-            decoded = self._decode(data, low, high)
-            if decoded is not None:
-                yield decoded
+    def windows(self, data: bytes, hits: Sequence[Hit]) -> list[tuple[int, int]]:
+        """See `WindowTransform.windows`."""
+        size = len(data)
+        windows: list[tuple[int, int]] = []
+        for hit in sorted(hits):
+            low, high = max(0, hit.end - hit.width - ESCAPE_CONTEXT_BYTES), min(size, hit.end + ESCAPE_CONTEXT_BYTES)
+            if windows and low <= windows[-1][1] + ESCAPE_GAP_BYTES and high - windows[-1][0] <= DECODE_REACH_BYTES:
+                windows[-1] = (windows[-1][0], max(high, windows[-1][1]))
+            else:
+                windows.append((low, high))
+        return windows
+
+    def decode_window(self, data: bytes, low: int, high: int) -> Iterator[Decoded]:
+        """Yield the window with its escapes undone, if it has any."""
+        stored = data[low:high]
+        if self.plausible(data, low, high) and (decoded := self.replaced(stored)) != stored:
+            yield Decoded(self.name, decoded, self._origin(stored, low), low, high, escaped=True)
 
     def plausible(self, data: bytes, low: int, high: int) -> bool:
         """Whether the window is worth decoding."""
@@ -70,15 +78,6 @@ class _Escape:
         match = self._pattern.match(escape)
         value = None if match is None else type(self).value(match)
         return escape if value is None else value
-
-    def _decode(self, data: bytes, low: int, high: int) -> Decoded | None:
-        if not self.plausible(data, low, high):
-            return None
-        stored = data[low:high]
-        decoded = self.replaced(stored)
-        if decoded == stored:
-            return None
-        return Decoded(self.name, decoded, self._origin(stored, low), low, high, escaped=True)
 
     def _origin(self, stored: bytes, low: int) -> Origin:
         """Return the origin of a decoded window. Few windows hold a secret, so its offsets are computed lazily."""
@@ -97,18 +96,6 @@ class _Escape:
             text = type(self).value(match)
             if text is not None:
                 yield match.start(), match.end(), len(text)
-
-
-def _clusters(hits: Sequence[Hit], size: int) -> list[tuple[int, int]]:
-    """Disjoint windows around hits, none much longer than DECODE_REACH_BYTES."""
-    windows: list[tuple[int, int]] = []
-    for hit in sorted(hits):
-        low, high = max(0, hit.end - hit.width - ESCAPE_CONTEXT_BYTES), min(size, hit.end + ESCAPE_CONTEXT_BYTES)
-        if windows and low <= windows[-1][1] + ESCAPE_GAP_BYTES and high - windows[-1][0] <= DECODE_REACH_BYTES:
-            windows[-1] = (windows[-1][0], max(high, windows[-1][1]))
-        else:
-            windows.append((low, high))
-    return windows
 
 
 def _char(code: int) -> bytes | None:
