@@ -38,8 +38,8 @@ NEAR_BYTES_MAX = SCORED_BYTES_MAX
 LINED_BREAKS_MAX = 2
 """Expressions with at most this many line breaks in a hit get their own database, whose hits are cached by line."""
 
-LINE_MEMORY_BYTES = 2 * 1024 * 1024
-"""Size of that cache: 114,000 lines and 32,000 hits."""
+LINE_MEMORY_BYTES = 8 * 1024 * 1024
+"""Size of that cache: 458,000 lines and 131,000 hits."""
 
 HITS_HELD_MAX = 50_000
 """Most hits held for one document. One with more is streamed, and no hits carry over to its later versions."""

@@ -8,6 +8,9 @@
 /* The size of one batch. It is limited so that lines repeated later in the document are cached by then. */
 #define STRETCHES_MAX 512
 #define TEXT_BYTES_MAX 16384
+/* A long line is cached in pieces, which are on average 2^PIECE_BITS bytes longer than the minimum. */
+#define PIECE_BYTES_MIN 256
+#define PIECE_BITS 9
 
 typedef struct {
     int64_t first, last; /* offsets at which a hit may end */
@@ -89,7 +92,7 @@ static int search_zone(Search *search, Zone zone) {
     return wait_for(search, (Stretch){.ends = zone, .wanted = zone}, low, high);
 }
 
-/* The line data[begin:stop]. It owns the hits whose last byte is in it, and they depend on data[low:high]. */
+/* The line or piece data[begin:stop]. It owns the hits whose last byte is in it, and they depend on data[low:high]. */
 typedef struct {
     int64_t low, begin, stop, high;
     Key key;
@@ -111,6 +114,15 @@ static int search_line(Search *search, const Line *line, Zone wanted) {
     return too_many(search);
 }
 
+/* Return the end of the first piece of data[begin:stop]. The bytes before a cut decide where it is, so the versions of
+ * a long line are cut in the same places, and share the pieces between their changes. */
+static int64_t piece_end(const char *data, int64_t begin, int64_t stop) {
+    for (int64_t at = begin + PIECE_BYTES_MIN; at < stop; at++) {
+        if (number_at(data + at - 8, 0) * 0x9E3779B97F4A7C15u >> (64 - PIECE_BITS) == 1) return at;
+    }
+    return stop;
+}
+
 /* Like `search_zone`, but line by line. Lines that extend past the zone are taken whole, unless they are long. */
 static int search_lines(Search *search, Zone zone) {
     const char *data = search->data;
@@ -119,15 +131,19 @@ static int search_lines(Search *search, Zone zone) {
     int64_t before[BREAKS_MAX + 1]; /* the preceding line breaks, nearest first; -1 if too far away */
     found = begin, floor = Py_MAX(0, begin - search->margin);
     for (int back = 0; back <= search->breaks; back++) before[back] = found = break_before(data, floor, found);
-    int64_t ceiling = Py_MIN(search->size, zone.last + search->margin);
+    int64_t ceiling = Py_MIN(search->size, zone.last + search->margin), stop = begin;
     int outcome = 0;
     while (!outcome && begin < zone.last) {
         Line lines[LINES_AT_ONCE], *next = lines;
         for (; next < lines + LINES_AT_ONCE && begin < zone.last; begin = next++->stop) {
-            found = break_from(data, begin, ceiling);
+            if (begin == stop) {
+                found = break_from(data, begin, ceiling);
+                stop = found >= 0 ? found + 1 : ceiling == search->size ? ceiling : zone.last;
+            }
             int64_t low = Py_MAX(Py_MAX(0, begin - search->margin), before[search->breaks]);
-            *next = line_of(search, low, begin, found >= 0 ? found + 1 : ceiling == search->size ? ceiling : zone.last);
+            *next = line_of(search, low, begin, piece_end(data, begin, stop));
             __builtin_prefetch(next->key.slot);
+            if (next->stop < stop) continue;
             for (int back = search->breaks; back; back--) before[back] = before[back - 1];
             before[0] = found;
         }

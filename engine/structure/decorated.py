@@ -71,7 +71,7 @@ def may_be_decorated(line: bytes) -> bool:
 def decorated_at(data: bytes, at: int, recognise: Recognise) -> Table | None:
     """Return the table that has the line which begins at `at` as a row, or None."""
     earlier, end = line_start(data, max(0, at - 1 - data.endswith(b"\r\n", 0, at))), reach(data, at)
-    stop = line_at(data, line_at(data, at, end).end(), end).end()
+    stop = line_at(data, line_at(data, at, end).following, end).following
     found = _recognised(data, (at if earlier < 0 else earlier, stop), (at, at), _LINE_PASSES, recognise)
     return found and _Rewriting(found[0].form, *found, _LINE_PASSES)
 

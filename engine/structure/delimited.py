@@ -50,26 +50,26 @@ class _Record(NamedTuple):
 
 def _record(data: bytes, at: int, end: int, mark: bytes, quote: bytes) -> _Record:
     line = line_at(data, at, end)
-    if quote not in line[1]:
-        texts = line[1].split(mark)
-        return _Record(texts, split_spans(data, at, texts), line.end(), texts)
+    if quote not in line.text:
+        texts = line.text.split(mark)
+        return _Record(texts, split_spans(data, at, texts), line.following, texts)
     texts, bare, spans = [], [], []
-    while at <= line.end(1):
+    while at <= line.stop:
         cell = _QUOTED[quote].match(data, at, end)
         # A quote that is not closed at the end of a cell is an ordinary character.
         if cell and cell.end(1) < len(data) and (cell.end() == end or data[cell.end()] in b"\r\n" + mark):
             texts.append(cell[1].replace(quote + quote, quote))
             spans.append(cell.span(1))
             stop = cell.end()
-            line = line if stop <= line.end(1) else line_at(data, stop, end)
+            line = line if stop <= line.stop else line_at(data, stop, end)
         else:
-            stop = data.find(mark, at, line.end(1))
-            stop = line.end(1) if stop < 0 else stop
+            stop = data.find(mark, at, line.stop)
+            stop = line.stop if stop < 0 else stop
             texts.append(data[at:stop])
             bare.append(texts[-1])
             spans.append((at, stop))
         at = stop + 1
-    return _Record(texts, lambda column: stripped(data, *spans[column]), line.end(), bare)
+    return _Record(texts, lambda column: stripped(data, *spans[column]), line.following, bare)
 
 
 def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Table | None:

@@ -49,20 +49,20 @@ class _Piped(Table):
         self._width = 0
 
     def row(self, data: bytes, end: int) -> list[Placed]:
-        line = line_at(data, self.at, end)
-        self.at, first = line.end(), not self._width
-        if not first and _RULER.fullmatch(line[1]):
+        start, line = self.at, line_at(data, self.at, end)
+        self.at, first = line.following, not self._width
+        if not first and _RULER.fullmatch(line.text):
             return []
-        spans = self._spans(data, *line.span(1))
+        spans = self._spans(data, start, line.stop)
         if len(spans) == 1:
             self.open = False
             return []
         self._width = self._width or len(spans)
         cells = {at: data[low:high].replace(b"\\|", b"|") for at, (low, high) in enumerate(spans) if low < high}
-        if _LEADING_BAR.match(line[1].removeprefix(b"\xef\xbb\xbf")):
+        if _LEADING_BAR.match(line.text.removeprefix(b"\xef\xbb\xbf")):
             cells.pop(0, None)
         following = line_at(data, self.at, end)
-        ruled = _RULER.fullmatch(following[1]) is not None
+        ruled = _RULER.fullmatch(following.text) is not None
         found = self.entries(cells, spans.__getitem__, may_head=self._headed if first else ruled)
         self.open = bool(self.grid.columns)
         return found
@@ -99,13 +99,13 @@ class _Aligned(Table):
         self._starts = starts[1:]
 
     def row(self, data: bytes, end: int) -> list[Placed]:
-        line = line_at(data, self.at, end)
-        self.at = line.end()
-        if _COLUMN_RULER.fullmatch(line[1]):
+        start, line = self.at, line_at(data, self.at, end)
+        self.at = line.following
+        if _COLUMN_RULER.fullmatch(line.text):
             return []
-        text = line[1].decode("utf-8", "surrogateescape")
+        text = line.text.decode("utf-8", "surrogateescape")
         spans: list[Span] = []
-        offset, left = line.start(), 0
+        offset, left = start, 0
         for right in (*self._starts, len(text)):
             # A value that is wider than its dashes begins before them or pushes the next column aside.
             edge = max(left, text.rfind(" ", left, right) + 1 if right < len(text) else right)

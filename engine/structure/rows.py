@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from itertools import accumulate
+from typing import NamedTuple
 
 from gossip.engine.structure.entry import Entry, Placed, Span
 from gossip.engine.structure.grid import Cells, Grid
@@ -13,6 +13,7 @@ from gossip.schemas import lazy
 
 _LINE = lazy.regex(rb"([^\r\n]*+)(?:\r*+\n|\r)?")
 """Python's CSV writer ends lines with CR CR LF if its file is in text mode on Windows."""
+_STRIDE_BYTES = 2048
 
 
 class Table(ABC):
@@ -40,11 +41,27 @@ class Table(ABC):
         return [(Entry(name, cells[at]), span(at)) for at, name in self.grid.named(cells, may_head=may_head)]
 
 
-def line_at(data: bytes, at: int, end: int) -> re.Match[bytes]:
-    """Match the rest of the line from `at` on. Group 1 is without the line's end."""
-    line = _LINE.match(data, at, end)
+class Line(NamedTuple):
+    """The rest of a line from some offset on."""
+
+    text: bytes
+    """Its bytes without the line break."""
+    stop: int
+    """The offset of the line break."""
+    following: int
+    """The offset of the next line."""
+
+
+def line_at(data: bytes, at: int, end: int) -> Line:
+    """Return the line from `at` on, as far as it lies before `end`."""
+    near = at
+    # The expression reads a hundred times more slowly than `find`, so it is used only near the line break.
+    while (far := near + _STRIDE_BYTES) < end and data.find(b"\n", near, far) < 0 and data.find(b"\r", near, far) < 0:
+        near = far
+    line = _LINE.match(data, near, end)
     assert line is not None, "it matches nothing, too"
-    return line
+    stop = line.end(1)
+    return Line(data[at:stop], stop, line.end())
 
 
 def filled(texts: list[bytes]) -> dict[int, bytes]:

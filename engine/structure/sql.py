@@ -223,11 +223,11 @@ class _Inserted(Table):
 
 class _Copied(Table):
     def row(self, data: bytes, end: int) -> list[Placed]:
-        line = line_at(data, self.at, end)
-        self.at = line.end()
-        if _END_OF_COPY.match(line[1]):
+        start, line = self.at, line_at(data, self.at, end)
+        self.at = line.following
+        if _END_OF_COPY.match(line.text):
             self.open = False
             return []
-        texts = line[1].split(self.form)
-        cells = filled([b"" if text == b"\\N" else _unescaped(text) for text in texts] if b"\\" in line[1] else texts)
-        return self.entries(cells, split_spans(data, line.start(), texts), may_head=False)
+        texts = line.text.split(self.form)
+        cells = filled([b"" if text == b"\\N" else _unescaped(text) for text in texts] if b"\\" in line.text else texts)
+        return self.entries(cells, split_spans(data, start, texts), may_head=False)

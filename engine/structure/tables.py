@@ -15,11 +15,12 @@ from gossip.schemas import lazy
 _NAMED_CELL = lazy.regex(rb"\x1e([^\x1e\x1f]*+)\x1f\n([^\x1e]*)\n\x1e")
 _HTML_CELL_END = lazy.regex(rb"(?i)</?t[dhr]\Z")
 _SEPARATOR = lazy.regex(rb"[,;\t|]")
-_CODE_LINE = lazy.regex(rb'\(\?[:i]|\A[ \t].*",\Z')
-"""A regex with its bars, or an indented list of strings. Most matches in source code are in such lines."""
+_REGEX = lazy.regex(rb"\(\?[:i]")
+_JSON = lazy.regex(rb'[\w.\[( =]{0,64}+\{"')
+"""The beginning of JSON, which a script may assign or pass to a function."""
 _OPEN_TABLES_MAX = 12
-_DECORATED_LINE_BYTES_MAX = 16 * 1024
-"""A longer line with markup is minified code or a whole page, and no heading."""
+_CODED_LINE_BYTES_MAX = 16 * 1024
+"""A longer line with markup or JSON is minified code or a whole document, and no heading."""
 _LINES = b"lines"
 
 
@@ -131,11 +132,11 @@ class Tables(Walk):
         """Return the table that has the line at `at` as a row, unless that row was read already."""
         start, end = line_start(data, at), reach(data, at)
         rest = line_at(data, at, end)
-        self._read[_LINES] = rest.end()
+        self._read[_LINES] = rest.following
         if start < 0:
             return None
-        line = data[start : rest.end(1)]
-        if at < self._read.get(sql.FORM, 0) or _CODE_LINE.search(line):
+        line = data[start : rest.stop]
+        if at < self._read.get(sql.FORM, 0) or _is_code(line):
             return None
         hidden = self._undecorates and _needs_undecorating(data, start, line)
         table = decorated.decorated_at(data, start, _plain_table) if hidden else _line_table(data, start)
@@ -147,16 +148,26 @@ def _plain_table(text: bytes, at: int, end: int) -> Table | None:
     return Tables(undecorates=False).table_at(text, at, end)
 
 
+def _is_code(line: bytes) -> bool:
+    """Whether a line is a whole document of JSON, an indented list of strings, or a regex with its bars.
+
+    Most matches in source code are in such lines. A table inside a string of JSON is found by `decorated.escaped_at`.
+    """
+    if len(line) > _CODED_LINE_BYTES_MAX and _JSON.match(line):
+        return True
+    return (line.startswith((b" ", b"\t")) and line.endswith(b'",')) or _REGEX.search(line) is not None
+
+
 def _line_table(data: bytes, start: int) -> Table | None:
     end = reach(data, start)
     line = line_at(data, start, end)
-    following = line_at(data, line.end(), end)[1]
-    return drawn_at(data, start, line[1], following) or delimited_at(data, start, line[1], following)
+    following = line_at(data, line.following, end).text
+    return drawn_at(data, start, line.text, following) or delimited_at(data, start, line.text, following)
 
 
 def _needs_undecorating(data: bytes, start: int, line: bytes) -> bool:
     """Whether decoration keeps a line from being read. If not, what looks like markup may be part of a value."""
-    if len(line) > _DECORATED_LINE_BYTES_MAX:
+    if len(line) > _CODED_LINE_BYTES_MAX:
         return False
     if decorated.has_log_marks(line):
         return True
