@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.engine.detect.gates.table import Gate
 from gossip.engine.detect.judge import Judge
 from gossip.engine.detect.nested import inner_spans
-from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts
+from gossip.engine.detect.outcomes import Headings, Kept, Outcome, Outcomes, add_counts, matches_key, moved_headings
 from gossip.engine.detect.windows import HIT_BITS, HIT_MASK
 from gossip.engine.limits import LINE_CONTEXT_BYTES, QUIET_LINES_MAX, SCORED_BYTES_MAX
 from gossip.engine.matching import LoosePattern, Pattern
@@ -45,10 +45,6 @@ _REACH = "reader-reach"
 
 Windows = dict[int, list[tuple[int, int]]]
 """The windows of each rule, disjoint and ascending."""
-Headings = list[tuple[int, tuple[int, int]]]
-"""The rule and the span of each match of a walking rule whose structure is still to be read. If only an excerpt shows a
-match (see `Buffer.excerpt`), its span refers to the text that the excerpt is from, which holds the whole structure.
-"""
 
 
 class Reach(NamedTuple):
@@ -230,7 +226,8 @@ class Confirmer:
         """
         for rule in self._rules_to_run(root, windows):
             if rule in self._walks:
-                headings += ((rule, span) for span in self._spans(rule, root, windows[rule]))
+                for window in windows[rule]:
+                    headings += self._known_headings(rule, window, root)
                 continue
             for low, high in windows[rule]:
                 yield from self._known(rule, low, high, root)
@@ -247,6 +244,15 @@ class Confirmer:
                 for rule in rules:
                     yield from self._known(rule, low, high, root)
         self.count_lost(dropped)
+
+    def _known_headings(self, rule: int, window: tuple[int, int], root: Buffer) -> Headings:
+        """Return the matches of a walking rule in one window of a document, from the cache if possible."""
+        key = matches_key(rule, root.data, window)
+        if outcome := self._outcomes.find(key):
+            return moved_headings(outcome.headings, window[0])
+        headings = [(rule, span) for span in self._spans(rule, root, [window])]
+        self._outcomes.keep(key, Outcome([], {}, headings=moved_headings(headings, -window[0])))
+        return headings
 
     def _first_seen(self, text: bytes, rules: Sequence[int], low: int, root: Buffer) -> Iterator[Kept]:
         """Yield the matches in a block that was not seen before, and cache it. `low` is the offset of its text."""

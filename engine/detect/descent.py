@@ -8,7 +8,7 @@ from gossip.engine.decode.transforms import DECORATIONS, TRANSFORMS
 from gossip.engine.decode.transforms.base import WindowTransform
 from gossip.engine.detect.decoration import children
 from gossip.engine.detect.nested import REFUSALS
-from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes, add_counts, holds_at, more, stored_key, text_key
+from gossip.engine.detect.outcomes import Outcome, add_counts, holds_at, more, moved_headings, stored_key, text_key
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -16,8 +16,9 @@ if TYPE_CHECKING:
 
     from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.buffer import Buffer
-    from gossip.engine.detect.confirm import Confirmer, Headings, Windows
+    from gossip.engine.detect.confirm import Confirmer, Windows
     from gossip.engine.detect.nested import Budget
+    from gossip.engine.detect.outcomes import Headings, Kept, Outcomes
     from gossip.engine.structure.entry import Span
 
     Encoded = dict[int, list[Hit]]
@@ -93,17 +94,13 @@ class Descent:
             add_counts(self._suppressed, outcome.suppressed)
             add_counts(budget.dropped, outcome.dropped)
             if outcome.headings:
-                self.headings += _moved(outcome.headings, low)
+                self.headings += moved_headings(outcome.headings, low)
             return outcome
         suppressed, dropped, (items, size) = dict(self._suppressed), dict(budget.dropped), budget.left
         earlier, kept = len(self.headings), list(scan)
-        refused, headings = more(budget.dropped, dropped), _moved(self.headings[earlier:], -low)
+        refused, headings = more(budget.dropped, dropped), moved_headings(self.headings[earlier:], -low)
         items, size = items - budget.left[0], size - budget.left[1]
         outcome = Outcome(kept, more(self._suppressed, suppressed), items, size, refused, headings)
         if not refused.keys() & REFUSALS and holds_at(outcome, data, span):
             cache.keep(key, outcome)
         return outcome
-
-
-def _moved(headings: Iterable[tuple[int, Span]], by: int) -> Headings:
-    return [(rule, (start + by, end + by)) for rule, (start, end) in headings]

@@ -27,7 +27,7 @@ from gossip.engine.detect.gates.allowlist import Parts
 from gossip.engine.detect.judge import Judge, Witness
 from gossip.engine.detect.match import Match, by_place, without_shadowed
 from gossip.engine.detect.nested import Budget
-from gossip.engine.detect.outcomes import Kept, Outcomes, add_counts
+from gossip.engine.detect.outcomes import Headings, Kept, Outcomes, add_counts
 from gossip.engine.detect.parts import Joiner
 from gossip.engine.detect.prefilter import Prefilter
 from gossip.engine.detect.walking import Walker
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from gossip.engine.decode.transforms import Hit
-    from gossip.engine.detect.confirm import Headings, Windows
+    from gossip.engine.detect.confirm import Windows
     from gossip.engine.detect.prefilter import Copy
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.program import Program

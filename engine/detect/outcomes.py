@@ -19,7 +19,7 @@ from gossip.engine.structure.readers import READERS
 
 if TYPE_CHECKING:
     from collections import Counter
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Mapping
 
     from gossip.engine.detect.buffer import Buffer
     from gossip.engine.detect.judge import Judged
@@ -29,6 +29,11 @@ _BESIDE_BYTES = KEYWORD_RADIUS_BYTES + 4
 """Bytes read on each side regardless of line breaks: for keywords, the window, and look-around assertions."""
 _ALLOW_MARK = Pattern(rb"(?i):allow|:ignore|pragma:")
 """Every allow comment contains a match of this pattern."""
+
+Headings = list[tuple[int, tuple[int, int]]]
+"""The rule and the span of each match of a walking rule whose structure is still to be read. If only an excerpt shows a
+match (see `Buffer.excerpt`), its span refers to the text that the excerpt is from, which holds the whole structure.
+"""
 
 
 class Kept(NamedTuple):
@@ -64,8 +69,7 @@ class Outcome:
     """The number of decoded buffers that were deducted from the budget. `size` is their total in bytes."""
     size: int = 0
     dropped: dict[str, int] = field(default_factory=dict)
-    headings: Sequence[tuple[int, tuple[int, int]]] = ()
-    """See `confirm.Headings`."""
+    headings: Headings = field(default_factory=list)
 
     @property
     def quiet(self) -> bool:
@@ -75,6 +79,11 @@ class Outcome:
     def found(self, at: int) -> list[Kept]:
         """Return the matches, shifted for an occurrence of the cached bytes at offset `at`."""
         return [one.moved(at) for one in self.kept] if self.kept else self.kept
+
+
+def moved_headings(headings: Headings, by: int) -> Headings:
+    """Return headings with their spans shifted."""
+    return [(rule, (start + by, end + by)) for rule, (start, end) in headings]
 
 
 def more(counts: Mapping[str, int], before: Mapping[str, int]) -> dict[str, int]:
@@ -91,7 +100,7 @@ def add_counts(counts: Counter[str], grown: Mapping[str, int]) -> None:
 
 
 class Outcomes:
-    """A bounded cache of outcomes, which evicts the oldest first."""
+    """A bounded cache of outcomes, which evicts the least recently used first."""
 
     def __init__(self, rule_set: RuleSet) -> None:
         self._known: OrderedDict[bytes | None, Outcome] = OrderedDict()
@@ -100,7 +109,10 @@ class Outcomes:
 
     def find(self, key: bytes | None) -> Outcome | None:
         """Return the outcome cached under a key, or None."""
-        return self._known.get(key)
+        outcome = self._known.get(key)
+        if outcome is not None:
+            self._known.move_to_end(key)
+        return outcome
 
     def keep(self, key: bytes | None, outcome: Outcome) -> None:
         """Cache an outcome, unless the key is None or already present."""
@@ -139,6 +151,11 @@ def _key(kind: bytes, rule: int, data: bytes, window: tuple[int, int], seen: tup
     # The outcome also depends on whether these bytes are at the start or the end of the document.
     head = b"%s %d %d %d %d %d " % (kind, rule, low - first, high - first, not first, last == len(data))
     return blake3(head + data[first:last]).digest()
+
+
+def matches_key(rule: int, data: bytes, window: tuple[int, int]) -> bytes:
+    """The key of a rule's matches in a window, before any gate. Assertions read the bytes beside it."""
+    return _key(b"matches", rule, data, window, (max(0, window[0] - 4), min(len(data), window[1] + 4)))
 
 
 def stored_key(transform: int, data: bytes, span: tuple[int, int]) -> bytes:

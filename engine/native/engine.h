@@ -61,6 +61,7 @@ void remember(Memory *memory, Key key, const char *hits, uint64_t count, uint64_
 
 PyObject *extended_stretch(PyObject *self, PyObject *args);
 PyObject *hit_collector(PyObject *self, PyObject *args);
+PyObject *has_sign(PyObject *self, PyObject *args);
 PyObject *matcher(PyObject *self, PyObject *args);
 PyObject *searched(PyObject *self, PyObject *args);
 PyObject *shannon_bits(PyObject *self, PyObject *args);

@@ -25,6 +25,7 @@ PyObject *bytes_of(const Growing *all) {
 static PyMethodDef functions[] = {
     {"extended_stretch", extended_stretch, METH_VARARGS, NULL},
     {"hit_collector", hit_collector, METH_VARARGS, NULL},
+    {"has_sign", has_sign, METH_VARARGS, NULL},
     {"matcher", matcher, METH_VARARGS, NULL},
     {"searched", searched, METH_VARARGS, NULL},
     {"shannon_bits", shannon_bits, METH_VARARGS, NULL},

@@ -8,9 +8,6 @@
 /* The size of one batch. It is limited so that lines repeated later in the document are cached by then. */
 #define STRETCHES_MAX 512
 #define TEXT_BYTES_MAX 16384
-/* A long line is cached in pieces, which are on average 2^PIECE_BITS bytes longer than the minimum. */
-#define PIECE_BYTES_MIN 256
-#define PIECE_BITS 9
 
 typedef struct {
     int64_t first, last; /* offsets at which a hit may end */
@@ -115,10 +112,11 @@ static int search_line(Search *search, const Line *line, Zone wanted) {
 }
 
 /* Return the end of the first piece of data[begin:stop]. The bytes before a cut decide where it is, so the versions of
- * a long line are cut in the same places, and share the pieces between their changes. */
-static int64_t piece_end(const char *data, int64_t begin, int64_t stop) {
-    for (int64_t at = begin + PIECE_BYTES_MIN; at < stop; at++) {
-        if (number_at(data + at - 8, 0) * 0x9E3779B97F4A7C15u >> (64 - PIECE_BITS) == 1) return at;
+ * a long line are cut in the same places, and share the pieces between their changes. Each piece is hashed with the
+ * margin before it, so an average one is made half as long again as that. */
+static int64_t piece_end(const Search *search, int64_t begin, int64_t stop) {
+    for (int64_t at = begin + 8 + search->margin / 2; at < stop; at++) {
+        if (number_at(search->data + at - 8, 0) * 0x9E3779B97F4A7C15u < UINT64_MAX / search->margin) return at;
     }
     return stop;
 }
@@ -141,7 +139,7 @@ static int search_lines(Search *search, Zone zone) {
                 stop = found >= 0 ? found + 1 : ceiling == search->size ? ceiling : zone.last;
             }
             int64_t low = Py_MAX(Py_MAX(0, begin - search->margin), before[search->breaks]);
-            *next = line_of(search, low, begin, piece_end(data, begin, stop));
+            *next = line_of(search, low, begin, piece_end(search, begin, stop));
             __builtin_prefetch(next->key.slot);
             if (next->stop < stop) continue;
             for (int back = search->breaks; back; back--) before[back] = before[back - 1];

@@ -52,9 +52,9 @@ def _character(entity: bytes) -> bytes:
 
 
 _STAMPS = Rewrite((b":",), lazy.regex(rb"(?m)^" + _TIME))
-_LETTERS = Rewrite((b"&",), lazy.regex(rb"&#?[0-9A-Za-z]{2,8};"), _character)
+_LETTERS = Rewrite((b"&",), lazy.regex(rb"(&#?[0-9A-Za-z]{2,8};)"), _character)
 _LINE_PASSES = (*VISIBLE, _LETTERS, _STAMPS)
-ESCAPES = Rewrite((b"\\",), lazy.regex(rb"""\\(?:u[0-9a-fA-F]{4}|[nrt"'/\\])"""), _unescaped)
+ESCAPES = Rewrite((b"\\",), lazy.regex(rb"""(\\(?:u[0-9a-fA-F]{4}|[nrt"'/\\]))"""), _unescaped)
 """The pass that undoes the escapes of a string in JSON."""
 
 

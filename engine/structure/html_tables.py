@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from gossip.engine.structure.entry import Placed, Span
 from gossip.engine.structure.rows import Table, stripped
 from gossip.engine.structure.walks import STEP_BYTES_MAX
@@ -13,6 +15,8 @@ _ROW = lazy.regex(rb"(?is).*(<tr[\s>])")
 _SPANNING = lazy.regex(rb"""(?i)\b(col|row)span=["']?([0-9]{1,3})""")
 _MARKUP = lazy.regex(rb"<[A-Za-z/!?][^<>]*+>")
 _BLANK = lazy.regex(rb"(?:\s++|&nbsp;|&#160;|\xc2\xa0|<[A-Za-z/!?][^<>]*+>)*")
+_KNOWN_CELLS_MAX, _KNOWN_CELL_BYTES_MAX = 1024, 1024
+"""The versions of a page share most cells, so the texts of short ones are cached."""
 _SPANNED_MAX = 16
 _DEPTH_MAX = 4
 """A row ends at a table that is nested more deeply in it."""
@@ -78,7 +82,13 @@ class HtmlTable(Table):
 
 def _text(data: bytes, start: int, end: int) -> tuple[bytes, Span]:
     """Return the text of a cell, and its span without the markup around it."""
-    if blank := _BLANK.match(data, start, end):
+    text, (first, last) = (_known_cell if end - start <= _KNOWN_CELL_BYTES_MAX else _cell)(data[start:end])
+    return text, (start + first, start + last)
+
+
+def _cell(data: bytes) -> tuple[bytes, Span]:
+    start, end = 0, len(data)
+    if blank := _BLANK.match(data):
         start = blank.end()
     last, at = start, start
     for edge, after in (*(tag.span() for tag in _MARKUP.finditer(data, start, end)), (end, end)):
@@ -91,3 +101,6 @@ def _text(data: bytes, start: int, end: int) -> tuple[bytes, Span]:
 
         text = unescape(text.decode("utf-8", "surrogateescape")).strip().encode("utf-8", "surrogateescape")
     return text, (start, end)
+
+
+_known_cell = lru_cache(_KNOWN_CELLS_MAX)(_cell)

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.engine.native import in_c
+
 if TYPE_CHECKING:
     import re
 
@@ -16,33 +18,35 @@ Edit = tuple[int, int, int]
 """A half-open span that was replaced, and the length of its replacement."""
 
 
+@in_c
+def has_sign(text: bytes, signs: tuple[bytes, ...]) -> bool:
+    """Whether a text contains one of these literals."""
+    return any(map(text.__contains__, signs))
+
+
 class Rewrite(NamedTuple):
     """One pass, which replaces every match of a pattern."""
 
     signs: tuple[bytes, ...]
-    """Every match contains one of these. Looking for them is much faster than a search for the pattern."""
+    """A text with a match contains one of these. Looking for them is much faster than a search for the pattern."""
     pattern: re.Pattern[bytes]
     value: bytes | Callable[[bytes], bytes] | None = b""
-    """The replacement, which has no backslash; or a function of the match, if the pattern has no groups. None keeps the
-    match's last group alone.
+    """The replacement, which has no backslash; or a function of the match, which must be the pattern's only group. None
+    keeps the match's last group alone.
     """
 
     def applied(self, text: bytes) -> bytes:
         """Return the text after this pass."""
-        if not any(map(text.__contains__, self.signs)):
-            return text
         value = self.value
         if value is None:
             return self.pattern.sub(lambda found: found[found.lastindex or 0], text)
         if isinstance(value, bytes):
             return self.pattern.sub(value, text)
         # A text has many matches but few distinct ones, and this calls no Python code for each match.
-        found = self.pattern.findall(text)
-        if not found:
-            return text
+        pieces = self.pattern.split(text)
+        found = pieces[1::2]
         values = {one: value(one) for one in set(found)}
-        pieces = [b""] * (2 * len(found) + 1)
-        pieces[::2], pieces[1::2] = self.pattern.split(text), map(values.__getitem__, found)
+        pieces[1::2] = map(values.__getitem__, found)
         return b"".join(pieces)
 
     def edits(self, text: bytes) -> Iterator[Edit]:
@@ -68,7 +72,7 @@ class Rewritten:
         """Return the text after these passes; this object itself if they change nothing."""
         text = self
         for rewrite in rewrites:
-            if (new := rewrite.applied(text.data)) != text.data:
+            if has_sign(text.data, rewrite.signs) and (new := rewrite.applied(text.data)) != text.data:
                 text = Rewritten(new, text, partial(rewrite.edits, text.data))
         return text
 

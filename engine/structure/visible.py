@@ -75,11 +75,13 @@ def _white_space(escape: bytes) -> bytes:
 
 
 _REFERENCES = (
-    Rewrite((b"&",), lazy.regex(rb"&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z]{2,16});"), _referred),
-    Rewrite((b"\\u", b"\\xa"), lazy.regex(rb"\\\\{0,3}(?:u[0-9a-fA-F]{4}|xa[0d])"), _referred),
+    Rewrite((b"&",), lazy.regex(rb"(&(?:#[0-9]{1,7}|#[xX][0-9a-fA-F]{1,6}|[A-Za-z]{2,16});)"), _referred),
+    Rewrite((b"\\u", b"\\xa"), lazy.regex(rb"(\\\\{0,3}(?:u[0-9a-fA-F]{4}|xa[0d]))"), _referred),
 )
 _WRITTEN_SIGNS = (
-    *rb"\u001 \x1 \033 \e \u{1 ^[ #033 #27 #027 #x1 %1 _x001 ESC".split(),
+    *rb"\u001 \x1 \033 \u{1 #033 #27; #027; #x1b #x1B %1b %1B _x001 <ESC>".split(),
+    # These are common in ordinary text, so the byte that follows is part of the sign.
+    *(escape + after for escape in (b"\\e", b"^[", b"ESC") for after in (b"[", b"]", b"(", b"\\")),
     b"\xe2\x90\x9b",
     b"\xef\xbf\xbd",
 )
@@ -108,23 +110,22 @@ _MARKUP = (
     Rewrite((b"**",), lazy.regex(_BOLD), None),
     Rewrite((b":*", b":_"), lazy.regex(rb"([*_])(?<![\w*].)\1?([A-Za-z][\w .-]{0,60}:)\1{1,2}(?=\s)"), None),
 )
-_HIGH = (b"\xc2", b"\xe2", b"\xe3", b"\xef")
 _TYPOGRAPHY = (
     Rewrite(
         tuple(bytes((byte,)) for byte in WINDOWS_1252),
-        lazy.regex(rb"[%s](?<![\x80-\xff].)[%s]{0,2}+(?![\x80-\xff])" % (WINDOWS_1252, WINDOWS_1252)),
+        lazy.regex(rb"([%s](?<![\x80-\xff].)[%s]{0,2}+(?![\x80-\xff]))" % (WINDOWS_1252, WINDOWS_1252)),
         _from_windows_1252,
     ),
     # French has a space inside each quote.
     Rewrite((b"\xc2\xab",), lazy.regex(rb"\xc2\xab%s(?=(?:(?!\xc2\xab).){1,1000}?\xc2\xbb)" % _FRENCH_SPACE), b'"'),
     Rewrite((b"\xc2\xbb",), lazy.regex(_FRENCH_SPACE + rb"\xc2\xbb(?!\w)"), b'"'),
-    Rewrite(_HIGH, lazy.regex(b"|".join(_PLAIN)), _PLAIN.__getitem__),
+    Rewrite(tuple(_PLAIN), lazy.regex(b"(%s)" % b"|".join(_PLAIN)), _PLAIN.__getitem__),
 )
 VISIBLE = (*_REFERENCES, *_TERMINAL, *_MARKUP, *_TYPOGRAPHY)
 """The passes that leave the text that a terminal or a browser shows, with ASCII for its typography."""
 WHITE_SPACE = (
-    Rewrite((b"\\",), lazy.regex(rb"\\\\{0,7}[nrt]"), _white_space),
-    Rewrite((b"%0", b"%250"), lazy.regex(rb"%(?:25)?0[9aAdD]"), _white_space),
+    Rewrite((b"\\",), lazy.regex(rb"(\\\\{0,7}[nrt])"), _white_space),
+    Rewrite((b"%0", b"%250"), lazy.regex(rb"(%(?:25)?0[9aAdD])"), _white_space),
 )
 """The passes that undo escaped line breaks and tabs."""
 UNDECORATING = VISIBLE + WHITE_SPACE

@@ -22,6 +22,7 @@ from gossip.engine.scorer.model import Scorer, load_scorer
 from gossip.engine.structure.assignments import assignment, assignment_in_python
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
+from gossip.engine.structure.rewriting import has_sign
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,6 +32,8 @@ OTHER = (rb"a[\s\S]{3}b", rb"\A\n{3}", rb"c\n+\Z")
 """Expressions whose hits have at most two line breaks, and others; none counts with more than WIDTH bytes."""
 WIDTH = 6
 LETTERS = bytes(b"aabbc \n\n"[byte % 8] for byte in range(256))
+LONG_LINES = LETTERS.replace(b"\n", b" ", 60)
+"""Letters with so few line breaks that lines are cached in pieces."""
 ODD = (-1, 0, 1, 2**31, 2**63 - 1, -(2**63))
 
 
@@ -80,7 +83,7 @@ def check_searched(data: bytes) -> None:
     bounds = Bounds(WIDTH + rng.choice((1, 4, 30)), rng.choice((1, 4)), rng.choice((2, 3, 7)), 10**6)
     memory = line_memory(rng.choice((128, 1024, 65536)))
     searcher = Searcher(partial(scan, LINED, 0), partial(scan, OTHER, len(LINED)), memory, bounds)
-    base, text, copies = b"", data.translate(LETTERS), []
+    base, text, copies = b"", data.translate(rng.choice((LETTERS, LONG_LINES))), []
     for _ in range(4):
         call = searcher, text, whole(base), array("q", copies).tobytes(), len(base)
         if not copies or copies[-3] + copies[-1] <= len(text):
@@ -267,8 +270,19 @@ def check_extended_stretch(data: bytes) -> None:
     answers(extended_stretch, hits, rng.randint(0, len(hits)), widths, stretch, (rng.randrange(40), rng.randrange(256)))
 
 
+def check_has_sign(data: bytes) -> None:
+    """Signs of any length and number are found anywhere in a text, and not if they go on beyond its end."""
+    rng = Random(data)
+    for text in (data, data.translate(LETTERS)):
+        signs = [rng.randbytes(rng.choice((1, 2, 3, 3, 4, 9))) for _ in range(rng.choice((0, 1, 3, 40)))]
+        own = (text + b"\0")[rng.randint(0, len(text)) :][: rng.randrange(6)]
+        for chosen in (signs, [*signs, own], [own + b"a", *signs]):
+            answers(has_sign, text, tuple(chosen))
+
+
 CHECKS = {
     "extended_stretch": check_extended_stretch,
+    "has_sign": check_has_sign,
     "hit_collector": check_hit_collector,
     "matcher": check_matcher,
     "searched": check_searched,

@@ -51,6 +51,7 @@ def test_every_twin_is_compared() -> None:
     ("name", "count"),
     [
         ("extended_stretch", 2000),
+        ("has_sign", 2000),
         ("hit_collector", 50),
         ("matcher", 2000),
         ("searched", 400),

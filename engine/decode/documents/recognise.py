@@ -162,7 +162,7 @@ def _json(_name: str, head: bytes) -> str | None:
         return "har"
     if key in _STATE_KEYS and _STATE.search(head):
         return "tfstate"
-    return "docker-config" if b'"auth' in head and _DOCKER.search(head) else None
+    return "docker-config" if (b'"auth"' in head or b'"auths"' in head) and _DOCKER.search(head) else None
 
 
 def _xml(name: str, head: bytes) -> str | None:

@@ -22,6 +22,7 @@ _BREAK = lazy.regex(rb"\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ 
 _BREAK_BEFORE = lazy.regex(rb"(?:\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*\\?\r?\n[ \t]*[\"'])\Z")
 _BREAK_ENDS = b"\n \t\"'n"
 """The bytes with which a match of `_BREAK` can end."""
+_BREAK_BYTES = _BREAK_ENDS + b"\r\\r+.,"
 _BREAK_BYTES_MAX = 64
 _DASHES = b"--"
 """The start of a line that ends a block (a MIME boundary, a PEM footer). Dashes are also URL-safe base64."""
@@ -149,7 +150,9 @@ def _before(data: bytes, at: int) -> list[tuple[int, int]]:
             start += 1  # the letter of an escaped line break is not part of the base64
         if data[start - 1] not in _BREAK_ENDS:
             break
-        gap = _BREAK_BEFORE.search(data, max(floor, start - _BREAK_BYTES_MAX), start)
+        # Trying the expression at each offset is slow, so begin after the last byte that no break has.
+        near = max(floor, start - _BREAK_BYTES_MAX)
+        gap = _BREAK_BEFORE.search(data, near + len(data[near:start].rstrip(_BREAK_BYTES)), start)
         if gap is None or data.startswith(_STARTS, start):
             break
         line = run_start(data, gap.start(), _ALPHABET, gap.start() - floor)
