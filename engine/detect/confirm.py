@@ -346,8 +346,7 @@ class Confirmer:
                 yield found
 
     def _kept(self, rule: int, found: Found, buffer: Buffer, top: Buffer, rejected: dict[str, int]) -> list[Kept]:
-        # A copy without decoration repeats most entries of its parent, where the scorer's rejections were counted.
-        candidates = self._judge.candidates(rule, found, buffer, {} if buffer.undecorated else rejected)
+        candidates = self._judge.candidates(rule, found, buffer, rejected)
         return self._judged(candidates, top, rejected) if candidates else []
 
     def _judged(self, candidates: Iterable[Candidate], top: Buffer, rejected: dict[str, int]) -> list[Kept]:

@@ -49,8 +49,8 @@ from gossip.schemas.observer import MATCH, UNOBSERVED, Observer
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from gossip.engine.decode.transforms import Hit
     from gossip.engine.detect.confirm import Windows
+    from gossip.engine.detect.descent import Encoded
     from gossip.engine.detect.prefilter import Copy
     from gossip.engine.rules.model import RuleSet
     from gossip.engine.rules.program import Program
@@ -160,7 +160,7 @@ class Detector:
             if encoded:
                 followed_here = followed - segment.base
                 encoded = {t: [h for h in hs if followed_here < h.end <= limit] for t, hs in encoded.items()}
-                descent = self._descent(root, budget)
+                descent = Descent(root, budget, self._confirmer, self._read, self.suppressed)
                 new.extend(_placed(kept, segment) for kept in descent.matches(encoded))
                 self._confirmer.queue(descent.headings, segment, walker)
             if wide := walker.widened(segment):
@@ -184,19 +184,17 @@ class Detector:
         others, blocks = self._confirmer.sift(data, places)
         if not others and not blocks and not self.everywhere:
             return _NOTHING
-        root, hits = Buffer(data), self._prefilter.read(others)
-        windows = windows_of(hits.windows, self.program.probes, len(data))
+        root, (windows, encoded) = Buffer(data), self._read(data, others)
         lost: dict[str, int] = {}
         headings: Headings = []
         kept = list(self._confirmer.known_matches(root, windows, blocks, lost, headings))
-        encoded = hits.encoded
         if not kept and not encoded and not lost and not headings:
             return _NOTHING
         budget = Budget(self._decode_depth)
         budget.advance(len(data))
         add_counts(budget.dropped, lost)
         if encoded:
-            descent = self._descent(root, budget)
+            descent = Descent(root, budget, self._confirmer, self._read_known, self.suppressed)
             kept += descent.known_matches(encoded, self._texts)
             headings += descent.headings
         if headings:
@@ -207,9 +205,6 @@ class Detector:
         found: list[Match] = []
         _add(found, [_placed(one, segment) for one in kept], budget)
         return Scanned(self._joined(self._unshadowed(found)), budget.refused)
-
-    def _descent(self, root: Buffer, budget: Budget) -> Descent:
-        return Descent(root, budget, self._confirmer, self._read, self.suppressed)
 
     def _unshadowed(self, found: list[Match]) -> list[Match]:
         found = without_decorated(found, self.rule_set)
@@ -233,10 +228,14 @@ class Detector:
             self.suppressed["shadowed"] += len(joined) - len(reported)
         return reported
 
-    def _read(self, data: bytes) -> tuple[Windows, dict[int, list[Hit]]]:
-        """Run the prefilter and return the windows by rule and the hits by transform."""
-        hits = self._prefilter.streamed(data)
+    def _read(self, data: bytes, places: array[int] | None = None) -> tuple[Windows, Encoded]:
+        """Return the windows by rule and the hits by transform. Without `places`, every byte is searched for them."""
+        hits = self._prefilter.streamed(data) if places is None else self._prefilter.read(places)
         return windows_of(hits.windows, self.program.probes, len(data)), hits.encoded
+
+    def _read_known(self, data: bytes) -> tuple[Windows, Encoded]:
+        """Like `_read`, but through the line cache: a window that has changed still has most of its lines."""
+        return self._read(data, self._search(data))
 
     def _specific(self, text: bytes) -> Iterator[tuple[int, Found]]:
         """Yield the ungated matches of rules that are not generic, are reported and need no components."""

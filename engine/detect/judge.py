@@ -57,7 +57,8 @@ class Judge:
     ) -> list[Candidate]:
         """Return the candidates of a match of rule `number`: the match itself or, if scored, the entries there.
 
-        The scorer rejects nearly all entries. If `rejected` is given, they may be counted there and left out.
+        The scorer rejects nearly all entries. If `rejected` is given, they may be counted there and left out. Those
+        of a copy without decoration are not counted, because most were already rejected in its parent.
         """
         rule = self._rules[number]
         full, group = found.spans[0], secret_span(found, rule.secret_group)
@@ -70,18 +71,18 @@ class Judge:
         for entry, whole, span in read:
             if rejected is None or self._witness is not None or self.instruments.scorer.confidence(entry):
                 candidates.append(Candidate(number, rule, buffer, whole, span, self.instruments, entry))
-            else:
+            elif not buffer.undecorated:
                 rejected["scorer"] = rejected.get("scorer", 0) + 1
         return candidates
 
     def walked(self, number: int, entries: Iterable[Placed], buffer: Buffer) -> Iterator[Candidate]:
         """Yield the candidates for the entries that the walk of rule `number` has read."""
         rule, instruments = self._rules[number], self.instruments
+        uncounted = buffer.undecorated and self._witness is None  # as in `candidates`
         for entry, span in entries:
-            if is_value(span):
-                yield Candidate(
-                    number, rule, buffer, span, span, instruments, judged_part(entry), unescaped=entry.value
-                )
+            judged = judged_part(entry)
+            if is_value(span) and (not uncounted or instruments.scorer.confidence(judged)):
+                yield Candidate(number, rule, buffer, span, span, instruments, judged, unescaped=entry.value)
 
     def judge(self, one: Candidate) -> Judged | Gate:
         """Return the accepted match, or the first gate that rejected the candidate."""

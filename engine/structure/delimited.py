@@ -28,6 +28,8 @@ _CODE = lazy.regex(rb"""[(){}\[\]"`]|[=;\\]\Z|\A[^:]*=|\A(?:#define|(?:from|impo
 _WORDED = lazy.regex(rb"[A-Za-z\x80-\xff]")
 _REMARK = lazy.regex(rb"\([^(){}]*\)|\[[^\[\]{}]*\]")
 _MINIFIED = lazy.regex(rb"[)=]\{|\}\)|\);")
+_JSON = lazy.regex(rb'[\w.(]{0,64}+\{"\w')
+"""The beginning of JSON, which a script may pass to a function."""
 _SHORT_LINE_BYTES, _EARLIER_BYTES = 400, 512
 _INSIDE_QUOTES = lazy.regex(rb'[^"\r\n]*[^"\r\n,;\t ]"(?:[,;\t\r\n]|\Z)')
 _LONE_CELL = lazy.regex(rb"(?=\W*+\w)\S++(?<!:)")
@@ -74,7 +76,7 @@ def _record(data: bytes, at: int, end: int, mark: bytes, quote: bytes) -> _Recor
 
 def delimited_at(data: bytes, start: int, line: bytes, following: bytes) -> Table | None:
     """Return the table whose heading is the line at `start`, or None if the line does not look like a row."""
-    if len(line) > _SHORT_LINE_BYTES and _MINIFIED.search(line):
+    if len(line) > _SHORT_LINE_BYTES and (_JSON.match(line) or _MINIFIED.search(line)):
         return None
     if not start and _LONE_CELL.fullmatch(following) and not is_label(following.strip(b'"')) and _is_lone_heading(line):
         return _Delimited(b",", len(line) - len(line.removeprefix(BOM_UTF8)), b"", 1, strict=True)

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
 from itertools import pairwise
 
 from gossip.engine.structure.entry import Placed, Span
+from gossip.engine.structure.rewriting import has_sign
 from gossip.engine.structure.rows import Table, line_at, stripped
 from gossip.engine.structure.walks import line_start
 from gossip.schemas import lazy
 
 _BOX_BAR = rb"\xe2\x94[\x82\x83\x86]|\xe2\x95\x91"
-_BAR = lazy.regex(rb"\|(?<!\\\|)|" + _BOX_BAR)
-_SPACED_BAR = lazy.regex(rb"\|(?<![^ ]\|)(?![^ ])|" + _BOX_BAR)
+_BOX_SIGNS = (b"\xe2\x94", b"\xe2\x95")
 _DOUBLE_BAR = lazy.regex(rb"\|\|?")
 _LEADING_BAR = lazy.regex(rb"[^\w|\xe2]{0,80}+(?:\||" + _BOX_BAR + rb")")
 _RULER = lazy.regex(rb"(?:\xef\xbb\xbf|[#/*>]*+)[+|: \t]*+(?:[-=]|\xe2[\x94\x95].)(?:[-+|:= \t]|\xe2[\x94\x95].)*")
@@ -21,6 +23,24 @@ _EMPHASIS = lazy.regex(rb"(?s)(`{1,3}+) ?(.*[^ `]) ?\1|(\*\*|__|\"|\{\{)(.+)(?:\
 _TEXTILE = lazy.regex(rb"(?:[_<>=^~]|[\\/][0-9]){1,4}\. ")
 """The marks with which Textile makes a cell a heading, aligns it, or lets it span others."""
 _EMPHASISED_BYTES_MAX = 4096
+
+
+class _Bars:
+    """Finds the bars between cells: those that match an expression, and those of box drawing."""
+
+    def __init__(self, bar: bytes) -> None:
+        self._ascii, self._all = lazy.regex(bar), lazy.regex(bar + b"|" + _BOX_BAR)
+
+    def finditer(self, line: bytes) -> Iterator[re.Match[bytes]]:
+        """Yield the bars. A line can be a whole document, where a pattern with one beginning is ten times as fast."""
+        return (self._all if has_sign(line, _BOX_SIGNS) else self._ascii).finditer(line)
+
+    def search(self, line: bytes) -> re.Match[bytes] | None:
+        """Return the first bar, or None."""
+        return next(self.finditer(line), None)
+
+
+_BAR, _SPACED_BAR = _Bars(rb"\|(?<!\\\|)"), _Bars(rb"\|(?<![^ ]\|)(?![^ ])")
 
 
 def drawn_at(data: bytes, start: int, line: bytes, following: bytes) -> Table | None:

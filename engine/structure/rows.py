@@ -75,7 +75,8 @@ def _bare(text: bytes) -> bytes:
 
 def stripped(data: bytes, start: int, end: int) -> Span:
     """Return a span without the spaces and no-break spaces at its ends."""
-    text = data[start:end].replace(b"\xc2\xa0", b"  ").rstrip()
+    text = data[start:end]
+    text = (text.replace(b"\xc2\xa0", b"  ") if 0xA0 in text else text).rstrip()
     return start + len(text) - len(text.lstrip()), start + len(text)
 
 

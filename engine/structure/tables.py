@@ -16,11 +16,9 @@ _NAMED_CELL = lazy.regex(rb"\x1e([^\x1e\x1f]*+)\x1f\n([^\x1e]*)\n\x1e")
 _HTML_CELL_END = lazy.regex(rb"(?i)</?t[dhr]\Z")
 _SEPARATOR = lazy.regex(rb"[,;\t|]")
 _REGEX = lazy.regex(rb"\(\?[:i]")
-_JSON = lazy.regex(rb'[\w.\[( =]{0,64}+\{"')
-"""The beginning of JSON, which a script may assign or pass to a function."""
 _OPEN_TABLES_MAX = 12
-_CODED_LINE_BYTES_MAX = 16 * 1024
-"""A longer line with markup or JSON is minified code or a whole document, and no heading."""
+_DECORATED_LINE_BYTES_MAX = 16 * 1024
+"""A longer line with markup is minified code or a whole page, and no heading."""
 _LINES = b"lines"
 
 
@@ -149,12 +147,7 @@ def _plain_table(text: bytes, at: int, end: int) -> Table | None:
 
 
 def _is_code(line: bytes) -> bool:
-    """Whether a line is a whole document of JSON, an indented list of strings, or a regex with its bars.
-
-    Most matches in source code are in such lines. A table inside a string of JSON is found by `decorated.escaped_at`.
-    """
-    if len(line) > _CODED_LINE_BYTES_MAX and _JSON.match(line):
-        return True
+    """Whether a line is an indented list of strings or a regex with its bars, like most that match in source code."""
     return (line.startswith((b" ", b"\t")) and line.endswith(b'",')) or _REGEX.search(line) is not None
 
 
@@ -167,7 +160,7 @@ def _line_table(data: bytes, start: int) -> Table | None:
 
 def _needs_undecorating(data: bytes, start: int, line: bytes) -> bool:
     """Whether decoration keeps a line from being read. If not, what looks like markup may be part of a value."""
-    if len(line) > _CODED_LINE_BYTES_MAX:
+    if len(line) > _DECORATED_LINE_BYTES_MAX:
         return False
     if decorated.has_log_marks(line):
         return True
