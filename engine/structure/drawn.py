@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from itertools import pairwise
+from typing import NamedTuple
 
 from gossip.engine.structure.entry import Placed, Span
 from gossip.engine.structure.rewriting import has_sign
@@ -25,22 +26,24 @@ _TEXTILE = lazy.regex(rb"(?:[_<>=^~]|[\\/][0-9]){1,4}\. ")
 _EMPHASISED_BYTES_MAX = 4096
 
 
-class _Bars:
-    """Finds the bars between cells: those that match an expression, and those of box drawing."""
+class _Bars(NamedTuple):
+    """Finds the bars between cells, with one pattern for those in ASCII and one that adds those of box drawing."""
 
-    def __init__(self, bar: bytes) -> None:
-        self._ascii, self._all = lazy.regex(bar), lazy.regex(bar + b"|" + _BOX_BAR)
+    plain: re.Pattern[bytes]
+    boxed: re.Pattern[bytes]
 
     def finditer(self, line: bytes) -> Iterator[re.Match[bytes]]:
         """Yield the bars. A line can be a whole document, where a pattern with one beginning is ten times as fast."""
-        return (self._all if has_sign(line, _BOX_SIGNS) else self._ascii).finditer(line)
+        return (self.boxed if has_sign(line, _BOX_SIGNS) else self.plain).finditer(line)
 
     def search(self, line: bytes) -> re.Match[bytes] | None:
         """Return the first bar, or None."""
         return next(self.finditer(line), None)
 
 
-_BAR, _SPACED_BAR = _Bars(rb"\|(?<!\\\|)"), _Bars(rb"\|(?<![^ ]\|)(?![^ ])")
+_UNESCAPED, _SPACED = rb"\|(?<!\\\|)", rb"\|(?<![^ ]\|)(?![^ ])"
+_BAR = _Bars(lazy.regex(_UNESCAPED), lazy.regex(_UNESCAPED + b"|" + _BOX_BAR))
+_SPACED_BAR = _Bars(lazy.regex(_SPACED), lazy.regex(_SPACED + b"|" + _BOX_BAR))
 
 
 def drawn_at(data: bytes, start: int, line: bytes, following: bytes) -> Table | None:

@@ -107,7 +107,8 @@ def run_targets(scanners: list[Scanner], options: argparse.Namespace) -> bool:
 def run_set(scanners: list[Scanner], options: argparse.Namespace) -> bool:
     """Print one table for the chosen inputs; after a failure, for those that were done. False where findings differ."""
     chosen = [one for one in INPUTS if one.group in options.group or one.name in options.input] or INPUTS
-    targets = {one: provided(one, options.folder.resolve()) for one in chosen}
+    # Given a symbolic link to a repository, Kingfisher reads its files but not its history.
+    targets = {one: provided(one, options.folder.resolve()).resolve() for one in chosen}
     rows: list[Row] = []
     try:
         for one, target in targets.items():

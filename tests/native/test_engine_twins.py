@@ -105,6 +105,17 @@ def test_lines_are_searched_once() -> None:
     assert seen == [text, b"\n7 ab\n8 ab\n9 ab\nc\n11 ab\n12 ab\n1"]
 
 
+@built
+def test_a_long_line_is_searched_again_only_around_a_change() -> None:
+    """An insertion shifts the rest of the line, whose pieces are recognised all the same."""
+    seen: list[bytes] = []
+    searcher, text = counting(seen), Random(1).randbytes(20_000).hex().encode()
+    for each in (text, text[:9000] + b" ab " + text[9000:]):
+        seen.clear()
+        assert searched(searcher, each, *NO_BASE) == whole(each).tobytes()
+    assert sum(map(len, seen)) < len(text) // 10
+
+
 def test_a_long_document_is_searched_in_parts() -> None:
     """More lines and bytes than are searched at once, and one line that is longer than that."""
     text = Random(1).randbytes(9000).translate(LETTERS) + b"ab " * 7000 + b"\nc\n"

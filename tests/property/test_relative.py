@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 from collections import Counter
 from typing import NamedTuple
 
@@ -17,6 +18,7 @@ from gossip.engine.detect.outcomes import Kept, Outcome, Outcomes
 from gossip.engine.detect.prefilter import Bounds, line_memory
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Allowlist, CharClass, Component, LocalContext, Rule, RuleSet
+from tests.support.decorations import LINE_DECORATIONS
 from tests.support.scanning import builtin_detector
 
 RULES = RuleSet(
@@ -43,6 +45,7 @@ RULES = RuleSet(
 )
 TEXTS = [b"key12345", b"tok_abcdef", b"val_a1b2c3", b"pair_1234 id_5678", b"Secret = 'abcd1234'", b"near_4321 id_1111"]
 SCORED = (b"q7ZxT2mK9pLw", b"Xk4vR8tYw2Qz")
+DECORATED_NAMES = (b"\x1b[1mpassword\x1b[0m", b"<b>password</b>", b"pass&#119;ord", b"pass\xc2\xadword")
 PIECES = [
     *TEXTS,
     *(b"token = q7ZxT2mK9pLw", b"pass:\r\n  Xk4vR8tYw2Qz;", b"token=", b"pass=q7ZxT2mK9pLw"),  # gossip:allow
@@ -94,7 +97,19 @@ FILLERS = [
     b"hash%041d=\n" % 7 * 30,
 ]
 piece = st.one_of(st.sampled_from(PIECES), st.sampled_from(FILLERS), st.binary(max_size=9))
-text = st.lists(piece, max_size=14).map(b"".join)
+PAGES = [
+    b"password = %b\n" % SCORED[0],
+    b"user,password\nann,%b\nbob,%b\n" % SCORED,
+    b"| user | password |\n|---|---|\n| ann | %b |\n" % SCORED[0],
+    b"<table><tr><th>user</th><th>password</th></tr><tr><td>ann</td><td>%b</td></tr></table>" % SCORED[1],
+    b"token: the word\n",
+]
+decorated_piece = st.one_of(
+    st.sampled_from([decorate(page) for page in PAGES for decorate in (bytes, *LINE_DECORATIONS.values())]),
+    st.sampled_from([json.dumps(page.decode()).encode() for page in PAGES]),
+    st.sampled_from([page.replace(b"password", name) for page in PAGES for name in DECORATED_NAMES]),
+    st.sampled_from([*FILLERS, b"x" * 5000, b"\n", b"# gossip:allow", b"eve,%b\n" % SCORED[1]]),
+)
 
 
 class Step(NamedTuple):
@@ -106,8 +121,9 @@ class Step(NamedTuple):
 
 
 @st.composite
-def chains(draw: st.DrawFn) -> list[Step]:
+def chains(draw: st.DrawFn, piece: st.SearchStrategy[bytes] = piece) -> list[Step]:
     """Versions of a document, each made of an earlier one: mostly by small edits, sometimes out of order."""
+    text = st.lists(piece, max_size=14).map(b"".join)
     steps = [Step(-1, [], draw(text))]
     for _ in range(draw(st.integers(1, 5))):
         base = draw(st.integers(0, len(steps) - 1))
@@ -190,6 +206,30 @@ def test_budgets_count_what_was_known_before(steps: list[Step], items: int) -> N
 def test_built_in_rules(steps: list[Step]) -> None:
     """The rules as they ship: hundreds of expressions, some without a bound."""
     check(builtin_detector(), builtin_detector("anchors"), steps)
+
+
+@settings(SLOW, max_examples=100)
+@given(chains(decorated_piece))
+def test_decorated_text_and_tables(steps: list[Step]) -> None:
+    """A cached window may move, lose its neighbours, or head a table whose rows have changed."""
+    check(builtin_detector(), builtin_detector("anchors"), steps)
+
+
+@settings(SLOW, max_examples=30)
+@given(chains(piece | decorated_piece), st.sampled_from([0, 1]))
+def test_a_low_decode_depth(steps: list[Step], depth: int) -> None:
+    """Refused decoding is counted alike, and decoration is removed at any depth."""
+    check(Detector(RULES, PROGRAM, decode_depth=depth), Detector(RULES, PROGRAM, decode_depth=depth), steps)
+
+
+def test_an_outcome_that_is_used_stays(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The navigation that all pages of a site share outlasts the content of each page."""
+    monkeypatch.setattr("gossip.engine.detect.outcomes.OUTCOMES_HELD_MAX", 2)
+    outcomes, keys = Outcomes(RULES), (b"shared", b"a", b"b", b"c")
+    for key in keys:
+        outcomes.keep(key, Outcome([], {}))
+        outcomes.find(b"shared")
+    assert [key for key in keys if outcomes.find(key)] == [b"shared", b"c"]
 
 
 def test_outcomes_are_bounded_by_their_matches() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import json
 from random import Random
+from unittest.mock import patch
 from urllib.parse import quote, quote_plus
 
 import pytest
@@ -12,6 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from gossip.engine.decode.transforms import DECORATIONS
+from gossip.engine.decode.transforms.decoration import Decoration
 from gossip.engine.detect.prefilter import Prefilter
 from gossip.engine.structure.rewriting import Rewrite, Rewritten
 from tests.support.decorations import LINE_DECORATIONS
@@ -199,3 +201,16 @@ def test_hostile_decoration_is_read_a_bounded_number_of_times(name: str, monkeyp
     data = HOSTILE[name].encode() * (8000 // len(HOSTILE[name]))
     assert detector.scan((data,)).matches == []
     assert sum(sizes) <= 16 * len(data)
+
+
+@pytest.mark.parametrize("page", ["<b>password</b>: {}\n", "user,\x1b[1mpassword\x1b[0m\nann,{}\n"])
+def test_decoration_is_removed_once_for_all_versions_of_a_page(page: str) -> None:
+    """A history can hold thousands of versions of a generated page, which differ in a few places."""
+    detector, rewritten = builtin_detector(), []
+    for version in ("one", "the second"):
+        data = (version + "\n" * 999 + page.format(PASSWORD)).encode()
+        with patch.object(Decoration, "decode_window", autospec=True, side_effect=Decoration.decode_window) as spy:
+            matches = detector.confirm(data, detector.search(data)).matches
+        assert [data[match.start : match.end].decode() for match in matches] == [PASSWORD]
+        rewritten.append(spy.call_count)
+    assert rewritten == [1, 0]

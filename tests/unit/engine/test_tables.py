@@ -20,6 +20,7 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
+from gossip.engine.structure.rows import line_at
 from gossip.engine.structure.walks import STEP_BYTES_MAX
 
 A, B, C = (expand("<up:1><dig:1><low:1><dig:1><an:16>", seed) for seed in "abc")
@@ -337,3 +338,12 @@ def test_long_row_of_decorated_table_is_a_loss() -> None:
 def test_settings_with_colons_are_no_table(first: str) -> None:
     """The value `Secret` is not a heading for the values below it."""
     assert secrets(f"{first}\n- data:\n  kind: Secret\n    build: {A}\n") == []
+
+
+@pytest.mark.parametrize("ending", [b"\n", b"\r\n", b"\r", b"\r\r\n"])
+@pytest.mark.parametrize("size", [0, 2046, 2047, 2048, 2049, 9000])
+def test_the_end_of_a_line_of_any_length(size: int, ending: bytes) -> None:
+    """Long lines are crossed in strides, and a line break may lie across the end of one."""
+    data = b"\n" + b"a" * size + ending + b"b" * 5000
+    assert line_at(data, 1, len(data)) == (b"a" * size, 1 + size, 1 + size + len(ending))
+    assert line_at(data, 1, 1 + size // 2) == (b"a" * (size // 2), 1 + size // 2, 1 + size // 2)
