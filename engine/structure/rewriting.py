@@ -21,7 +21,8 @@ Edit = tuple[int, int, int]
 @in_c
 def has_sign(text: bytes, signs: tuple[bytes, ...]) -> bool:
     """Whether a text contains one of these literals."""
-    return any(map(text.__contains__, signs))
+    # The search for a single byte is many times as fast.
+    return any(sign[:1] in text and sign in text for sign in signs)
 
 
 class Rewrite(NamedTuple):

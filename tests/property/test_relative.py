@@ -102,6 +102,7 @@ PAGES = [
     b"user,password\nann,%b\nbob,%b\n" % SCORED,
     b"| user | password |\n|---|---|\n| ann | %b |\n" % SCORED[0],
     b"<table><tr><th>user</th><th>password</th></tr><tr><td>ann</td><td>%b</td></tr></table>" % SCORED[1],
+    b"user,password\n" + b"bob,none\n" * 60 + b"ann,%b\n" % SCORED[0],
     b"token: the word\n",
 ]
 decorated_piece = st.one_of(

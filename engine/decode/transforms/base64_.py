@@ -23,6 +23,7 @@ _BREAK_BEFORE = lazy.regex(rb"(?:\r?\n[ \t]*|(?:\\r)?\\n|[\"'][ \t]*[+.,]?[ \t]*
 _BREAK_ENDS = b"\n \t\"'n"
 """The bytes with which a match of `_BREAK` can end."""
 _BREAK_BYTES = _BREAK_ENDS + b"\r\\r+.,"
+"""All bytes that such a match can contain."""
 _BREAK_BYTES_MAX = 64
 _DASHES = b"--"
 """The start of a line that ends a block (a MIME boundary, a PEM footer). Dashes are also URL-safe base64."""

@@ -203,7 +203,11 @@ def test_hostile_decoration_is_read_a_bounded_number_of_times(name: str, monkeyp
     assert sum(sizes) <= 16 * len(data)
 
 
-@pytest.mark.parametrize("page", ["<b>password</b>: {}\n", "user,\x1b[1mpassword\x1b[0m\nann,{}\n"])
+@pytest.mark.parametrize(
+    "page",
+    ["<b>password</b>: {}\n", "user,pass\x1b[0mword\n" + "bob,none\n" * 300 + "ann,{}\n"],
+    ids=["a value in the window", "a row far below a heading in the window"],
+)
 def test_decoration_is_removed_once_for_all_versions_of_a_page(page: str) -> None:
     """A history can hold thousands of versions of a generated page, which differ in a few places."""
     detector, rewritten = builtin_detector(), []
