@@ -15,6 +15,8 @@ _QUOTED = {
     b'"': re.compile(rb'"([^"\\]*+(?:\\.[^"\\]*+)*)"', re.DOTALL),
 }
 _COMMENT = re.compile(rb"(?:^|[ \t])#")
+_BARE_LINES = re.compile(rb"""(?:[ \t]*+[\w.-]++[ \t]*+=[ \t]*+[^\s#'"]*+\r?\n){1,256}""")
+"""Entries that need only their white space removed. Source code can have thousands, as in an enumeration."""
 
 
 def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
@@ -31,6 +33,10 @@ def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
     entries = []
     position, size = (3 if data.startswith(b"\xef\xbb\xbf") else 0), len(data)
     while position < size:
+        if bare := _BARE_LINES.match(data, position):
+            entries.append(bare[0].translate(None, b" \t\r"))
+            position = bare.end()
+            continue
         line_end = data.find(b"\n", position)
         line_end = size if line_end < 0 else line_end
         equals = data.find(b"=", position, line_end)
