@@ -38,6 +38,8 @@ class Rewrite(NamedTuple):
 
     def applied(self, text: bytes) -> bytes:
         """Return the text after this pass."""
+        if not has_sign(text, self.signs):
+            return text
         value = self.value
         if value is None:
             return self.pattern.sub(lambda found: found[found.lastindex or 0], text)
@@ -73,7 +75,7 @@ class Rewritten:
         """Return the text after these passes; this object itself if they change nothing."""
         text = self
         for rewrite in rewrites:
-            if has_sign(text.data, rewrite.signs) and (new := rewrite.applied(text.data)) != text.data:
+            if (new := rewrite.applied(text.data)) != text.data:
                 text = Rewritten(new, text, partial(rewrite.edits, text.data))
         return text
 

@@ -152,8 +152,8 @@ def _before(data: bytes, at: int) -> list[tuple[int, int]]:
         if data[start - 1] not in _BREAK_ENDS:
             break
         # Trying the expression at each offset is slow, so begin after the last byte that no break has.
-        near = max(floor, start - _BREAK_BYTES_MAX)
-        gap = _BREAK_BEFORE.search(data, near + len(data[near:start].rstrip(_BREAK_BYTES)), start)
+        near = run_start(data, start, _BREAK_BYTES, min(_BREAK_BYTES_MAX, start - floor))
+        gap = _BREAK_BEFORE.search(data, near, start)
         if gap is None or data.startswith(_STARTS, start):
             break
         line = run_start(data, gap.start(), _ALPHABET, gap.start() - floor)
