@@ -285,7 +285,7 @@ def _place(
         return
     place = document.place()
     for redacted in redacted_matches:
-        finding = tools.maker.finding(redacted, place, tools.name(target), tools.item(target))
+        finding = tools.finding(target, redacted, place)
         if finding is not None:
             result.findings.append(finding)
 

@@ -75,6 +75,6 @@ def _report(tools: Tools, message: Message, scanned: Scanned, result: UnitResult
     version = bytes.fromhex(message.object_id) + place.path
     for match in scanned.matches:
         redacted = tools.maker.redacted(match, version, message.object_id)
-        finding = tools.maker.finding(redacted, place, tools.name(target), tools.item(target))
+        finding = tools.finding(target, redacted, place)
         if finding is not None:
             result.findings.append(finding)

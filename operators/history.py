@@ -257,7 +257,7 @@ def _with_path(where: str, places: dict[str, list[BlobPlace]]) -> str:
 def _placed(tools: Tools, target: int, match: RedactedMatch, places: dict[str, list[BlobPlace]]) -> Finding | None:
     """The finding at the first place of the match's blob that no rule or allowlist rejects."""
     for place in places.get(match.object_id, ()):
-        finding = tools.maker.finding(match, place.place, tools.name(target), tools.item(target))
+        finding = tools.finding(target, match, place.place)
         if finding is not None:
             return finding
     return None

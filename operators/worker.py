@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
@@ -17,8 +18,8 @@ from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
-from gossip.schemas.protocols import Head, HistorySource, IncrementalSource, Source, SourceFactory
-from gossip.schemas.units import Place
+from gossip.schemas.protocols import Head, HistorySource, HostedSource, IncrementalSource, Source, SourceFactory
+from gossip.schemas.units import Place, RedactedMatch
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -201,12 +202,22 @@ class Tools:
 
         return Records(self.name(target), self.item(target))
 
+    def finding(self, target: int, redacted: RedactedMatch, place: Place) -> Finding | None:
+        """The finding for a match at a place in a target, or None if it is rejected there."""
+        finding = self.maker.finding(redacted, place, self.name(target), self.item(target))
+        if finding is not None and finding.commit:
+            with suppress(GossipError, OSError):  # a repository that has vanished since still has its findings
+                source = self.source(target)
+                if hasattr(source, "web_link") and (link := cast("HostedSource", source).web_link(finding)):
+                    return finding._replace(link=link)
+        return finding
+
     def path_findings(self, target: int, path: bytes, object_id: str, place: Place | None = None) -> list[Finding]:
         """The findings of rules without a regex for a document at a path."""
         found = []
         for rule, pending in self.detector.path_findings(path):
             redacted = self.maker.redacted_path(rule, path, object_id, pending)
-            finding = self.maker.finding(redacted, place or Place(path), self.name(target), self.item(target))
+            finding = self.finding(target, redacted, place or Place(path))
             if finding is not None:
                 found.append(finding)
         return found

@@ -16,6 +16,10 @@ LEVELS: tuple[Level, ...] = ("high", "medium", "low")
 """Levels in display order."""
 LOCATION = "location"
 """The name of the fact that says where in a document a secret is."""
+EXPIRES = "expires"
+"""The name of the fact that says when a secret expires."""
+LINK = "link"
+"""The name of the fact under which the lake stores `Finding.link`."""
 BLOB_SHORT_CHARS = 8
 LEVEL_HIGH_MIN = 7
 LEVEL_MEDIUM_MIN = 4
@@ -59,7 +63,7 @@ class Finding(NamedTuple):
     secret_hash: str
     """Keyed BLAKE3 of the secret under the tenant key: 64 hex digits."""
     preview: str
-    """Redacted secret: at most its first four characters, then its length."""
+    """Redacted secret: at most its first four characters (none of a password), then its length."""
     target: str
     """The target as the user named it: a path, a URL or `-`."""
     path: str
@@ -117,15 +121,19 @@ class Finding(NamedTuple):
     """Original id of the rule, if it was renamed."""
     liveness: Liveness | None = None
     """The provider's verdict on the secret, only with `--verify`."""
+    link: str = ""
+    """URL of the line in `commit` at the repository's host; empty if there is none."""
 
     def to_record(self) -> dict[str, Any]:
-        """Return a flat mapping: `type`, the documented fields in order, then liveness and `secret` if they are set."""
+        """Return a flat mapping: `type`, the documented fields in order, then `link`, liveness and `secret` if set."""
         record: dict[str, Any] = {"type": "finding"}
         record.update(zip(FINDING_FIELDS, _columns_of(self), strict=True))
         for name in _LISTS:
             record[name] = list(record[name])
         record["facts"] = dict(self.facts)
         record["parts"] = [part._asdict() for part in self.parts]
+        if self.link:
+            record[LINK] = self.link
         if self.liveness is not None:
             record |= self.liveness.to_record()
         if self.secret is not None:
@@ -161,7 +169,9 @@ class Finding(NamedTuple):
         return (self.target, self.path, self.start, self.end, self.rule_id, self.object_id, self.occurrence_id)
 
 
-_NO_COLUMNS = ("secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness")
+_NO_COLUMNS = (
+    "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", "link"
+)  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""
 _columns_of = itemgetter(*map(Finding._fields.index, FINDING_FIELDS))

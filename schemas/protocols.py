@@ -129,6 +129,13 @@ class RereadSource(Protocol):
         """Yield the document of a finding, if it still exists."""
 
 
+class HostedSource(Protocol):
+    """A source whose content has web pages."""
+
+    def web_link(self, finding: Finding) -> str:
+        """Return the URL of a finding's line, or an empty string."""
+
+
 class ResultWriter(Protocol):
     """Receives results as they arrive, and writes them to an output or forwards them to the process that has it."""
 

@@ -15,7 +15,7 @@ from operator import attrgetter
 from typing import Any, NamedTuple
 
 from gossip.schemas.credentials import without_credentials
-from gossip.schemas.finding import FINDING_FIELDS, Finding, Part
+from gossip.schemas.finding import FINDING_FIELDS, LINK, Finding, Part
 from gossip.schemas.ledger import DETAIL_CHARS_MAX, LOSS_NAMES_MAX, Event, RunRecord, ShardContext, Status, UnitRecord
 from gossip.schemas.live import CheckRow, Facts
 from gossip.schemas.summary import Loss, Summary
@@ -77,11 +77,15 @@ def occurrence_columns(units: Iterable[Accepted], stamp: Stamp) -> Columns:
             columns[name] = [get(item) if type(item) is Finding else get(item) or None for item in items]
         else:
             columns[name] = [get(item) if type(item) is Finding else None for item in items]
-    columns["facts"] = [facts and fact_texts(facts) for facts in columns["facts"]]
+    columns["facts"] = [_stored_facts(item) if type(item) is Finding else None for item in items]
     columns["parts"] = [parts and [_part_text(part) for part in parts] for parts in columns["parts"]]
     columns[FORMER_ID] = [(item.former_id or None) if type(item) is Finding else None for item in items]
     columns["secret_bytes"] = [None if text is None else secret_bytes(text) for text in columns["preview"]]
     return columns
+
+
+def _stored_facts(finding: Finding) -> list[str]:
+    return fact_texts((*finding.facts, (LINK, finding.link)) if finding.link else finding.facts)
 
 
 def fact_texts(facts: Facts) -> list[str]:

@@ -40,6 +40,8 @@ if TYPE_CHECKING:
     from gossip.connectors.git.history.walk import History, Introduced, Walker
     from gossip.connectors.git.modes.head import RepositoryHead
     from gossip.connectors.git.packs.plan import PackUnit
+    from gossip.connectors.git.remote.links import Links
+    from gossip.schemas.finding import Finding
 
 
 class GitSource:
@@ -80,6 +82,16 @@ class GitSource:
     def instance(self) -> bytes:
         """The repository's identity, the same in every clone of it."""
         return self._repository.identity()
+
+    def web_link(self, finding: Finding) -> str:
+        """The URL of a finding's line at the host of `origin`, or an empty string."""
+        return self._links.of(finding) if self._links else ""
+
+    @cached_property
+    def _links(self) -> Links | None:
+        from gossip.connectors.git.remote.links import links_of
+
+        return links_of(self._repository.git.setting("remote.origin.url") or "")
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Content, and the history that places it."""

@@ -94,6 +94,7 @@ def _vulnerability(finding: Finding, key: tuple[str, ...]) -> dict[str, Any]:
         ("preview", "Preview", finding.preview),
         ("member", "Archive member", "!".join(finding.container_path)),
         ("location", "In the document", finding.location),
+        ("link", "Link", finding.link),
         ("decoded", "Decoded from", ", ".join(finding.decode_path)),
         *((label, label.capitalize(), text) for label, text in told(finding.liveness)),
     )

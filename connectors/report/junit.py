@@ -69,6 +69,7 @@ def _found(finding: Finding, path: str) -> _Case:
         ("commit", finding.commit),
         ("author", f"{finding.author} <{finding.email}>" if finding.email else finding.author),
         ("date", finding.date),
+        ("link", finding.link),
         ("unreachable", "no ref leads to this object" if finding.unreachable else ""),
         ("archive member", "!".join(finding.container_path)),
         ("in the document", finding.location),

@@ -131,7 +131,7 @@ def _result(finding: Finding, rule_index: int, path: str) -> dict[str, Any]:
         location.setdefault("logicalLocations", []).append({"name": finding.location, "kind": "element"})
     record = finding.to_record()
     names = [name for name in _PROPERTIES if record[name] not in ("", []) and record[name] is not False]
-    names += [name for name in Liveness._fields if record.get(name)]
+    names += [name for name in ("link", *Liveness._fields) if record.get(name)]
     return {
         "ruleId": finding.alert_rule_id,
         "ruleIndex": rule_index,

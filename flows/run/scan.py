@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -58,6 +59,10 @@ class Scan:
 
         A caller that has a `detector` for these rules may pass it, if only one thread at a time will scan.
         """
+        if "GOSSIP_GIT_HOSTS" in os.environ:
+            from gossip.connectors.git.remote.links import named_hosts
+
+            named_hosts()  # a mistake is reported before the scan, and not at its first finding
         make = partial(detector_maker(config, compiling), observer=observer) if detector is None else lambda: detector
         first = make()
         self.config, self.session, self.rules = config, session, first.rule_set

@@ -1,0 +1,132 @@
+"""Links from findings to their lines on the web pages of a Git host. They are built from the URL of `origin` alone."""
+
+from __future__ import annotations
+
+import os
+from types import MappingProxyType
+from typing import TYPE_CHECKING, NamedTuple
+from urllib.parse import quote
+
+from gossip.connectors.disk.presence import raw_paths
+from gossip.connectors.git.remote.urls import Remote, parse_remote
+from gossip.schemas import lazy
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.git_messages import is_message
+
+if TYPE_CHECKING:
+    from gossip.schemas.finding import Finding
+
+
+class _Routes(NamedTuple):
+    """The templates that follow the address of a repository."""
+
+    commit: str
+    file: str
+    line: str
+    source: str = ""
+    """The query that shows the lines of a file that the host would otherwise render."""
+
+
+_ROUTES = MappingProxyType(
+    {
+        "github": _Routes("/commit/{commit}", "/blob/{commit}/{path}", "#L{line}", "?plain=1"),
+        "gitlab": _Routes("/-/commit/{commit}", "/-/blob/{commit}/{path}", "#L{line}", "?plain=1"),
+        "gitea": _Routes("/commit/{commit}", "/src/commit/{commit}/{path}", "#L{line}", "?display=source"),
+        "bitbucket": _Routes("/commits/{commit}", "/src/{commit}/{path}", "#lines-{line}"),
+        "bitbucket-server": _Routes("/commits/{commit}", "/browse/{path}?at={commit}", "#{line}"),
+        "azure": _Routes(
+            "/commit/{commit}",
+            "?path=/{path}&version=GC{commit}",
+            "&line={line}&lineEnd={next}&lineStartColumn=1&lineEndColumn=1&_a=contents",
+        ),
+    }
+)
+_KINDS = MappingProxyType(
+    {name: name for name in ("github", "gitlab", "gitea", "bitbucket")}
+    | {"ghe": "github", "forgejo": "gitea", "codeberg": "gitea"}
+)
+"""The kind of host that a word in its name implies."""
+_RENDERED = frozenset("adoc asciidoc csv ipynb markdown md mdx org rdoc rst svg textile tsv".split())
+_PUBLIC = lazy.regex(r"(?:(?:alt)?ssh\.|www\.)?(github\.com|gitlab\.com|bitbucket\.org|codeberg\.org)(?:[-_][\w-]+)?")
+"""A public host, also under its name for port 443, or under an SSH alias such as `github.com-work`."""
+_HOST = lazy.regex(r"([a-z0-9._-]+|\[[0-9a-f:]+\])(?::(\d+))?")
+_WORD = lazy.regex(r"[a-z]+")
+_BITBUCKET_SSH_PORT = "7999"
+
+
+class Links(NamedTuple):
+    """Builds the links of one repository."""
+
+    base: str
+    routes: _Routes
+
+    def of(self, finding: Finding) -> str:
+        """Return the link to a finding in its commit, or an empty string if the host has no page for it."""
+        if not finding.commit or finding.unreachable or finding.path.startswith("<tag "):
+            return ""
+        routes = self.routes
+        route = routes.commit if is_message(finding.path) else routes.file
+        if route == routes.file and finding.end > finding.start and not finding.container_path:
+            route += (routes.source if finding.path.rpartition(".")[2].lower() in _RENDERED else "") + routes.line
+        *_, path = raw_paths(finding.path)
+        return self.base + route.format(
+            commit=finding.commit, path=quote(path), line=finding.line, next=finding.line + 1
+        )
+
+
+def links_of(url: str) -> Links | None:
+    """Return the links of the repository at a remote's URL, or None if the kind of its host is unknown.
+
+    >>> links_of("git@gitlab.example.org:team/app.git").base
+    'https://gitlab.example.org/team/app'
+    """
+    try:
+        remote = parse_remote(url)
+    except MisuseError:
+        return None
+    # A query may hold a token, and an `@` in the path is the end of a password with a slash in it.
+    path, host = remote.path.partition("?")[0].partition("#")[0], _HOST.fullmatch(remote.host)
+    if host is None or "@" in path:
+        return None
+    parts = quote(os.fsencode(path), safe="/%").strip("/").removesuffix(".git").split("/")
+    kind, site = _kind(host[1], host[2], parts), _site(remote, host[1])
+    if kind == "azure" and parts[0] == "v3":
+        site, parts = "https://dev.azure.com", [*parts[1:-1], "_git", parts[-1]]
+    elif kind == "bitbucket" and site != "https://bitbucket.org" and len(parts) > 1:
+        *context, owner, name = parts
+        owners = ("users", owner[1:]) if owner.startswith("~") else ("projects", owner.upper())
+        kind, parts = "bitbucket-server", [*context[:-1], *owners, "repos", name]
+    return Links("/".join((site, *parts)), _ROUTES[kind]) if kind and site else None
+
+
+def _site(remote: Remote, name: str) -> str:
+    """Return the address of a host's web pages. An SSH host without a dot is an alias that no browser knows."""
+    if public := _PUBLIC.fullmatch(name):
+        return f"https://{public[1]}"
+    if remote.scheme in {"http", "https"}:
+        return f"{remote.scheme}://{remote.host}"
+    return f"https://{name}" if "." in name else ""
+
+
+def _kind(name: str, port: str | None, parts: list[str]) -> str:
+    if kind := named_hosts().get(name):
+        return kind
+    if "_git" in parts or name in {"ssh.dev.azure.com", "vs-ssh.visualstudio.com"}:
+        return "azure"
+    otherwise = "bitbucket" if port == _BITBUCKET_SSH_PORT or parts[-3:-2] == ["scm"] else ""
+    return next((_KINDS[word] for word in _WORD.findall(name) if word in _KINDS), otherwise)
+
+
+def named_hosts() -> dict[str, str]:
+    """Return the kinds of the hosts that GOSSIP_GIT_HOSTS or a CI job names, without ports. Raises MisuseError."""
+    actions = "gitea" if os.environ.get("GITEA_ACTIONS") or os.environ.get("FORGEJO_ACTIONS") else "github"
+    hosts = {os.environ.get("GITHUB_SERVER_URL", ""): actions, os.environ.get("CI_SERVER_URL", ""): "gitlab"}
+    for entry in os.environ.get("GOSSIP_GIT_HOSTS", "").lower().replace(",", " ").split():
+        host, _, kind = entry.partition("=")
+        if not host or kind not in {*_KINDS, "azure"}:
+            raise MisuseError(
+                "GOSSIP_GIT_HOSTS: write HOST=KIND for each host, such as git.example.org=gitlab; KIND is github, "
+                "gitlab, gitea, bitbucket or azure"
+            )
+        hosts[host] = _KINDS.get(kind, kind)
+    return {found[1]: kind for url, kind in hosts.items() if (found := _HOST.match(url.lower().rpartition("//")[2]))}
