@@ -58,7 +58,7 @@ class FindingMaker:
         """The hashed and redacted form of a match, which may leave the worker."""
         if container:
             version = _version_inside(version, container)
-        secret_hash, unix_hash, shown = self._known(match.secret)
+        secret_hash, unix_hash, shown = self._known(match.secret, match.rule)
         return RedactedMatch(
             rule=match.rule,
             secret_hash=secret_hash,
@@ -83,10 +83,10 @@ class FindingMaker:
             unix_hash=unix_hash,
         )
 
-    def _summarise(self, secret: bytes) -> tuple[bytes, bytes, str]:
+    def _summarise(self, secret: bytes, rule: int) -> tuple[bytes, bytes, str]:
         """Hash, `Finding.unix_hash` and preview of a secret."""
-        saved = as_saved(secret)
-        return self._hash(secret), b"" if saved == secret else self._hash(saved), preview(secret)
+        saved, shown = as_saved(secret), preview(secret, self._detector.rule_set.rules[rule])
+        return self._hash(secret), b"" if saved == secret else self._hash(saved), shown
 
     def _hash(self, secret: bytes) -> bytes:
         return self._key.secret_hash(norm_hash(secret))
@@ -94,7 +94,7 @@ class FindingMaker:
     def _part(self, match: Match) -> Part:
         rule = self._detector.rule_set.rules[match.rule]
         hashed = self._hash(match.secret).hex()
-        return Part(rule.id, hashed, preview(match.secret), match.line, match.column, match.start, match.end)
+        return Part(rule.id, hashed, preview(match.secret, rule), match.line, match.column, match.start, match.end)
 
     def redacted_path(self, rule: int, path: bytes, object_id: str, pending: tuple[int, ...]) -> RedactedMatch:
         """The redacted match of a rule without a regex. It reports the document itself, and hashes its path."""

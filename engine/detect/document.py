@@ -49,15 +49,16 @@ class DocumentMatches:
         locations = {location for match, _ in kept if (location := dict(match.facts).get(LOCATION))}
         if not locations:
             return kept
-        secrets = {match.secret for match in self._detector.scan(["\n\n".join(sorted(locations)).encode()]).matches}
-        return [(_without(match, secrets), container) for match, container in kept]
+        named = self._detector.scan(["\n\n".join(sorted(locations)).encode()]).matches
+        others = list({match.secret: match for match in named}.values())
+        return [(self._without(match, others), container) for match, container in kept]
 
-
-def _without(match: Match, secrets: set[bytes]) -> Match:
-    location = dict(match.facts).get(LOCATION, "").encode()
-    for secret in (match.secret, *secrets) if location else ():
-        location = location.replace(secret, preview(secret).encode()) if secret else location
-    return located(match, location.decode("utf-8", "replace"))
+    def _without(self, match: Match, others: list[Match]) -> Match:
+        location, rules = dict(match.facts).get(LOCATION, "").encode(), self._detector.rule_set.rules
+        for one in (match, *others) if location else ():
+            if one.secret and one.secret in location:
+                location = location.replace(one.secret, preview(one.secret, rules[one.rule]).encode())
+        return located(match, location.decode("utf-8", "replace"))
 
 
 def _lies_in(match: Match, spans: list[Span]) -> bool:

@@ -102,7 +102,7 @@ class Explainer:
             line=line,
             column=start - (before.rfind(b"\n") + 1) + 1,
             end_line=line + root.data[start:end].count(b"\n"),
-            preview=preview(one.secret),
+            preview=preview(one.secret, rule),
             decode_path=buffer.steps,
             rejected_by=rejecting.name if rejecting else "",
             confidence=0 if rejecting else one.confidence,
