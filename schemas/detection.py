@@ -84,6 +84,35 @@ class Detection:
         False, "--reachable-only", "Git: leave out findings in objects that no ref leads to.", also=""
     )
 
+    exclude: tuple[str, ...] = option(
+        (),
+        "--exclude",
+        "Skip the paths that match this pattern, written as in .gitignore. Repeatable.",
+        metavar="GLOB",
+        also="baseline hook library watch",
+    )
+    include: tuple[str, ...] = option(
+        (),
+        "--include",
+        "Scan only the paths that match this pattern, written as in .gitignore. Repeatable.",
+        metavar="GLOB",
+        also="baseline hook library watch",
+    )
+    exclude_paths: str | None = option(
+        None,
+        "--exclude-paths",
+        "Skip the paths that match a regular expression in FILE, one per line, as in trufflehog.",
+        metavar="FILE",
+        also="baseline hook library watch",
+    )
+    max_file_size: str | None = option(
+        None,
+        "--max-file-size",
+        "Skip and name the files that are larger than this, such as 500KB or 10MiB.",
+        metavar="SIZE",
+        also="baseline hook library watch",
+    )
+
     # These change what is shown, not what is stored.
     min_confidence: int = option(
         0,
