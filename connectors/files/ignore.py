@@ -1,47 +1,27 @@
 """Ignore rules for folder scans. Inside a Git worktree, a folder scan skips the files that Git ignores.
 
 As in gitignore(5), patterns apply only to untracked files, and nothing in an ignored folder can be included again.
-Patterns and names are untrusted, so they are matched by RE2, which runs in linear time and, like Git, on bytes.
 """
 
 from __future__ import annotations
 
 import os
-import re
-import warnings
-from typing import TYPE_CHECKING, Any, Protocol
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Protocol
 
 from gossip.connectors.git.detect import enclosing
 from gossip.schemas.errors import MisuseError, PermanentError
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
-
-    import pathspec
-    from pathspec.patterns.gitignore.spec import GitIgnoreSpecPattern
-
-_BACKEND = "simple"
-"""The other backends of pathspec reject names that are not UTF-8."""
-
-
-class _Re2Pattern:
-    """An RE2 replacement for the `re` pattern that pathspec compiles."""
-
-    def __init__(self, pattern: str) -> None:
-        """Raises PatternError."""
-        from gossip.engine.matching import compile_bytes
-
-        self._regex = compile_bytes(pattern.encode("utf-8", "surrogateescape"))
-
-    def search(self, path: str) -> Any:
-        """A match, or None."""
-        return self._regex.search(path.encode("utf-8", "surrogateescape"))
 
 
 class IgnoreRules:
     """The ignore files that apply in one folder: its own and those of the folders above it, innermost last."""
 
-    def __init__(self, levels: tuple[tuple[bytes, pathspec.GitIgnoreSpec], ...] = ()) -> None:
+    def __init__(self, levels: tuple[tuple[bytes, Callable[..., bool | None]], ...] = ()) -> None:
         self._levels = levels
 
     def within(self, folder: bytes, prefix: bytes) -> IgnoreRules:
@@ -52,40 +32,25 @@ class IgnoreRules:
 
     def beside(self, file: Path, prefix: bytes) -> IgnoreRules:
         """These rules plus those of `file`, which take precedence and apply to paths below `prefix`."""
-        import pathspec
-
         try:
             lines = file.read_bytes().splitlines()
         except OSError:
             return self
-        patterns = [pattern for line in lines for pattern in _patterns(line.decode("utf-8", "surrogateescape"))]
-        spec = pathspec.GitIgnoreSpec(patterns, backend=_BACKEND)
-        return IgnoreRules((*self._levels, (prefix, spec)))
+        from gossip.engine.paths.globs import glob_of, verdict
+
+        globs = []
+        for line in lines:
+            with suppress(ValueError):  # Git skips malformed lines too
+                globs.append(glob_of(line))
+        return IgnoreRules((*self._levels, (prefix, partial(verdict, globs))))
 
     def ignored(self, path: bytes, *, is_folder: bool) -> bool:
         """Whether a path of the tree is ignored. The innermost file with a matching pattern decides."""
-        for prefix, spec in reversed(self._levels):
-            rest = path[len(prefix) :].decode("utf-8", "surrogateescape")
-            verdict = spec.check_file(rest + "/" if is_folder else rest).include
+        for prefix, verdict_of in reversed(self._levels):
+            verdict = verdict_of((path[len(prefix) :],), is_folder=is_folder)
             if verdict is not None:
-                return bool(verdict)
+                return verdict
         return False
-
-
-def _patterns(line: str) -> list[GitIgnoreSpecPattern]:
-    """The pattern of a line, as a list. The list is empty for a malformed line, which Git skips too."""
-    from pathspec.patterns.gitignore.spec import GitIgnoreSpecPattern
-
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", FutureWarning)  # `re` warns about nested brackets
-        try:
-            found = GitIgnoreSpecPattern(line)
-            if found.regex is None:  # a comment, or blank
-                return []
-            found.regex = _Re2Pattern(found.regex.pattern)  # type: ignore[assignment]
-        except (ValueError, re.error):
-            return []
-        return [found]
 
 
 class Rules(Protocol):

@@ -1,0 +1,1 @@
+"""Selects the files of a scan by their paths and sizes."""
