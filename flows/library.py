@@ -22,6 +22,7 @@ from typing import Any, BinaryIO, cast
 from blake3 import blake3
 
 from gossip.connectors.disk.reading import open_file
+from gossip.connectors.files.spellings import excludes_file
 from gossip.connectors.git.detect import is_repository
 from gossip.engine.findings import display_path
 from gossip.flows.run.baseline import Collected, known_secrets
@@ -35,6 +36,7 @@ from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding
 from gossip.schemas.options import keywords, options_of
 from gossip.schemas.protocols import Document, Opened, Skip
+from gossip.schemas.selection import EXCLUDED, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, Place, PlanReport, ScanUnit, Target
 
@@ -54,12 +56,15 @@ class Scanned:
     bytes: int
     """The number of bytes read, before archives were unpacked and encodings decoded."""
     skipped: tuple[str, ...] = ()
-    """The kinds of content that were skipped on purpose: `binary`, unless `scan_binary` is set."""
+    """The kinds of content that were skipped on purpose: `binary`, `excluded` or `oversized`, for example."""
 
     @property
     def complete(self) -> bool:
         """Whether everything except `skipped` content was scanned. If not, secrets may have been missed."""
         return not self.losses
+
+
+_EXCLUDED = Scanned((), (), 0, 0, (EXCLUDED,))
 
 
 class Scanner:
@@ -94,7 +99,7 @@ class Scanner:
 
     def scan_bytes(self, data: bytes | bytearray | memoryview | mmap, name: str = "") -> Scanned:
         """Scan bytes as one document. `name` hints at the document's type, and path rules are applied to it."""
-        return self.scan_stream((data,), name)
+        return self._scan_stream((data,), name, memoryview(data).nbytes if self._config.max_file_size else None)
 
     def scan_text(self, text: str, name: str = "") -> Scanned:
         """Scan text. Offsets refer to its UTF-8 encoding."""
@@ -107,6 +112,11 @@ class Scanner:
 
         An error of the stream is reported as a loss, and the content before it is still scanned.
         """
+        return self._scan_stream(stream, name, None)
+
+    def _scan_stream(self, stream: BinaryIO | Iterable[Any], name: str, size: int | None) -> Scanned:
+        if name and self._worker.tools.selection.excludes(os.fsencode(os.path.normpath(name)).lstrip(b"/")):
+            return _EXCLUDED
         # When `read` fails, it may drop bytes that it has buffered; `read1` returns them first.
         read = getattr(stream, "read1", None) or getattr(stream, "read", None)
         chunks = iter(partial(read, _READ_BYTES), b"") if read else iter(cast("Iterable[bytes]", stream))
@@ -123,12 +133,14 @@ class Scanner:
             except Exception as err:  # the caller's stream may raise anything
                 failed.append(Loss("unreadable", name or "-", f"{type(err).__name__}: {err}".rstrip(": ")))
 
-        document = Document(name or "-", hashed(), version=digest.digest, place=lambda: Place(path), path=path)
+        document = Document(name or "-", hashed(), digest.digest, place=lambda: Place(path), path=path, size=size)
         return self._scanned(chain((document,), failed))
 
     def scan_file(self, path: str | os.PathLike[str]) -> Scanned:
         """Scan one regular file, following symbolic links. A missing file, or any other kind of file, is a loss."""
         raw = os.fsencode(path)
+        if excludes_file(self._worker.tools.selection, raw):
+            return _EXCLUDED
         opened = open_file(os.path.realpath(raw), raw)
         other = Loss("unreadable", display_path(raw), "not a regular file")
         return self._scanned(other if isinstance(each, Skip) else each for each in opened)
@@ -188,11 +200,27 @@ def library_config(
     _check_type(str | os.PathLike | None, "the path of a file", rules=rules, baseline=baseline)
     for name, value in settings.items():
         _check_setting(name, value)
+    settings = settings | _filter_settings(**settings)
     path = os.fspath(rules) if rules else None
     detection = Detection(
         rules=path, enabled_rules=_names(enable_rules), disabled_rules=_names(disable_rules), **settings
     )
     return config_of(detection, Target(_TARGET, _TARGET, _TARGET), tenant_key=tenant_key)
+
+
+def _filter_settings(
+    exclude: Any = (), include: Any = (), exclude_paths: Any = None, max_file_size: Any = None, **_others: Any
+) -> dict[str, Any]:
+    """The keywords that select files, with the types that `Detection` has for them. Raises MisuseError."""
+    _check_type(str | os.PathLike | None, "the path of a file", exclude_paths=exclude_paths)
+    _check_type(str | None, 'a text with a unit, such as "10MB"', max_file_size=max_file_size)
+    found: dict[str, Any] = {"exclude_paths": None if exclude_paths is None else os.fsdecode(exclude_paths)}
+    for name, patterns in (("exclude", exclude), ("include", include)):
+        _check_type(str | list | tuple | None, "a pattern or a list of patterns", **{name: patterns})
+        found[name] = () if patterns is None else _names(patterns)
+        for pattern in found[name]:
+            _check_type(str, "a text", **{f"each pattern of {name}": pattern})
+    return found
 
 
 def _check_setting(name: str, value: Any) -> None:
@@ -215,7 +243,7 @@ def _check_type(kind: UnionType | type, wanted: str, **settings: object) -> None
 
 
 def _names(rules: Iterable[str]) -> tuple[str, ...]:
-    """Rule names as a tuple. A single string is one name, not a sequence of letters."""
+    """Rule names or patterns as a tuple. A single string is one item, not a sequence of letters."""
     return (rules,) if isinstance(rules, str) else tuple(rules)
 
 
@@ -224,6 +252,9 @@ class _PayloadSource:
 
     connector = "memory"
     instance = b""
+
+    def select(self, selection: Selection) -> None:
+        """Do nothing: the scanner's methods check a name before they create its unit."""
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """An empty plan: the scanner's methods create the units."""

@@ -17,11 +17,13 @@ from gossip.engine.detect.detector import Base, Detector, Scanned
 from gossip.engine.detect.match import Match
 from gossip.engine.findings import display_path
 from gossip.engine.limits import SEARCHED_BYTES_MAX, SEGMENT_BYTES
+from gossip.operators.selection import WITHOUT_PATHS
 from gossip.operators.worker import Tools
 from gossip.schemas.errors import GossipError
 from gossip.schemas.observer import CONFIRM, READ
-from gossip.schemas.protocols import Document, Lineage, Skip
+from gossip.schemas.protocols import BEFORE, Document, Lineage, Opened, Skip
 from gossip.schemas.results import UnitResult
+from gossip.schemas.selection import EVERYTHING, EXCLUDED, NO_SIZE, OVERSIZED
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import RedactedMatch, ScanUnit
 
@@ -38,6 +40,8 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
     batch = _Batch(tools, detector, result)
     try:
         for opened in tools.observer.iterated(READ, tools.source(unit.target).open)(unit):
+            if tools.selection is not EVERYTHING and _filtered_out(tools, unit, opened, result):
+                continue
             if isinstance(opened, Loss):
                 result.losses.append(opened)
             elif isinstance(opened, Skip):
@@ -53,6 +57,29 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
     batch.scan()
     result.totals.suppressed = tools.detector.suppressed - before
     return result
+
+
+def _filtered_out(tools: Tools, unit: ScanUnit, opened: Opened, result: UnitResult) -> bool:
+    """Return whether a document is excluded or above the size limit, and count it if so."""
+    if isinstance(opened, Loss) or unit.kind == BEFORE:
+        return False
+    selection, target = tools.selection, unit.target
+    decided = hasattr(tools.source(target), "select") or tools.config.targets[target].kind in WITHOUT_PATHS
+    if not decided and selection.excludes(opened.path or b""):
+        result.totals.skipped[EXCLUDED] += 1
+        return True
+    if isinstance(opened, Skip) or selection.bytes_max is None:
+        return False
+    size = opened.size
+    if size is None:
+        result.totals.notes[NO_SIZE] += 1
+    if not selection.oversized(size):
+        return False
+    result.totals.skip(OVERSIZED, opened.name, f"{size:,} bytes")
+    _by_path(tools, target, opened, result)
+    if opened.lineage is not None:
+        opened.lineage.base = opened.lineage.copies = None  # see `_search`
+    return True
 
 
 class _Batch:

@@ -18,6 +18,7 @@ from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.observer import ATTRIBUTE
 from gossip.schemas.results import Mark, Result, UnitResult, blob_in, ending
+from gossip.schemas.selection import OVERSIZED
 from gossip.schemas.summary import Loss, Skipped, Totals
 from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, RedactedMatch, WalkBatch, WalkResult, WalkUnit
 
@@ -175,9 +176,13 @@ def resolved(worker: Worker, gathered: Gathered, walks: list[WalkResult]) -> Ite
 
 
 def _walked_beyond(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> WalkResult:
-    """The unreachable places of the wanted blobs that the walks did not find. Left-out blobs alone are not worth it."""
+    """The unreachable places of the wanted blobs that the walks did not find.
+
+    Skipped blobs alone are not worth the search, unless the user's size limit has skipped them.
+    """
     placed = {place.blob for walk in walks for place in walk.places}
-    rest = _needed(gathered.units) - placed
+    oversized = _blobs(one.where for reason, one in gathered.skipped if reason == OVERSIZED)
+    rest = (_needed(gathered.units) | oversized) - placed
     if not rest or tools.config.reachable_only:
         return WalkResult(gathered.target, ())
     rest |= _blobs(one.where for _, one in gathered.skipped) - placed

@@ -7,12 +7,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from gossip.operators.content import scan_unit
+from gossip.operators.selection import WITHOUT_PATHS
 from gossip.operators.worker import Tools, Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
 from gossip.schemas.observer import CONTENT
 from gossip.schemas.protocols import IncrementalSource
 from gossip.schemas.results import UnitResult
+from gossip.schemas.selection import NO_PATHS
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -66,11 +68,12 @@ def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[
     config = worker.config
     unwanted = _MESSAGE_KINDS if not config.messages else (UNREACHABLE_MESSAGES,) if config.reachable_only else ()
     item = worker.tools.item(target) if worker.incremental or has_history(config.targets[target]) else b""
+    notes = ((NO_PATHS, 1),) if config.filters_paths and config.targets[target].kind in WITHOUT_PATHS else ()
     units = size = 0
     for one in plan:
         if isinstance(one, PlanReport):
             # The units are counted here, whatever the source says: a scan ends once this many results have arrived.
-            yield replace(one, units=units, bytes=one.bytes - size, item=item)
+            yield replace(one, units=units, bytes=one.bytes - size, item=item, notes=(*one.notes, *notes))
         elif isinstance(one, ScanUnit) and one.kind in unwanted:
             size += one.bytes
         else:

@@ -14,6 +14,7 @@ from gossip.engine.decode.plain import Policy
 from gossip.engine.detect.detector import Detector
 from gossip.engine.findings import item_of
 from gossip.operators.authors import AuthorRedactingMaker, RedactedHead
+from gossip.operators.selection import selected, selection_of
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
@@ -109,6 +110,7 @@ class Tools:
     def __init__(self, worker: Worker) -> None:
         self.observer = worker.observer
         self.config = worker.config
+        self.selection = selection_of(worker.config)
         self._open, self._rounds = worker.sources, worker.rounds
         self._build, self._precheck = worker.detector, worker.precheck
         self._sources: dict[int, tuple[int, Source]] = {}
@@ -155,7 +157,7 @@ class Tools:
             return known[1]
         if self._rounds is not None:
             self._drop_ended(self._rounds)
-        source = self._open(self.config.targets[target])
+        source = selected(self._open(self.config.targets[target]), self.selection)
         if self.observer is not UNOBSERVED and isinstance(source, Observable):
             source.observe(self.observer)
         self._sources[target] = (number, source)

@@ -24,6 +24,21 @@ class ScanConfig(Detection):
     tenant: str = "default"
     cache_folder: str | None = None
     """Folder that caches compiled rules; None disables the cache."""
+    path_regexes: tuple[str, ...] = ()
+    """The regular expressions in the file `exclude_paths`, which is read only once."""
+
+    @property
+    def filters_paths(self) -> bool:
+        """Whether an option excludes paths."""
+        return bool(self.exclude or self.include or self.path_regexes)
+
+    def policy_text(self) -> bytes:
+        """Return the text of `Detection`, followed by the path options if there are any.
+
+        `paths_from_root` is left out: it only affects files on disk, and the ids of their units depend on their paths.
+        """
+        paths = ascii((self.exclude, self.include, self.path_regexes)) if self.filters_paths else ""
+        return super().policy_text() + paths.encode()
 
 
 def parsed_key(raw: bytes, where: str) -> bytes:

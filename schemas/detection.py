@@ -84,12 +84,14 @@ class Detection:
         False, "--reachable-only", "Git: leave out findings in objects that no ref leads to.", also=""
     )
 
+    # `ScanConfig` adds the path options to the policy, with the order of the patterns and the content of the file.
     exclude: tuple[str, ...] = option(
         (),
         "--exclude",
         "Skip the paths that match this pattern, written as in .gitignore. Repeatable.",
         metavar="GLOB",
         also="baseline hook library watch",
+        in_policy=False,
     )
     include: tuple[str, ...] = option(
         (),
@@ -97,6 +99,7 @@ class Detection:
         "Scan only the paths that match this pattern, written as in .gitignore. Repeatable.",
         metavar="GLOB",
         also="baseline hook library watch",
+        in_policy=False,
     )
     exclude_paths: str | None = option(
         None,
@@ -104,6 +107,15 @@ class Detection:
         "Skip the paths that match a regular expression in FILE, one per line, as in trufflehog.",
         metavar="FILE",
         also="baseline hook library watch",
+        in_policy=False,
+    )
+    paths_from_root: bool = option(
+        False,
+        "--paths-from-root",
+        "In a Git worktree, match paths only as seen from its root.",
+        hidden=True,
+        also="baseline hook",
+        in_policy=False,
     )
     max_file_size: str | None = option(
         None,

@@ -55,6 +55,8 @@ class Document:
     """Opens the same content again as a seekable file, for formats that are read from the end."""
     lineage: Lineage | None = None
     """Set if the whole content is in memory."""
+    size: int | None = None
+    """Its size in bytes, if that is known before `chunks` is read."""
 
 
 @dataclass(frozen=True, slots=True)

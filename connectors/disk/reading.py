@@ -102,6 +102,7 @@ def document_of(handle: int, path: bytes, size: int | None = None) -> Document |
             path,
             seekable=None if size is None else lambda: io.BytesIO(first),
             lineage=Lineage(first),
+            size=size,
         )
     content = Content(handle, first, name)
     return Document(
@@ -113,6 +114,7 @@ def document_of(handle: int, path: bytes, size: int | None = None) -> Document |
         seekable=None
         if size is None
         else lambda: cast("BinaryIO", io.BufferedReader(_PositionalReader(handle), 1 << 16)),
+        size=size,
     )
 
 

@@ -14,6 +14,7 @@ from gossip.connectors.disk.units import batched, read_ahead
 from gossip.connectors.files.ignore import EveryFile, IgnoreRules, Rules, worktree_rules
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -48,12 +49,22 @@ class FileSource:
         self._only = target.option(ONLY)
         self._ignored = target.option("ignored") == "yes"
         self._no_git = target.option("no_git") == "yes"
+        self._selection = EVERYTHING
         self._in_worktree = False
         self._inner = 0
         """The number of nested repositories found."""
         self._is_folder = os.path.isdir(self._root)
         if not os.path.lexists(self._root):
             raise MisuseError(f"{target.name}: no such file or folder")
+
+    def select(self, selection: Selection) -> None:
+        """Plan no excluded file, and enter no excluded folder."""
+        from gossip.connectors.files.spellings import below, excludes_file
+
+        if self._is_folder:
+            self._selection = below(selection, self._root)
+        else:
+            self._selection = selection._replace(excludes=lambda typed: excludes_file(selection, typed))
 
     @property
     def instance(self) -> bytes:
@@ -65,10 +76,10 @@ class FileSource:
         return self._plan(incremental=False)
 
     def _plan(self, *, incremental: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        left = Totals()
+        left, paths = Totals(), PathTally(self._selection)
         losses: list[Loss] = []
         units = total = 0
-        for payload, size, work in batched(self._files(left, losses), incremental=incremental):
+        for payload, size, work in batched(self._files(paths, left, losses), incremental=incremental):
             yield ScanUnit(self._index, "files", payload, size, work=work)
             units += 1
             total += size
@@ -76,19 +87,21 @@ class FileSource:
         notes = tuple((kind, count) for kind, count in unread if count)
         skipped = tuple(sorted(left.skipped.items()))
         named = tuple((reason, one.where) for reason, _ in skipped for one in left.named(reason))
-        yield PlanReport(self._index, units, 0, total, tuple(losses), skipped, notes=notes, skipped_named=named)
+        report = PlanReport(self._index, units, 0, total, tuple(losses), skipped, notes=notes, skipped_named=named)
+        yield paths.added_to(report)
 
-    def _files(self, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
+    def _files(self, paths: PathTally, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
         if not self._is_folder:
-            yield b"", _size(self._root)
+            if paths.keeps(self._root):
+                yield b"", _size(self._root)
             return
         if self._only:
-            paths = map(os.fsencode, self._only.split("\0"))
-            yield from ((path, _size(os.path.join(self._root, path))) for path in paths)
+            named = filter(paths.keeps, map(os.fsencode, self._only.split("\0")))
+            yield from ((path, _size(os.path.join(self._root, path))) for path in named)
             return
-        yield from self._below(left, losses)
+        yield from self._below(paths, left, losses)
 
-    def _below(self, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
+    def _below(self, paths: PathTally, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
         stack: list[tuple[bytes, Rules]] = [(b"", self._rules())]
         while stack:
             prefix, rules = stack.pop()
@@ -99,6 +112,8 @@ class FileSource:
                 try:
                     is_file = entry.is_file(follow_symlinks=False)
                     is_folder = not is_file and entry.is_dir(follow_symlinks=False)
+                    if not paths.keeps(path + b"/" if is_folder else path):
+                        continue
                     if not is_file and entry.is_symlink():
                         left.skip("symlink", display_path(path))
                     elif rules.ignored(path, is_folder=is_folder):

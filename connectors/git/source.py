@@ -31,6 +31,7 @@ from gossip.schemas.errors import MisuseError, PermanentError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES, MessageBatch, is_message
 from gossip.schemas.observer import UNOBSERVED, Observer
 from gossip.schemas.protocols import BEFORE, Before, Opened
+from gossip.schemas.selection import EVERYTHING, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import BlobPlace, HistoryUnit, PlanReport, ScanUnit, Target, WalkResult, WalkUnit
 
@@ -67,6 +68,11 @@ class GitSource:
             self._change = CommittedChange(self._repository, self._store(), target.option("since"), every_ref=every_ref)
         self._repository.check_selection()
         self._observer = UNOBSERVED
+        self._files = EVERYTHING
+
+    def select(self, selection: Selection) -> None:
+        """Plan no blob or file that has only excluded paths, and place no blob at an excluded path."""
+        self._files = selection
 
     def observe(self, observer: Observer) -> None:
         """Report the inflation of blobs to `observer`."""
@@ -76,7 +82,7 @@ class GitSource:
     def _walker(self) -> Walker:
         from gossip.connectors.git.history.walk import Walker
 
-        return Walker(self._store())
+        return Walker(self._store(), self._files)
 
     @property
     def instance(self) -> bytes:
@@ -98,13 +104,14 @@ class GitSource:
         return self._plan(frozenset(), incremental=False)
 
     def _plan(self, covered: frozenset[str], *, incremental: bool) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
-        plan = Plan(self._target.index, self._store(), self._repository.workdir or b"", incremental=incremental)
+        workdir = self._repository.workdir or b""
+        plan = Plan(self._target.index, self._store(), workdir, incremental=incremental, selection=self._files)
         shallow = False
         if self._mode == "history":
             yield from self._history.units(plan, covered)
             shallow = bool(self._repository.shallow())
         elif self._change is not None:
-            yield from plan.blobs(self._change.blobs())
+            yield from plan.blobs(self._change.blobs(plan.paths))
             plan.losses += self._change.losses
             if isinstance(self._change, CommittedChange):
                 yield from plan.messages(self._with_messages(self._change))
@@ -134,7 +141,7 @@ class GitSource:
     def before(self) -> Before:
         """The state before the change that this source scans."""
         assert self._change is not None, "asked of changes alone"
-        return self._change.before()
+        return self._change.before(self._files)
 
     @property
     def reach(self) -> str:
@@ -146,6 +153,7 @@ class GitSource:
         from gossip.connectors.disk.reading import weak_version
 
         files = self._history.checkout.paths if self._mode == "history" else self._tracked()[0]
+        files = [path for path in files if not self._files.excludes(path)]
         root = self._repository.workdir or b""
         return blake3(
             b"".join((self.reach.encode(), *(weak_version(os.path.join(root, x), x) for x in files)))

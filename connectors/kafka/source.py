@@ -147,6 +147,7 @@ class TopicSource:
             place=lambda: Place(path, date=date_text(message.timestamp)),
             path=path,
             seekable=lambda: io.BytesIO(data),
+            size=len(data),
         )
 
     def _bounds(self) -> list[tuple[int, int]]:

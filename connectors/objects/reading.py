@@ -24,6 +24,7 @@ from gossip.connectors.objects.stores import Store, WholeOnlyError
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import GossipError
 from gossip.schemas.protocols import Document, Opened
+from gossip.schemas.selection import EVERYTHING, Selection
 from gossip.schemas.units import Place
 
 PIECE_BYTES = 4 * 1024 * 1024
@@ -50,8 +51,11 @@ class Reader:
         self._name = name
         self._identity = identity or name
 
-    def documents(self, entries: Sequence[Entry]) -> Iterator[Opened]:
-        """Yield a document or a loss for each object, in order. Closing the iterator cancels queued requests."""
+    def documents(self, entries: Sequence[Entry], selection: Selection = EVERYTHING) -> Iterator[Opened]:
+        """Yield a document or a loss for each object, in order. Closing the iterator cancels queued requests.
+
+        An object above the size limit is not requested. Its document has a size, but no content.
+        """
         todo = deque(entries)
         ahead: deque[tuple[Entry, Future[bytes] | None, int]] = deque()
         in_flight = 0
@@ -60,10 +64,10 @@ class Reader:
                 while todo and len(ahead) < AHEAD_OBJECTS_MAX and (not ahead or in_flight < AHEAD_BYTES_MAX):
                     entry = todo.popleft()
                     cost = PIECE_BYTES if entry.size < 0 else min(entry.size, PIECE_BYTES)
-                    ahead.append((entry, self._first(entry), cost))
+                    ahead.append((entry, None if selection.oversized(entry.size) else self._first(entry), cost))
                     in_flight += cost
                 entry, first, cost = ahead.popleft()
-                yield from self._document(entry, first)
+                yield from self._document(entry, first, selection)
                 in_flight -= cost
         finally:
             for _, future, _ in ahead:
@@ -76,11 +80,11 @@ class Reader:
             return None
         return self._pool.submit(self._store.read, entry, 0, min(entry.size, PIECE_BYTES))
 
-    def _document(self, entry: Entry, first: Future[bytes] | None) -> Iterator[Opened]:
+    def _document(self, entry: Entry, first: Future[bytes] | None, selection: Selection) -> Iterator[Opened]:
         path = self._name(entry.key)
         name = display_path(path)
         try:
-            content = self._content(entry, first)
+            content = _Whole(b"") if selection.oversized(entry.size) else self._content(entry, first)
         except GossipError as err:
             yield replace(self._store.lost(entry.key, err), where=name)
             return
@@ -94,6 +98,7 @@ class Reader:
             path=path,
             object_id=tag,
             seekable=content.seekable(),
+            size=None if entry.size < 0 else entry.size,
         )
 
     def _content(self, entry: Entry, first: Future[bytes] | None) -> Content:

@@ -15,7 +15,7 @@ from gossip.connectors.disk.presence import ReadHead
 from gossip.connectors.objects.access import endpoint_of, identity_of, with_login
 from gossip.connectors.objects.azure import AzureStore
 from gossip.connectors.objects.chains import ArchiveStore
-from gossip.connectors.objects.entries import Entry, Note
+from gossip.connectors.objects.entries import Entry, Listed, Note
 from gossip.connectors.objects.gcs import GcsStore
 from gossip.connectors.objects.github import GithubStore
 from gossip.connectors.objects.names import ARCHIVES, Place, check_protocol, parse_url
@@ -28,13 +28,14 @@ from gossip.connectors.objects.threads import Threads
 from gossip.connectors.objects.web import WebStore, is_index
 from gossip.schemas.errors import GossipError
 from gossip.schemas.queries import Query
+from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
-    from gossip.schemas.protocols import Head, Opened
+    from gossip.schemas.protocols import Head, Opened, Seen
 UNIT_BYTES = 4 * 1024 * 1024
 UNIT_OBJECTS_MAX = 256
 UNIT_OBJECTS_MEAN = 128
@@ -85,6 +86,11 @@ class ObjectSource:
         self._policy = policy or usual_policy()
         self._store: Store | None = None
         self._process = 0
+        self._selection = EVERYTHING
+
+    def select(self, selection: Selection) -> None:
+        """Download no object that is excluded or above the size limit."""
+        self._selection = selection
 
     @property
     def instance(self) -> bytes:
@@ -97,9 +103,10 @@ class ObjectSource:
         """
         losses: list[Loss] = []
         notes: Counter[str] = Counter()
+        paths = PathTally(self._selection)
 
         def entries() -> Iterator[Entry]:
-            for one in self._opened().entries():
+            for one in self._listed(paths):
                 if isinstance(one, Entry):
                     yield one
                 elif isinstance(one, Note):
@@ -112,7 +119,13 @@ class ObjectSource:
             size = sum(max(0, entry.size) for entry in batch)
             yield ScanUnit(self._target.index, KIND, tuple(tuple(entry) for entry in batch), size)
             units, total = units + 1, total + size
-        yield PlanReport(self._target.index, units, 0, total, tuple(losses), notes=tuple(notes.items()))
+        yield paths.added_to(PlanReport(self._target.index, units, 0, total, tuple(losses), notes=tuple(notes.items())))
+
+    def _listed(self, paths: PathTally) -> Iterator[Listed]:
+        """Yield the store's listing without excluded objects and their losses."""
+        store = self._opened()
+        store.wanted = lambda key: paths.keeps(self._path(key))
+        return (one for one in store.entries() if not isinstance(one, Entry) or store.wanted(one.key))
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Same as `plan`; the content keys of the units show what has changed."""
@@ -129,7 +142,7 @@ class ObjectSource:
     def fingerprint(self) -> bytes:
         """Hash the keys, sizes and versions of all objects. They are listed, not read."""
         digest = blake3()
-        for one in self._opened().entries():
+        for one in self._listed(PathTally(self._selection)):
             digest.update(_text(one) if isinstance(one, Entry) else ascii(one).encode())
         return digest.digest()
 
@@ -145,11 +158,13 @@ class ObjectSource:
 
     def head(self) -> Head:
         """Return a `Head` that checks the current objects."""
-        return (_WebHead if self._place.protocol in ("http", "https") else _RemoteHead)(self._open_path)
+        return (_WebHead if self._place.protocol in ("http", "https") else _RemoteHead)(
+            self._open_path, self._selection
+        )
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """Yield the objects of a unit, reading ahead."""
-        return self._reader().documents(_entries(unit))
+        return self._reader().documents(_entries(unit), self._selection)
 
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
         """Yield the current version of an object."""
@@ -166,7 +181,8 @@ class ObjectSource:
             except GossipError as err:
                 yield replace(store.lost(key, err), where=name)
             else:
-                yield from self._reader().documents((entry,))
+                # Without a strong version, only the content shows whether a finding is still there.
+                yield from self._reader().documents((entry,), self._selection if entry.strong else EVERYTHING)
 
     def _own_name(self) -> bytes:
         """The path of the object that the target itself names. It includes a query that is harmless."""
@@ -195,6 +211,14 @@ class _RemoteHead(ReadHead):
     """A `Head` that requests objects from a server one by one."""
 
     asked = True
+
+    def __init__(self, open_path: Callable[[bytes], Iterator[Opened]], selection: Selection) -> None:
+        super().__init__(open_path)
+        self._selection = selection
+
+    def holds(self, seen: Seen) -> bool | None:
+        """Whether an occurrence is present. One in an excluded object keeps its state, and no request is sent."""
+        return seen.present is not False if self._selection.excludes(os.fsencode(seen.path)) else super().holds(seen)
 
 
 class _WebHead(_RemoteHead):

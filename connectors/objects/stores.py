@@ -47,6 +47,8 @@ class Store:
 
     def __init__(self, place: Place, policy: RetryPolicy | None = None) -> None:
         self.place = place
+        self.wanted: Callable[[str], bool] = lambda _key: True
+        """Whether a listing may send a request about a key. That of a folder ends with a slash."""
         self._lock = threading.Lock()
         self._opened: tuple[Any, str] | None = None
         self._alone = place.protocol not in SHARED_BY_THREADS or bool(place.inner)
@@ -128,7 +130,7 @@ class Store:
                 yield Entry(key, size_of(info), version_of(info))
                 continue
             try:
-                yield from self._walk(key)
+                yield from self._walk(key) if self.wanted(key) else ()
             except GossipError as err:
                 yield self.lost(key, err)
 

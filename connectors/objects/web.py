@@ -170,19 +170,20 @@ class WebStore(AnswerStore):
         """Yield the files folder by folder; those in one folder are probed concurrently."""
         if is_index(self.place):
             yield from self._below("", (), Threads(PROBES_AT_ONCE))
-        else:
+        elif self.wanted(""):
             yield from self._file("")
 
     def _below(self, folder: str, above: tuple[_Folder, ...], threads: Threads) -> Iterator[Listed]:
         names = self.ask(folder, lambda: self._run(self._index, folder), listed=bool(folder))
-        files = [name for name in names if not name.endswith("/")]
+        wanted = [name for name in names if self.wanted(folder + name)]
+        files = [name for name in wanted if not name.endswith("/")]
         probed = dict(zip(files, threads.map(self._linked, (folder + name for name in files)), strict=True))
         here = tuple((name, *_size_and_version(probed.get(name, ()))) for name in names)
         if above.count(here) >= (1 if any(version for *_, version in here) else ALIKE_MAX):
             raise PermanentError(f"{self.shown(folder)}: it leads back to a folder above it")
         if len(above) > FOLDERS_DEEP_MAX:
             raise PermanentError(f"{self.shown(folder)}: folders more than {FOLDERS_DEEP_MAX} deep")
-        for name in names:
+        for name in wanted:
             try:
                 yield from probed[name] if name in probed else self._below(folder + name, (*above, here), threads)
             except GossipError as err:

@@ -14,6 +14,10 @@ if TYPE_CHECKING:
 
 _SENTENCES: Final = MappingProxyType(
     {
+        "all-excluded": (
+            "1 target has no file left to scan: the path options exclude all of them",
+            "{:,} targets have no file left to scan: the path options exclude all of them",
+        ),
         "beside-prefix": (
             "1 prefix may be an object too, which may not be read; end it with /",
             "{:,} prefixes may be objects too, which may not be read; end them with /",
@@ -41,6 +45,14 @@ _SENTENCES: Final = MappingProxyType(
         "lfs": (
             "1 file is a Git LFS pointer; after git lfs pull, --no-history reads it",
             "{:,} files are Git LFS pointers; after git lfs pull, --no-history reads them",
+        ),
+        "no-paths": (
+            "1 target has no paths, so the path options do not apply to it",
+            "{:,} targets have no paths, so the path options do not apply to them",
+        ),
+        "no-size": (
+            "1 input of unknown size was scanned without regard to --max-file-size",
+            "{:,} inputs of unknown size were scanned without regard to --max-file-size",
         ),
         "repositories": (
             "1 repository in a folder was scanned without its history; name its root",

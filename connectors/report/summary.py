@@ -1,4 +1,4 @@
-"""The summary of a scan, for people: what was scanned, found, left out and lost."""
+"""The summary of a scan, for people: what was scanned, found, skipped and lost."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.report.notes import sentences
 from gossip.connectors.report.terminal import styled, wrapped
 from gossip.schemas.finding import LEVELS
+from gossip.schemas.selection import ALL_EXCLUDED, EXCLUDED, OVERSIZED
 from gossip.schemas.summary import LOSSES_NAMED_MAX, MEDIA, UNNAMED_COLUMNS
 
 if TYPE_CHECKING:
@@ -39,7 +40,7 @@ class Shown:
 def summary_lines(summary: Summary, shown: Shown) -> Iterator[str]:
     """Yield the lines of the summary, without line ends."""
     rules = f", with {counted(summary.rules, 'rule')}" if summary.rules else ""
-    amount = f"{counted(summary.documents, 'document')}, {size_of(summary.bytes)}"
+    amount = f"{counted(summary.documents, 'file')}, {size_of(summary.bytes)}"
     yield f"Scanned {amount}, in {summary.seconds:.1f} s{rules}"
     yield _found(summary, shown)
     yield from (wrapped(line, shown.columns, 2) for line in _remarks(summary, shown))
@@ -60,13 +61,18 @@ def _found(summary: Summary, shown: Shown) -> str:
 
 
 def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
-    if past := shown.presence.get("history", 0) + shown.presence.get("no ref", 0):
-        yield f"Still in the files: {shown.presence.get('files', 0):,}; only in history: {past:,}"
+    gone = (("only in history", shown.presence.get("history")), ("unreachable", shown.presence.get("no ref")))
+    if past := "".join(f"; {words}: {count:,}" for words, count in gone if count):
+        yield f"Still in the files: {shown.presence.get('files', 0):,}{past}"
     if summary.unreachable:
         yield f"In objects that no ref leads to: {counted(summary.unreachable, 'place')}"
     if summary.skipped:
-        yield f"Left out by choice: {_counters(summary.skipped)}"
+        yield f"Skipped: {_counters(summary.skipped)}"
         yield from _left_out(summary, shown)
+        yield from _oversized(summary, shown)
+    filtered = summary.skipped.keys() & {EXCLUDED, OVERSIZED}
+    if filtered and not (summary.documents or summary.losses or shown.remembered or ALL_EXCLUDED in summary.notes):
+        yield "The path and size options left no file to scan"
     if summary.suppressed["inline-allow"]:  # no number is shown: it counts each rule in each version of a file
         yield "Allow comments let something pass; --no-allow-comments reports it"
     if shown.debug and summary.suppressed:
@@ -83,6 +89,14 @@ def _left_out(summary: Summary, shown: Shown) -> Iterator[str]:
     yield from (f"  {visible(one.where)}{f' ({one.detail})' if one.detail else ''}" for one in named)
     if len(files) > len(named):
         yield "  and more; -f json names them, and --scan-binary reads them"
+
+
+def _oversized(summary: Summary, shown: Shown) -> Iterator[str]:
+    """Yield the names of the files above the size limit."""
+    named = summary.named(OVERSIZED)[: _LOSSES_BRIEF if shown.brief else LOSSES_NAMED_MAX]
+    yield from (f"  {visible(one.where)}: {one.detail}, above --max-file-size" for one in named)
+    if more := summary.skipped.get(OVERSIZED, 0) - len(named):
+        yield f"  and {more:,} more above --max-file-size; -f json names them"
 
 
 def _counters(counters: Mapping[str, int]) -> str:

@@ -51,24 +51,25 @@ _RENAMED = _per_word(
         "--report-format": "--format",
         "--report-path -r": "--output",
         "--since-commit": "--since",
+        "-x": "--exclude-paths",
     }
 )
 _VALUED = frozenset(
     (*_RENAMED, "--source", "-s", "--directory", "--exit-code", "--log-opts", "--log-level", "-l", "--max-decode-depth")
-)
+) | {"--exclude-globs", "--max-target-megabytes"}
 _REFUSED = _per_word(
     {
         "--only-verified --results": "--verify checks secrets and lists working ones first; with --state DIR, "
         "`gossip findings --live` lists that alone",
         "--baseline-path -b --gitleaks-ignore-path": "take the file over with `gossip baseline import FILE`, then scan "
         "with --baseline .gossip-baseline",
-        "--exclude-paths --exclude-globs --exclude-files --exclude-lines --exclude-secrets --include-paths -x": "that "
-        "is an allowlist in a file for --rules: docs/rules/reference.md",
+        "--exclude-lines --exclude-secrets": "that is an allowlist in a file for --rules: docs/rules/reference.md",
+        "--exclude-files": "use --exclude GLOB, or put the regular expression into a file for --exclude-paths",
+        "--include-paths": "use --include GLOB for each pattern, written as in .gitignore",
         "--include-detectors --exclude-detectors --disable-plugin": "use --enable-rule or --disable-rule, with names "
         "of `gossip rules list`",
         "--max-depth": "--since HEAD~N scans what the last N commits add",
-        "--max-archive-depth --max-target-megabytes": "leave it out: archives and large files are read within fixed "
-        "limits, and what is beyond them is named",
+        "--max-archive-depth": "leave it out: archives are read within fixed limits, and what is beyond them is named",
     }
 )
 _FOREIGN = frozenset((*_SWITCHES, *_VALUED, *_REFUSED))
@@ -100,8 +101,11 @@ def translated(args: list[str]) -> list[str]:
         raise MisuseError("--redact and --show-secrets exclude each other")
     if names & {"--no-color", "--no-colour"}:
         os.environ["NO_COLOR"] = "1"
-    ours = [_switch(_SCANS.get(name, "")), *(_equivalent(*pair) for pair in given)]
-    pairs = list(dict.fromkeys(pair for pair in ours if pair is not None))
+    ours = [_switch(_SCANS.get(name, "")), *(one for pair in given for one in _equivalents(*pair))]
+    # A repeated pattern is kept, because it may undo a negated one.
+    pairs = [
+        one for at, one in enumerate(ours) if one and (one[0] in {"--exclude", "--include"} or one not in ours[:at])
+    ]
     if name != "scan" or names & {"--report-path", "-r"}:
         pairs = _one_report(pairs)
     if names.isdisjoint({"-q", "--quiet"}):
@@ -141,6 +145,26 @@ def _parse(args: list[str]) -> Iterator[Pair]:
 
 def _switch(word: str) -> Pair | None:
     return ("", word) if word == "-" else (word, None) if word else None
+
+
+def _equivalents(option: str, value: str | None) -> list[Pair | None]:
+    """Return the options of Gossip that stand for one option."""
+    if option == "--exclude-globs":
+        return [("--exclude", _from_pathspec(glob)) for glob in (value or "").split(",")]
+    if option == "--max-target-megabytes":
+        return [] if value == "0" else [("--max-file-size", f"{value}MB")]
+    return [_equivalent(option, value)]
+
+
+def _from_pathspec(glob: str) -> str:
+    """Rewrite a glob that trufflehog passes to `git log`, where it starts at the root and `*` matches slashes too.
+
+    >>> [_from_pathspec(glob) for glob in ("*.md", "vendor", "docs/*.md", "*/test/*")]
+    ['*.md', '/vendor', 'docs/**/*.md', '**/*/test/**/*']
+    """
+    if "/" not in glob.rstrip("/"):
+        return glob if glob[:1] in ("", "*") else f"/{glob}"
+    return "/".join(f"**/{part}" if part.startswith("*") and part != "**" else part for part in glob.split("/"))
 
 
 def _equivalent(option: str, value: str | None) -> Pair | None:

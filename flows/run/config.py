@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from gossip.flows.run.cache_folder import default_cache_folder
@@ -53,13 +54,28 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
         raise MisuseError("nothing to scan: name a path, a repository or - for standard input")
     detection |= {name: tuple(value) for name, value in detection.items() if DETECTION_OPTIONS[name].default == ()}
     folder = default_cache_folder() if cache_folder is None else cache_folder
-    return ScanConfig(targets, checked_key(tenant_key), cache_folder=folder, **detection)
+    return _with_filters(ScanConfig(targets, checked_key(tenant_key), cache_folder=folder, **detection))
 
 
 def config_of(detection: Detection, *targets: Target, tenant_key: bytes | None = None) -> ScanConfig:
     """Return the settings of a run whose targets are already resolved. Raises MisuseError for a wrong setting."""
     _refuse_empty_rules(detection.rules)
-    return ScanConfig(targets, checked_key(tenant_key), cache_folder=default_cache_folder(), **detection.detection())
+    return _with_filters(
+        ScanConfig(targets, checked_key(tenant_key), cache_folder=default_cache_folder(), **detection.detection())
+    )
+
+
+def _with_filters(config: ScanConfig) -> ScanConfig:
+    """Check the options that select files, and read the file of `--exclude-paths`. Raises MisuseError."""
+    size, file = config.max_file_size, config.exclude_paths
+    if not config.filters_paths and size is None and file is None:
+        return config
+    from gossip.engine.paths.options import bytes_of, globs_of, regexes_in
+
+    globs_of("--exclude", config.exclude)
+    globs_of("--include", config.include)
+    size = None if size is None else f"{bytes_of(size)}B"  # all spellings of a size have the same policy
+    return replace(config, max_file_size=size, path_regexes=() if file is None else regexes_in(file))
 
 
 def _refuse_empty_rules(rules: str | None) -> None:

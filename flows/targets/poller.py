@@ -16,6 +16,7 @@ from gossip.connectors.git.remote.mirror import Mirror
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE
 from gossip.flows.targets.sources import open_source
 from gossip.operators.rounds import Polled, Rounds
+from gossip.operators.selection import selected, selection_of
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
@@ -46,7 +47,7 @@ class Poller:
         """The target's fingerprint, after fetching it if it is remote. Raises GossipError and OSError."""
         if target.index in self.remotes:
             self._mirror(target).refresh()
-        return cast("IncrementalSource", open_source(target)).fingerprint()
+        return cast("IncrementalSource", selected(open_source(target), selection_of(self.config))).fingerprint()
 
     def schedule(self) -> Polled:
         """A schedule that polls all targets. Its rounds know which targets are clones of one repository."""

@@ -26,7 +26,7 @@ from gossip.schemas.summary import Summary
 def run_watch(options: WatchOptions) -> int:
     """Run a watch until a signal. Raises MisuseError before anything is created, and the errors of `Watch.run`."""
     use_options(storage_options(options.storage_options))
-    settings = load_settings(options.config)
+    settings = load_settings(options.config, given=options)
     if not options.quiet:
         log_waits(partial(log, level="warning"))
     key, lake, shards = tenant_key_of(options.tenant_key_file), options.lake or settings.lake, None

@@ -16,3 +16,7 @@ class WatchOptions(Permits, ServiceOptions):
     state: str
     verify: bool = False
     verify_every: str | None = None
+    exclude: tuple[str, ...] = ()
+    include: tuple[str, ...] = ()
+    exclude_paths: str | None = None
+    max_file_size: str | None = None

@@ -70,7 +70,8 @@ class Watch(Service):
         self._state = state
         self.recovery = Recovery(state.folder, "watch")
         self._processes = options.jobs or usable_cpus()
-        self._settings = load_settings(self._path, tenant_key=state.tenant_key)
+        self._given = options
+        self._settings = load_settings(self._path, tenant_key=state.tenant_key, given=options)
         """The settings of the running cluster; while it drains, those of the next one."""
         share = self._settings.share
         self._machine = None if share is None else Machine(share, state, self.say)
@@ -218,7 +219,7 @@ class Watch(Service):
         """Reload the settings. If they have changed and are valid, drain the cluster so that the next one uses them."""
         signature = self._settings.signature()
         try:
-            found = load_settings(self._path, tenant_key=self._state.tenant_key)
+            found = load_settings(self._path, tenant_key=self._state.tenant_key, given=self._given)
             if (found.lake, found.share) != (self._settings.lake, self._settings.share):
                 raise MisuseError("lake, share, lease and same_paths change only when the watch is restarted")
             rules_changed = signature != self._signature and found.config.rules is not None

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.git.remote.urls import Remote
     from gossip.flows.run.baseline import KnownSecrets
+    from gossip.flows.watch.options import WatchOptions
     from gossip.schemas.units import Target
 
 CONFIG_BYTES_MAX = 1 << 20
@@ -43,6 +44,12 @@ _GLOB = re.compile(r"[*?\[]")
 
 def _false_as_off(value: object) -> object:
     return "off" if value is False else value  # YAML parses a bare `off` as a boolean
+
+
+def _as_list(value: object) -> object:
+    if isinstance(value, str | list):
+        return [value] if isinstance(value, str) else value
+    raise ValueError("must be a pattern or a list of patterns")
 
 
 class _Strict(BaseModel):
@@ -75,6 +82,10 @@ class Entry(_Strict):
 def _key(name: str, one: Option) -> Any:
     """Return the pydantic type and default for a field of `Detection`."""
     kind, (low, high) = get_type_hints(Detection)[name], one.bounds or (None, None)
+    if one.default == ():
+        return Annotated[kind, BeforeValidator(_as_list)], ()
+    if one.metavar == "SIZE":
+        return kind, Field(None, coerce_numbers_to_str=True)
     return Annotated[kind, BeforeValidator(_false_as_off)] if one.choices else kind, Field(one.default, ge=low, le=high)
 
 
@@ -153,7 +164,7 @@ class WatchSettings:
         return tuple(_stat(path) for path in self.files)
 
 
-def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSettings:
+def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOptions | None = None) -> WatchSettings:
     """Read the file and resolve its targets. Raises MisuseError, which names the location in the file."""
     file = read_watch_file(path)
     base = os.path.dirname(os.path.abspath(path))
@@ -162,6 +173,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
     if file.rules is not None:
         rules = os.path.join(base, os.path.expanduser(file.rules))
         files.append(rules)
+    filters = _filters(file, base, files, given)
     known = _known(file, base, files, tenant_key)
     options: dict[str, Entry] = {}
     absent: list[str] = []
@@ -176,7 +188,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
         raise MisuseError(
             f"{path}: none of its targets is there: {', '.join(absent[:3]) or 'no glob matches anything'}"
         )
-    config = scan_config(names, tenant_key=tenant_key, **file.detection(rules=rules))
+    config = scan_config(names, tenant_key=tenant_key, **file.detection(rules=rules, **filters))
     typed, targets = list(names), []
     remotes: dict[int, Remote] = {}
     for target in config.targets:
@@ -207,6 +219,18 @@ def load_settings(path: str, *, tenant_key: bytes | None = None) -> WatchSetting
         _share(path, file, targets),
         logins_digest(target.location for target in targets),
     )
+
+
+def _filters(file: WatchFile, base: str, files: list[str], given: WatchOptions | None) -> dict[str, Any]:
+    """The settings that select files. Patterns of the command line follow the file's, and its other values win."""
+    found = {"exclude_paths": file.exclude_paths and os.path.join(base, os.path.expanduser(file.exclude_paths))}
+    if given is not None:
+        found |= {"exclude": file.exclude + given.exclude, "include": file.include + given.include}
+        single = {"exclude_paths": given.exclude_paths, "max_file_size": given.max_file_size}
+        found |= {name: value for name, value in single.items() if value is not None}
+    if found["exclude_paths"]:
+        files.append(found["exclude_paths"])
+    return found
 
 
 def _share(path: str, file: WatchFile, targets: list[Target]) -> ShareSettings | None:

@@ -19,6 +19,7 @@ from gossip.connectors.git.packs.entries import Tree, differing, paired, parse_e
 from gossip.connectors.git.packs.pack import TREE, loss_kind
 from gossip.connectors.git.packs.versions import SMALL_BYTES, Versions
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.selection import EVERYTHING, Selection
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
@@ -88,9 +89,10 @@ def _common_suffix(a: bytes, b: bytes, most: int) -> int:
 
 
 class TreeReader:
-    """Trees with a cache. Each missing or damaged tree becomes one loss."""
+    """Trees with a cache. Each missing or damaged tree becomes one loss, unless its folder is excluded."""
 
-    def __init__(self, store: ObjectStore) -> None:
+    def __init__(self, store: ObjectStore, selection: Selection = EVERYTHING) -> None:
+        self.excludes = selection.excludes
         self._store = store
         self._cache: OrderedDict[bytes, Tree] = OrderedDict()
         self._cached = 0
@@ -105,6 +107,8 @@ class TreeReader:
             self._cache.move_to_end(name)
             return found
         found = Tree(self._read(name, where), len(name))
+        if not found.data and self.excludes(where):
+            return found  # not cached, so that it is still a loss at another path
         self._cache[name] = found
         self._cached += len(found.data)
         while self._cached > _CACHE_BYTES_MAX and len(self._cache) > 1:
@@ -123,9 +127,11 @@ class TreeReader:
                 raise PermanentError("not a tree")
             return data
         except MissingObjectError:
-            self.lose("missing-object", name, f"tree {where.decode('utf-8', 'backslashreplace') or 'of a commit'}")
+            if not self.excludes(where):
+                self.lose("missing-object", name, f"tree {where.decode('utf-8', 'backslashreplace') or 'of a commit'}")
         except PermanentError as err:
-            self.lose(loss_kind(err), name, str(err))
+            if not self.excludes(where):
+                self.lose(loss_kind(err), name, str(err))
         return b""
 
     def lose(self, kind: str, name: bytes, detail: str) -> None:

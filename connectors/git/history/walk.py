@@ -16,6 +16,7 @@ from gossip.connectors.git.history.trees import DIRECTORY, FILE, TREE_DEPTH_MAX,
 from gossip.connectors.git.packs.entries import TREE_HEAD
 from gossip.connectors.git.packs.versions import read_versions
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.selection import EVERYTHING, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import BlobPlace, Place, WalkResult
 
@@ -109,9 +110,9 @@ def histories(store: ObjectStore, graph: Graph, files: tuple[tuple[bytes, bytes]
 class Walker:
     """State shared by the walks of one process: cached trees, and blobs that are known to exist."""
 
-    def __init__(self, store: ObjectStore) -> None:
+    def __init__(self, store: ObjectStore, selection: Selection = EVERYTHING) -> None:
         self.store = store
-        self.trees = TreeReader(store)
+        self.trees = TreeReader(store, selection)
         self.present: set[bytes] = set()
         self._all = False
 
@@ -137,7 +138,7 @@ class Walker:
     def check(self, files: list[tuple[bytes, bytes]]) -> None:
         """Record a loss for each (path, blob id) whose blob is missing."""
         for path, blob in files:
-            if blob not in self.present and not self.has(blob):
+            if blob not in self.present and not self.has(blob) and not self.trees.excludes(path):
                 self.trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace"))
 
 
@@ -154,6 +155,14 @@ def introduce(walker: Walker, history: History, wanted: Container[bytes] | None 
             walker.trees.lose("missing-object", blob, path.decode("utf-8", "backslashreplace") or "named by a ref")
     names = tuple(name for name, _, _ in history.commits)
     return Introduced(history.first, names, added, history.files, walker.trees.taken())
+
+
+def files_in(walker: Walker, graph: Graph) -> Iterator[tuple[bytes, bytes]]:
+    """Yield (path, blob id) of the files that the commits of a graph introduce. Losses are not reported."""
+    files = _ADDED[walker.store.form.size]
+    for history in histories(walker.store, graph, ()):
+        for added in introduce(walker, history).added:
+            yield from ((path, blob) for blob, path in files.findall(added))
 
 
 def _by_shortcut(walker: Walker, history: History) -> tuple[bytes, ...] | None:
@@ -191,7 +200,7 @@ def walk_commits(
         for blob, path in files.findall(added) if added else ():
             new = blob in wanted and (blob, path) not in places and counts[blob] < PLACES_PER_BLOB_MAX
             by_rule = path_wanted is not None and path_wanted(path)
-            if new or by_rule:
+            if (new or by_rule) and not walker.trees.excludes(path):
                 here = here._replace(path=path) if here else place_of(path, commit)  # a commit is read once
                 place = BlobPlace(blob, (number, path), here)
                 if new:

@@ -24,6 +24,7 @@ from gossip.connectors.git.refs.selection import DETACHED
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.protocols import Before
+from gossip.schemas.selection import PathTally, Selection
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
@@ -80,8 +81,13 @@ def _before(trees: TreeReader, known: Iterable[bytes], gone: Iterable[File], cam
                 if blob is not None:
                     yield raw, blob
 
-    brought = tuple(frozenset((display_path(path), blob.hex()) for path, blob in files) for files in came)
-    return Before(at, tuple(gone), brought)
+    brought = (frozenset((display_path(path), blob.hex()) for path, blob in scanned(trees, files)) for files in came)
+    return Before(at, tuple(scanned(trees, gone)), tuple(brought))
+
+
+def scanned(trees: TreeReader, files: Iterable[File]) -> Iterator[File]:
+    """The files that are not excluded. Only these count as known, so a secret that leaves an excluded path is new."""
+    return (file for file in files if not trees.excludes(file[0]))
 
 
 class _Folders:
@@ -126,24 +132,29 @@ class StagedChange:
         self.losses: list[Loss] = []
         """The losses, complete once `blobs` is exhausted."""
 
-    def blobs(self) -> Iterator[BlobAt]:
-        """The staged files whose blob no parent has at any path."""
-        trees, self.losses = TreeReader(self._store), []
-        compared = self._quick() or Comparison(self._held(trees), self._repository.indexed)
+    def blobs(self, paths: PathTally) -> Iterator[BlobAt]:
+        """The staged files whose blob no parent has at any path that is scanned."""
+        trees, self.losses = TreeReader(self._store, paths.selection), []
+        quick = self._quick()
+        compared = quick or Comparison(self._held(trees), self._repository.indexed)
         try:
-            new = list(filterfalse(compared.held.__contains__, compared.indexed()))
+            new = [file for file in filterfalse(compared.held.__contains__, compared.indexed()) if paths.keeps(file[0])]
         except PermanentError as err:
             new = []
             self.losses.append(Loss("unreadable", INDEX, str(err)))
         self._complete = None if self.losses else compared
         # Files that were only moved or copied are skipped.
         unknown = {blob for _, blob in new}.difference(map(itemgetter(1), compared.held), compared.left_out())
+        if paths.selection.by_path and (moved := {blob for _, blob in new} - unknown):
+            # The quick comparison does not have the paths of the folders that it leaves out.
+            origins = (file for file in (self._held(trees) if quick else compared.held) if file[1] in moved)
+            unknown |= moved.difference(blob for _, blob in scanned(trees, origins))
         yield from ((blob, path, b"") for path, blob in new if blob in unknown)
         self.losses.extend(trees.losses)
 
-    def before(self) -> Before:
+    def before(self, selection: Selection) -> Before:
         """The state before the change."""
-        head, trees = self._repository.head(), TreeReader(self._store)
+        head, trees = self._repository.head(), TreeReader(self._store, selection)
         parents = trees_of(self._store, [*([head] if head else []), *self._merged()])
         compared = self._complete or self._quick()  # another process may have made the plan
         if compared is None:
@@ -189,24 +200,24 @@ class CommittedChange:
         self.losses: list[Loss] = []
         """The losses, complete once `blobs` is exhausted."""
 
-    def blobs(self) -> Iterator[BlobAt]:
+    def blobs(self, paths: PathTally) -> Iterator[BlobAt]:
         """Every new blob once, at its first place."""
         from gossip.connectors.git.history.walk import planned_commits
 
-        trees = TreeReader(self._store)
+        trees = TreeReader(self._store, paths.selection)
         # A file that was only moved or copied is not new, so the blobs of the base trees count as seen.
-        seen = {blob for tree in self._starts() for _, blob in files_of(trees, tree)}
+        seen = {blob for tree in self._starts() for _, blob in scanned(trees, files_of(trees, tree))}
         for commit in planned_commits(self._store, self.graph):
             for path, blob in introduced(trees, commit.tree, commit.parents):
-                if blob not in seen:
+                if paths.keeps(path) and blob not in seen:
                     seen.add(blob)
                     yield blob, path, commit.name
         self.losses.extend((*self._repository.refs.losses, *self.graph.losses, *trees.losses))
 
-    def before(self) -> Before:
+    def before(self, selection: Selection) -> Before:
         """The state before the change."""
         ends = commits_at(self._store, (name for name, _ in self._tips))
-        return change_of_trees(TreeReader(self._store), self._starts(), trees_of(self._store, ends))
+        return change_of_trees(TreeReader(self._store, selection), self._starts(), trees_of(self._store, ends))
 
     @property
     def cut_off(self) -> bool:

@@ -45,7 +45,9 @@ def open_pack(store: ObjectStore, unit: PackUnit, observer: Observer) -> Iterato
             except PermanentError as err:
                 yield Loss("damaged-object", name.hex(), str(err))
             else:
-                yield blob_document(name, first, rebuilt.pieces)
+                document = blob_document(name, first, rebuilt.pieces)
+                document.size = file.pack.entry(unit.offsets[rebuilt.node]).size
+                yield document
 
 
 def _from_elsewhere(store: ObjectStore, name: bytes, error: PermanentError) -> Opened:
@@ -104,7 +106,15 @@ def blob_document(
     if more is not None:
         return Document(shown, _chained(first, more), lambda: name, place, path, text)
     return Document(
-        shown, (first,), lambda: name, place, path, text, lambda: io.BytesIO(first), lineage or Lineage(first)
+        shown,
+        (first,),
+        lambda: name,
+        place,
+        path,
+        text,
+        lambda: io.BytesIO(first),
+        lineage or Lineage(first),
+        len(first),
     )
 
 

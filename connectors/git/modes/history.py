@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from functools import cached_property
-from itertools import chain, islice
+from itertools import chain, filterfalse, islice
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
@@ -22,6 +22,7 @@ from gossip.connectors.git.repository import Checkout, Repository
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
+from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -37,9 +38,14 @@ UNITS_BEFORE_HISTORY, UNITS_BETWEEN = 16, 2
 class Plan:
     """Builds and counts the units of one pass over a target, and collects its losses for the report."""
 
-    def __init__(self, target: int, store: ObjectStore, workdir: bytes, *, incremental: bool) -> None:
+    def __init__(
+        self, target: int, store: ObjectStore, workdir: bytes, *, incremental: bool, selection: Selection = EVERYTHING
+    ) -> None:
         """If `incremental`, files are batched into units that stay the same from run to run."""
         self.losses: list[Loss] = []
+        self.paths = PathTally(selection, repeats=True)
+        self.excluded: set[bytes] = set()
+        """The blobs that no unit gets, because all their paths are excluded."""
         self._target = target
         self._store = store
         self._workdir = workdir
@@ -54,13 +60,15 @@ class Plan:
         found = PackPlan([], [])
 
         def known(name: bytes) -> bool:
-            return any(other.index.find(name) is not None for other in earlier)
+            return name in self.excluded or any(other.index.find(name) is not None for other in earlier)
 
         if file.verify:
             self.losses.extend(Loss("damaged-object", str(file.path), why) for why in file.problems())
+        unwanted = known if earlier or self.excluded else None
         try:
-            for unit, size in plan_pack(file.pack, file.index, known if earlier else None, found, file.headers):
-                yield self._unit("pack", unit, size)
+            for unit, size in plan_pack(file.pack, file.index, unwanted, found, file.headers):
+                if not self.excluded or any(unit.wanted):
+                    yield self._unit("pack", unit, size)
         except PermanentError as err:
             self.losses.append(Loss("damaged-object", str(file.path), str(err)))
         self.losses.extend(Loss("damaged-object", f"{file.path}@{at}", why) for at, why in found.damaged)
@@ -68,6 +76,7 @@ class Plan:
 
     def objects(self, names: Iterator[bytes]) -> Iterator[ScanUnit]:
         """Units of objects by their ids."""
+        names = filterfalse(self.excluded.__contains__, names)
         while batch := tuple(islice(names, OBJECTS_PER_UNIT)):
             yield self._unit("objects", b"".join(batch), OBJECT_BYTES_GUESS * len(batch))
 
@@ -94,7 +103,7 @@ class Plan:
         """The runs of a graph's commits. `files`, as (path, blob), are placed there only if no commit has them."""
         from gossip.connectors.git.history.walk import histories
 
-        for history in histories(self._store, graph, files):
+        for history in histories(self._store, graph, tuple(file for file in files if self.paths.keeps(file[0]))):
             self._histories += 1
             yield HistoryUnit(self._target, history)
 
@@ -102,10 +111,11 @@ class Plan:
         """The totals of all units that were made. `logins` names the config files that hold a login."""
         losses = (*self._store.losses, *self.losses)
         notes = (*([("shallow", 1)] if shallow else []), *((f"login:{path}", 1) for path in logins))
-        return PlanReport(self._target, self._units, self._histories, self._bytes, losses, notes=notes)
+        report = PlanReport(self._target, self._units, self._histories, self._bytes, losses, notes=notes)
+        return self.paths.added_to(report)
 
     def _sized(self, paths: Iterable[bytes]) -> Iterator[tuple[bytes, int]]:
-        for path in paths:
+        for path in filter(self.paths.keeps, paths):
             try:
                 yield path, os.lstat(os.path.join(self._workdir, path)).st_size
             except FileNotFoundError:
@@ -155,7 +165,10 @@ class WholeHistory:
     def units(self, plan: Plan, covered: frozenset[str]) -> Iterator[ScanUnit | HistoryUnit]:
         """Yield the content units and history units, except for what is reachable from the `covered` tips."""
         yield from self._beyond(plan, frozenset(map(bytes.fromhex, covered))) if covered else self._all(plan)
-        plan.losses += [*self._index_losses, *self.checkout.losses]
+        plan.losses += self._index_losses
+        for loss in self.checkout.losses:  # these are folders that cannot be listed
+            if loss.where == "." or plan.paths.keeps(os.fsencode(os.path.join(loss.where, ""))):
+                plan.losses.append(loss)
 
     def outdated(self, covered: frozenset[str], missing: Iterable[str]) -> bool:
         """Whether a `missing` object exists now, or a covered tip is no longer reachable.
@@ -177,9 +190,15 @@ class WholeHistory:
         loose: list[bytes] = []
         content, graph = self._content(plan, loose), Graph()
         # Reading the commit graph is slow, so it is interleaved with content units that keep the workers busy.
-        yield from islice(content, UNITS_BEFORE_HISTORY)
+        # With path options, content has to wait until it is known which blobs are excluded.
+        early = () if plan.paths.selection.by_path else content
+        yield from islice(early, UNITS_BEFORE_HISTORY)
         for _ in reading(self._store(), self._repository.tips(), self._repository.shallow(), (), graph):
-            yield from islice(content, UNITS_BETWEEN)
+            yield from islice(early, UNITS_BETWEEN)
+        if plan.paths.selection.by_path:
+            from gossip.connectors.git.modes.excluded import excluded_blobs
+
+            plan.excluded = excluded_blobs(self._repository, self._store(), graph, plan.paths)
         plan.losses += [*self._repository.refs.losses, *graph.losses]
         yield from self._commits(plan, graph)
         yield from content
@@ -207,14 +226,16 @@ class WholeHistory:
         from gossip.connectors.git.history.walk import planned_commits
 
         store = self._store()
+        plan.paths.kept_any = True  # the covered commits may have paths that are scanned
         tips = [(name, where) for name, where in self._repository.tips() if name not in covered]
         graph = read_graph(store, tips, self._repository.shallow(), commits_at(store, covered) if tips else ())
         plan.losses += [*self._repository.refs.losses, *graph.losses]
         if not graph.empty or self.checkout.replaced:
             trees, seen = TreeReader(store), set[bytes]()
             commits = planned_commits(store, graph)
-            new = (blob for commit in commits for _, blob in introduced(trees, commit.tree, commit.parents, seen))
-            wanted = chain(new, graph.blobs, (blob for _, blob in self.checkout.replaced))
+            new = (file for commit in commits for file in introduced(trees, commit.tree, commit.parents, seen))
+            files = chain(new, ((b"", blob) for blob in graph.blobs), self.checkout.replaced)
+            wanted = (blob for path, blob in files if plan.paths.keeps(path))
             # Missing blobs are dropped here; the walk counts them as losses.
             yield from plan.objects(filter(store.has, dict.fromkeys(wanted)))
             yield from self._commits(plan, graph)

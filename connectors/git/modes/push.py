@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier, tree_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import planned_commits
-from gossip.connectors.git.modes.changes import BlobAt, change_of_trees, trees_of
+from gossip.connectors.git.modes.changes import BlobAt, change_of_trees, scanned, trees_of
 from gossip.connectors.git.modes.documents import open_object
 from gossip.connectors.git.modes.messages import payloads, read_messages
 from gossip.connectors.git.packs.formats import is_hex_id
@@ -20,6 +20,7 @@ from gossip.connectors.git.repository import Repository, Surroundings
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.git_messages import MESSAGES, MessageBatch
 from gossip.schemas.protocols import BEFORE, Document
+from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
@@ -59,6 +60,11 @@ class PushedSource:
         self._objects_left = int(target.option(OBJECTS_MAX, "0"))
         self._bytes_left = int(target.option(BYTES_MAX, "0"))
         self._losses: list[Loss] = []
+        self._selection = EVERYTHING
+
+    def select(self, selection: Selection) -> None:
+        """Plan no excluded file, and do not count oversized files towards the limit of bytes."""
+        self._selection = selection
 
     @cached_property
     def _store(self) -> ObjectStore:
@@ -81,7 +87,8 @@ class PushedSource:
         """Units of new blobs, first commits first, then of messages. Blobs past the limit of objects are a loss."""
         batch: list[BlobAt] = []
         units = count = left_out = 0
-        for blob in self._blobs():
+        paths = PathTally(self._selection, repeats=True)
+        for blob in self._blobs(paths):
             if count >= self._objects_left:
                 left_out += 1
                 continue
@@ -102,7 +109,7 @@ class PushedSource:
             why = f"{left_out:,} of {count + left_out:,} new files: over the limit of {self._objects_left:,}"
             self._losses.append(Loss(OVER_LIMIT, "the push", why))
         losses = (*self._store.losses, *self._losses)
-        yield PlanReport(self._target.index, units, 0, count * _BYTES_GUESS, losses)
+        yield paths.added_to(PlanReport(self._target.index, units, 0, count * _BYTES_GUESS, losses))
 
     def _unit(self, batch: list[BlobAt]) -> ScanUnit:
         return ScanUnit(self._target.index, "blobs", tuple(batch), _BYTES_GUESS * len(batch))
@@ -134,17 +141,17 @@ class PushedSource:
         ends = commits_at(self._store, (name for name, _ in self._tips))
         others = commits_at(self._store, self._hidden())
         trees = [trees_of(self._store, commits) for commits in (starts, ends, others)]
-        return change_of_trees(TreeReader(self._store), *trees)
+        return change_of_trees(TreeReader(self._store, self._selection), *trees)
 
-    def _blobs(self) -> Iterator[BlobAt]:
+    def _blobs(self, paths: PathTally) -> Iterator[BlobAt]:
         """Every new blob once, at its first place."""
         graph = self._graph
-        trees = TreeReader(self._store)
+        trees = TreeReader(self._store, self._selection)
         seen: set[bytes] = set()
         old: set[bytes] | None = None
         for commit in planned_commits(self._store, graph):
             for path, blob in introduced(trees, commit.tree, commit.parents):
-                if blob in seen:
+                if not paths.keeps(path) or blob in seen:
                     continue
                 seen.add(blob)
                 if not (self._quarantined and self._store.new(blob)):
@@ -161,13 +168,13 @@ class PushedSource:
 
     def _below(self, graph: Graph) -> set[bytes]:
         """The blobs of the parents of the new commits. Missing objects there can only cause more to be scanned."""
-        trees = TreeReader(self._store)
+        trees = TreeReader(self._store, self._selection)
         found: set[bytes] = set()
         opened: set[bytes] = set()
         for name in sorted(graph.outside()):
             tree = tree_of(self._store, name)
             if tree is not None:
-                found.update(blob for _, blob in introduced(trees, tree, (), opened))
+                found.update(blob for _, blob in scanned(trees, introduced(trees, tree, (), opened)))
         return found
 
     def messages(self, unit: ScanUnit) -> Iterator[MessageBatch | Loss]:
@@ -195,6 +202,6 @@ class PushedSource:
                 yield Loss(OVER_LIMIT, "the push", why)
                 return
             for opened in open_object(self._store, blob, path, commit):
-                if isinstance(opened, Document) and isinstance(opened.chunks, tuple):
-                    self._bytes_left -= sum(map(len, opened.chunks))
+                if isinstance(opened, Document) and not self._selection.oversized(opened.size):
+                    self._bytes_left -= opened.size or 0
                 yield opened

@@ -30,6 +30,8 @@ DOCUMENTED = re.findall(r"(?m)^\| `(?:gitleaks|trufflehog|detect-secrets) (.*?)`
         ("--no-update --json git file://app", "scan app --json"),
         ("filesystem -j a -- -b", "scan a ./-b --no-git --json"),
         ("scan . --redact -f csv -o a.json", "scan . --format csv -o a.json"),
+        ("git --max-target-megabytes 0", "scan ."),
+        ("git --exclude a --exclude '!a' --exclude a", "scan . --exclude a --exclude '!a' --exclude a"),
         ("scan . --max-decode-depth 0", "scan . --decode off"),
     ],
 )
@@ -61,6 +63,7 @@ def test_our_words_stay(line: str, capsys: pytest.CaptureFixture[str]) -> None:
         ("detect -f sarif -r out.json", " scan . --format sarif > out.json`"),
         ("detect --redact --show-secrets", "exclude each other"),
         ("detect --source", "needs a value"),
+        ("git --include-paths a.txt", "--include GLOB"),
         ("s3 --bucket a", "s3://BUCKET"),
     ],
 )

@@ -40,6 +40,7 @@ def test_a_run_has_no_setting_beside_them() -> None:
         "tenant",
         "tenant_key",
         "cache_folder",
+        "path_regexes",  # `ScanConfig.policy_text` adds it
     }
 
 

@@ -10,6 +10,7 @@ import pytest
 from gossip.connectors.git.checkout.cache_tree import Comparison, quick_comparison
 from gossip.connectors.git.modes import changes
 from gossip.connectors.git.repository import Repository
+from gossip.schemas.selection import EVERYTHING, PathTally
 from gossip.schemas.summary import Loss
 from tests.support.hooks import git, needs_git, output
 
@@ -45,8 +46,8 @@ def staged(repo: Path) -> tuple[object, ...]:
     """Everything that a scan learns about the staged change."""
     repository = Repository(str(repo), "repo")
     change = changes.StagedChange(repository, repository.store())
-    blobs = list(change.blobs())
-    befores = (change.before(), changes.StagedChange(repository, repository.store()).before())
+    blobs = list(change.blobs(PathTally(EVERYTHING)))
+    befores = (change.before(EVERYTHING), changes.StagedChange(repository, repository.store()).before(EVERYTHING))
     return blobs, change.losses, [(sorted(before.gone), before.came) for before in befores]
 
 

@@ -116,10 +116,10 @@ def printed(totals: Summary, **shown: Any) -> str:
 def test_summary_complete() -> None:
     """A complete run: what was scanned, found by level, left out."""
     assert printed(summary(FINDINGS, []), levels={"high": 4, "low": 2}) == (
-        "Scanned 1,234 documents, 5.2 MiB, in 3.2 s, with 411 rules\n"
+        "Scanned 1,234 files, 5.2 MiB, in 3.2 s, with 411 rules\n"
         "Found 6 secrets: 4 high, 2 low\n"
         "In objects that no ref leads to: 1 place\n"
-        "Left out by choice: binary 12, symlink 3\n"
+        "Skipped: binary 12, symlink 3\n"
     )
 
 
@@ -145,9 +145,9 @@ def test_summary_incomplete() -> None:
     """An incomplete run names its losses, without an escape or markup, and says how many it does not name."""
     many = "".join(f"    many/{number:02}: permission denied\n" for number in range(49))
     assert printed(summary([], LOSSES), debug=True) == (
-        "Scanned 1,234 documents, 5.2 MiB, in 3.2 s, with 411 rules\n"
+        "Scanned 1,234 files, 5.2 MiB, in 3.2 s, with 411 rules\n"
         "Found no secrets\n"
-        "Left out by choice: binary 12, symlink 3\n"
+        "Skipped: binary 12, symlink 3\n"
         "Rejected by gate: allowlist 4, entropy 1,200\n"
         "later\\x1b 1\n"
         "12 files are Git LFS pointers; after git lfs pull, --no-history reads them\n"
