@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import click
 
 from gossip.flows.process.stdio import say
-from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
-from gossip.schemas.detection import Detection
+from gossip.flows.scan.options import ScanOptions
+from gossip.flows.settings import BASELINE_NAME
+from gossip.flows.settings.options import Configurable
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS, EXIT_INCOMPLETE
 
@@ -26,16 +27,20 @@ LOSSES_SHOWN = 10
 
 
 @dataclass(frozen=True)
-class BaselineOptions(Detection):
+class BaselineOptions(Configurable):
     """One field per option; see `gossip baseline create --help`."""
 
     targets: tuple[str, ...] = ()
-    file: str = BASELINE_NAME
     history: bool = True
     tenant_key_file: str | None = None
     jobs: int | None = None
     quiet: bool = False
     reason: str = ""
+
+    @property
+    def file(self) -> str:
+        """The path of the baseline."""
+        return BASELINE_NAME if self.baseline is None else self.baseline
 
 
 def create(options: BaselineOptions) -> int:
@@ -60,8 +65,8 @@ def update(options: BaselineOptions, *, prune: bool) -> int:
     fresh = [finding for finding in findings if not known.covers(finding)]
     added = entries_of(fresh, options.reason)
     gone: list[Entry] = []
-    unseen = known.unseen(options.targets, summary)
-    if prune and unseen:
+    unseen = _match_filtered(options, known, summary) if prune else ""
+    if unseen:
         say(f"gossip: nothing is removed: {unseen} may hold it\n")
     elif prune:
         gone = list(known.unmet())
@@ -79,12 +84,13 @@ def check(options: BaselineOptions) -> int:
     baseline, known = _opened(options)
     findings, summary = _scanned(options)
     fresh = {(finding.secret_hash, finding.rule_id) for finding in findings if not known.covers(finding)}
+    unseen = _match_filtered(options, known, summary)
     unmet = list(known.unmet())
     for one in unmet:
         click.echo(visible(f"matches nothing: {one.shown}"))
     message = f"known secrets: {len(baseline)}, of which match nothing: {len(unmet)}; not known: {len(fresh)}"
     code = _finish(options, summary, message)
-    if unmet and (unseen := known.unseen(options.targets, summary)):
+    if unmet and unseen:
         say(f"gossip: keep such entries: {unseen} may hold it\n")
     return code or (EXIT_FINDINGS if unmet else EXIT_CLEAN)
 
@@ -113,6 +119,18 @@ def import_(options: BaselineOptions, source: str, kind: str, hmac_key_file: str
     count = len(met) - len(missed)
     code = _finish(options, summary, f"taken over: {count} of {len(met)}; added secrets: {len(baseline) - before}")
     return code or (EXIT_FINDINGS if missed else EXIT_CLEAN)
+
+
+def _match_filtered(options: BaselineOptions, known: KnownSecrets, summary: Summary) -> str:
+    """Look for the unmatched entries in a scan without filters. Returns a description of what is still unseen."""
+    if (lifted := options.without_filters()) and any(known.unmet()):
+        try:
+            findings, summary = _scanned(replace(options, quiet=True, **lifted))
+        except MisuseError:  # a rule may be disabled because it cannot be compiled
+            return "what the disabled rules would find"
+        for finding in findings:
+            known.covers(finding)
+    return known.unseen(options.targets, summary)
 
 
 def _spellings(finding: Finding) -> Iterable[str]:

@@ -17,6 +17,9 @@ from gossip.engine.decode.content import Gap, Policy, Text, contents
 from gossip.engine.detect.explain import Explainer, Explanation
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.detector import detector_maker
+from gossip.flows.settings.advice import settings_lines
+from gossip.flows.settings.choosing import root_for, with_settings
+from gossip.flows.settings.options import Configurable
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.protocols import Document, Skip
@@ -63,8 +66,16 @@ def member_of(name: str) -> tuple[str, str]:
     raise MisuseError(f"{visible(name)}: no such file")
 
 
-def run_explain(places: tuple[str, ...], detection: Detection, fmt: str) -> None:
+def run_explain(places: tuple[str, ...], options: Configurable, fmt: str) -> None:
     """Explain each location on stdout. Raises MisuseError if one cannot be read."""
+    files = [place_of(place)[0] for place in places]
+    with with_settings(options, root_for(files)) as merged:
+        for line in settings_lines(merged, files):
+            click.echo(line, err=True)
+        _explain_places(places, merged, fmt)
+
+
+def _explain_places(places: tuple[str, ...], detection: Detection, fmt: str) -> None:
     make = detector_maker(scan_config([os.curdir], **detection.detection(segment_bytes=2 * TEXT_BYTES_MAX)))
     explainer = Explainer(lambda witness: make(witness=witness))
     detector, rule_set = explainer.detector, explainer.detector.rule_set

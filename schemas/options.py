@@ -29,10 +29,13 @@ class Option(NamedTuple):
     in_policy: bool = True
     """For a field of `Detection`: whether changing its value requires scanning again."""
 
-    def spelled(self, value: object) -> list[tuple[str, ...]]:
-        """Return the arguments that set `value`: (flag,) or (flag, text) for each item; none for the default."""
+    def spelled(self, value: object, *, typed: bool = False) -> list[tuple[str, ...]]:
+        """Return the arguments that set `value`: (flag,) or (flag, text) for each item.
+
+        The default needs none, unless it was `typed`: then it overrides the settings file.
+        """
         on, _, off = self.flags.split()[0].partition("/")
-        if value == self.default:
+        if value is None or (value == self.default and not typed):
             return []
         if isinstance(self.default, bool):
             return [(on if value else off,)]

@@ -29,8 +29,11 @@ class Permits:
     rate: str | None = option(None, "--rate", "Requests a second to each host; default: 1.", metavar="NUMBER")
 
 
-def refuse_idle_permits(permits: Permits, *, verify: bool) -> None:
+def refuse_idle_permits(permits: Permits, *, verify: bool, typed: frozenset[str] = frozenset()) -> None:
     """Raise MisuseError if a verification option is given without `--verify`."""
     for name, one in options_of(Permits).items():
-        if not verify and getattr(permits, name) != one.default:
-            raise MisuseError(f"{one.flags} is for verification: give --verify too")
+        if not verify and (name in typed or getattr(permits, name) != one.default):
+            instead = (
+                f", or --fail-on {permits.level} to set the exit code" if name == "level" and name in typed else ""
+            )
+            raise MisuseError(f"{one.flags} is for verification: give --verify too{instead}")

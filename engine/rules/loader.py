@@ -133,6 +133,17 @@ def load_selected(
     return selected(whole, enabled, disabled, loading.known)
 
 
+def extended_path(path: str) -> str:
+    """Return the path that a rule file extends, as it is written there, or "". Raises MisuseError."""
+    loading = Loading(problems=[], checks=False)
+    top = Reader(path, tables(read_text(path, what="rule file"), path, loading), TOP_KEYS, loading)
+    return _extend_table(top, loading).text("path") if "extend" in top.data else ""
+
+
+def _extend_table(top: Reader, loading: Loading) -> Reader:
+    return Reader(f"{top.where}: [extend]", top.table("extend"), {"useDefault", "path", "disabledRules"}, loading)
+
+
 def _load(path: Path, depth: int, loading: Loading) -> RuleSet:
     """Load one file and those that it extends, without the final checks of `load_file`."""
     text = read_text(path, what="rule file")
@@ -236,8 +247,7 @@ def _base(top: Reader, path: Path, depth: int, loading: Loading) -> RuleSet:
     base = RuleSet(())
     if "extend" not in top.data:
         return base
-    keys = {"useDefault", "path", "disabledRules"}
-    extend = Reader(f"{path}: [extend]", top.table("extend"), keys, loading)
+    extend = _extend_table(top, loading)
     if depth >= EXTEND_DEPTH_MAX:
         raise MisuseError(f"{path}: [extend] is nested deeper than {EXTEND_DEPTH_MAX} files; does one extend itself?")
     if extend.flag("useDefault"):

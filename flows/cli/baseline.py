@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable
 from typing import Any
@@ -10,8 +11,11 @@ import click
 
 from gossip.flows import baseline as commands
 from gossip.flows.baseline import BaselineOptions
-from gossip.flows.cli.options import detection_options
-from gossip.flows.scan.options import BASELINE_NAME
+from gossip.flows.cli.options import detection_options, typed_options
+from gossip.flows.process.stdio import say
+from gossip.flows.settings import BASELINE_NAME
+from gossip.flows.settings.advice import settings_lines, unused_baseline
+from gossip.flows.settings.choosing import root_for, with_settings
 
 KINDS = ("auto", "betterleaks", "detect-secrets", "gitleaks", "gossip", "kingfisher", "sarif", "trufflehog")
 
@@ -26,11 +30,20 @@ def _scan_options(command: Callable[..., Any]) -> Callable[..., Any]:
         ),
         detection_options("baseline"),
         click.option("--history/--no-history", default=True, help="Git: scan every commit, or only files on disk."),
-        click.option("-b", "--baseline", "file", default=BASELINE_NAME, show_default=True, help="The baseline file."),
+        click.option("-b", "--baseline", default=BASELINE_NAME, show_default=True, help="The baseline file."),
         click.argument("targets", nargs=-1, metavar="[TARGET...]"),
     ):
         command = option(command)
     return command
+
+
+def _options(values: dict[str, Any]) -> BaselineOptions:
+    """Return the running command's options with the settings applied, and say which settings these are."""
+    typed = BaselineOptions(typed=typed_options(), **values)
+    options = click.get_current_context().with_resource(with_settings(typed, root_for(typed.targets)))
+    for line in () if options.quiet else settings_lines(options, options.targets or (os.curdir,)):
+        say(f"{line}\n")
+    return options
 
 
 @click.group()
@@ -50,7 +63,12 @@ def baseline() -> None:
 @click.option("--reason", default="", help="Why these secrets are accepted.")
 def create(**values: Any) -> None:
     """Write a new baseline of every secret that a scan finds."""
-    sys.exit(commands.create(BaselineOptions(**values)))
+    options = _options(values)
+    code, root = commands.create(options), root_for(options.targets)
+    is_usual = root is not None and os.path.abspath(options.file) == os.path.join(root, BASELINE_NAME)
+    if root and is_usual and not (options.quiet or options.no_settings or options.tenant_key_file):
+        say(unused_baseline(root))
+    sys.exit(code)
 
 
 @baseline.command()
@@ -59,14 +77,14 @@ def create(**values: Any) -> None:
 @click.option("--prune", is_flag=True, help="Remove entries that no longer match anything.")
 def update(*, prune: bool, **values: Any) -> None:
     """Add newly found secrets. Existing entries and their reasons are kept."""
-    sys.exit(commands.update(BaselineOptions(**values), prune=prune))
+    sys.exit(commands.update(_options(values), prune=prune))
 
 
 @baseline.command()
 @_scan_options
 def check(**values: Any) -> None:
     """List the entries that no longer match anything; exit with 1 if there are any."""
-    sys.exit(commands.check(BaselineOptions(**values)))
+    sys.exit(commands.check(_options(values)))
 
 
 @baseline.command("import")
@@ -82,4 +100,4 @@ def import_(source: str, kind: str, hmac_key_file: str | None, **values: Any) ->
     betterleaks, Kingfisher or trufflehog. TARGET is scanned, and the findings that SOURCE refers to are added to the
     baseline, which is created if needed. Entries that match nothing are listed.
     """
-    sys.exit(commands.import_(BaselineOptions(**values), source, kind, hmac_key_file))
+    sys.exit(commands.import_(_options(values), source, kind, hmac_key_file))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-_PATHS = frozenset({"CONFIG", "DIR", "FILE", "FILE...", "REPO", "TARGET", "TARGET...", "[REPO]", "URI"})
+_PATHS = frozenset({"CONFIG", "DIR", "FILE", "FILE...", "REPO", "TARGET", "TARGET...", "[TARGET...]", "[REPO]", "URI"})
 """Metavars of the options and arguments whose values may be paths."""
 
 

@@ -40,24 +40,24 @@ def _hook(args: Sequence[str]) -> Callable[[], int] | None:
         return None
     from gossip.flows.hooks.run import run_hook
 
-    return partial(run_hook, words[0], words[1:], HookOptions(**values), dict(os.environ))
+    return partial(run_hook, words[0], words[1:], HookOptions(typed=frozenset(values), **values), dict(os.environ))
 
 
 def _scan(args: Sequence[str]) -> Callable[[], int] | None:
-    from gossip.flows.cli.scanning import SCAN_OPTIONS, has_target, scan_with
+    from gossip.flows.cli.scanning import SCAN_OPTIONS, scan_with
 
     found = parsed(args, SCAN_OPTIONS)
-    if found is None:
-        return None
-    values: dict[str, Any] = found[1] | {"targets": found[0]}
     # Click's command checks that this installation can run a shared scan.
-    return partial(scan_with, **values) if has_target(values) and values["share"] is None else None
+    if found is None or "share" in found[1]:
+        return None
+    targets, values = found
+    return partial(scan_with, targets=targets, typed=frozenset(values), **values)
 
 
 def parsed(args: Sequence[str], options: Mapping[str, Option]) -> tuple[tuple[str, ...], dict[str, Any]] | None:
-    """Return the positional arguments and the value of every option, as click would. None means: ask click."""
+    """Return the positional arguments and the options that were typed, as click would. None means: ask click."""
     names = {flag: name for name, one in options.items() for flag in one.flags.replace("/", " ").split()}
-    values = {name: one.default for name, one in options.items()}
+    values: dict[str, Any] = {}
     repeated: dict[str, list[str]] = {}
     words, left = [], iter(args)
     for word in left:

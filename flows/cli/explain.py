@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from gossip.flows.cli.options import detection_options
-from gossip.schemas.detection import Detection
+from gossip.flows.cli.options import detection_options, typed_options
+from gossip.flows.settings.options import Configurable
 
 
 @click.command()
@@ -22,4 +22,4 @@ def explain(places: tuple[str, ...], fmt: str, **values: Any) -> None:
     """
     from gossip.flows.explain import run_explain
 
-    run_explain(places, Detection(**values), fmt)
+    run_explain(places, Configurable(typed=typed_options(), **values), fmt)

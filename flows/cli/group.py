@@ -27,6 +27,7 @@ COMMANDS = MappingProxyType(
         "explain": ("gossip.flows.cli.explain:explain", "Explain why a line is or is not a finding."),
         "findings": ("gossip.flows.cli.findings:findings", "List, show and triage findings."),
         "hook": ("gossip.flows.cli.hook:hook", "Scan a commit or a push; Git runs it."),
+        "init": ("gossip.flows.cli.init:init", "Set up a repository: settings file, baseline and hook."),
         "install-hook": ("gossip.flows.cli.hook:install_hook", "Install a hook that scans commits or pushes."),
         "lake": ("gossip.flows.cli.lake:lake", "Compact, vacuum and verify the lake."),
         "man": ("gossip.flows.cli.shell:man", "Print the manual page."),

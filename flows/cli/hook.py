@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from gossip.flows.cli.options import declared
+from gossip.flows.cli.options import declared, typed_options
 from gossip.flows.hooks.options import HOOK_OPTIONS, HOOK_TYPES, HookOptions
 from gossip.flows.process.tuning import settle_heap
 
@@ -39,7 +39,7 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
     from gossip.flows.hooks.run import run_hook
 
-    sys.exit(run_hook(kind, arguments, HookOptions(**values), dict(os.environ)))
+    sys.exit(run_hook(kind, arguments, HookOptions(typed=typed_options(), **values), dict(os.environ)))
 
 
 @click.command("install-hook")
@@ -61,15 +61,21 @@ def install_hook(
 
     if append + force + remove > 1:
         raise MisuseError("--append, --force and --remove exclude each other")
+    options = HookOptions(typed=typed_options(), **values)
     installer = Installer(repository)
     for kind in dict.fromkeys(kinds or ("pre-commit",)):
         if remove:
             messages = installer.remove(kind)
         else:
-            messages = installer.install(kind, installer.options(kind, values), append=append, force=force)
+            words = installer.options(kind, values, options.typed)
+            messages = installer.install(kind, words, append=append, force=force)
         for line in messages:
             click.echo(line)
     if not remove:
         from gossip.flows.hooks.run import warm_up
+        from gossip.flows.settings.advice import unused_baseline
 
-        warm_up(HookOptions(**values))
+        root = None if set(kinds) == {"pre-receive"} or options.no_settings else installer.root
+        warm_up(options, root)
+        if root is not None and options.baseline is None:
+            click.echo(unused_baseline(root), nl=False)

@@ -7,9 +7,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE, usual_state
-from gossip.schemas.detection import Detection
+from gossip.flows.settings.options import Configurable
 from gossip.schemas.options import Function, Option, options_of
 from gossip.schemas.permits import Permits
 
@@ -56,8 +57,15 @@ def declared(options: Mapping[str, Option]) -> Callable[[Function], Function]:
 
 
 def detection_options(taker: str) -> Callable[[Function], Function]:
-    """Return a decorator that adds the `Detection` options that the command named `taker` accepts."""
-    return declared(options_of(Detection, taker))
+    """Return a decorator that adds the `Configurable` options that the command named `taker` accepts."""
+    return declared(options_of(Configurable, taker))
+
+
+def typed_options() -> frozenset[str]:
+    """Return the names of the running command's options that were given on the command line."""
+    context = click.get_current_context()
+    names = (str(one.name) for one in context.command.params if isinstance(one, click.Option))
+    return frozenset(name for name in names if context.get_parameter_source(name) is ParameterSource.COMMANDLINE)
 
 
 def permit_options(command: Function) -> Function:

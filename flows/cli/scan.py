@@ -7,16 +7,18 @@ from typing import Any
 
 import click
 
-from gossip.flows.cli.options import declared
-from gossip.flows.cli.scanning import SCAN_OPTIONS, has_target, scan_with
+from gossip.flows.cli.options import declared, typed_options
+from gossip.flows.cli.scanning import SCAN_OPTIONS, scan_with
 from gossip.flows.process.tuning import settle_heap
 
 
 @click.command()
-@click.argument("targets", nargs=-1, metavar="TARGET...")
+@click.argument("targets", nargs=-1, metavar="[TARGET...]")
 @declared(SCAN_OPTIONS)
 def scan(**values: Any) -> None:
     """Scan each TARGET once: a file, a folder, a Git repository (also by URL), or - for standard input.
+
+    Without TARGET, the current folder is scanned. Inside a repository, its .gossip.toml supplies default options.
 
     For a Git worktree, the whole history (every blob reachable from any ref) and the uncommitted files are scanned. For
     a folder inside a worktree, its files are scanned, except those that Git ignores. With --staged, --since or
@@ -29,6 +31,4 @@ def scan(**values: Any) -> None:
     With --share, any number of machines run the same command and write to one lake. Each exits when all work is done.
     """
     settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
-    if not has_target(values):
-        raise click.UsageError("Missing argument 'TARGET...': a path (. is here), a URL or - for standard input.")
-    sys.exit(scan_with(**values))
+    sys.exit(scan_with(typed=typed_options(), **values))

@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import os
+import stat
 import sys
 from dataclasses import replace
 from types import MappingProxyType
 from typing import Any
 
-from gossip.flows.process.stdio import is_pipe, is_terminal
+from gossip.flows.process.stdio import is_pipe, is_terminal, say
 from gossip.flows.run.lake_names import usual_state
 from gossip.flows.scan.options import ScanOptions
-from gossip.schemas.detection import DETECTION_OPTIONS
+from gossip.flows.settings.choosing import root_for, with_settings
+from gossip.flows.settings.options import Configurable
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Option, options_of
 from gossip.schemas.permits import Permits, refuse_idle_permits
 
-_SHARED = options_of(Permits) | dict(DETECTION_OPTIONS)
+_SHARED = options_of(Permits) | options_of(Configurable)
 SCAN_OPTIONS = MappingProxyType(
     {
         "lists": Option((), "--targets", "Read more targets from FILE, one per line.", metavar="FILE"),
@@ -31,23 +33,36 @@ SCAN_OPTIONS = MappingProxyType(
 """All options of `gossip scan`, in the order of its help."""
 
 
-def has_target(values: dict[str, Any]) -> bool:
-    """Whether the parsed values name a target, or a mode that implies the enclosing repository."""
-    implied = values["staged"] or values["since"] is not None or not values["history"]
-    return bool(values["targets"] or values["lists"] or implied)
-
-
-def scan_with(*, lists: tuple[str, ...], verbose: bool, as_json: bool, **values: Any) -> int:
+def scan_with(*, lists: tuple[str, ...] = (), verbose: bool = False, as_json: bool = False, **values: Any) -> int:
     """Run the scan that the values of `SCAN_OPTIONS` and the `targets` describe. Returns the exit code."""
     targets = (*values["targets"], *(name for path in lists for name in _listed(path)))
     values["targets"] = targets or (os.curdir,)
     options = ScanOptions(**values)
     options = replace(options, fmt=_format(options, verbose=verbose, as_json=as_json))
-    return _run(_with_state(options))
+    refuse_idle_permits(options, verify=options.verify, typed=options.typed)
+    if options.exit_zero and "fail_on" in options.typed:
+        raise MisuseError("--fail-on and --exit-zero exclude each other")
+    of_git = options.staged or options.since is not None or not options.history
+    if not targets and not of_git and stat.S_ISFIFO(os.fstat(0).st_mode):
+        say("gossip: scanning the current folder; `gossip scan -` reads standard input\n")
+    with with_settings(_with_state(options), _settings_root(options), options.settings_from or options.since) as merged:
+        return _run(merged)
+
+
+def _settings_root(options: ScanOptions) -> str | None:
+    """Return the folder whose settings apply. Raises MisuseError if `--settings-from` would have no effect."""
+    off = "--share" if options.share is not None else "--no-settings" if options.no_settings else None
+    root = None if off else root_for(options.targets)
+    if options.settings_from == "":
+        raise MisuseError("--settings-from: needs a revision, not an empty text (is a variable unset?)")
+    if options.settings_from and off:
+        raise MisuseError(f"--settings-from and {off} exclude each other")
+    if options.settings_from and root is None:
+        raise MisuseError("--settings-from: run the scan inside the worktree that holds all its targets")
+    return root
 
 
 def _run(options: ScanOptions) -> int:
-    refuse_idle_permits(options, verify=options.verify)
     if options.share is not None and options.verify:
         raise MisuseError("--share and --verify exclude each other: give --state DIR, and run `gossip verify` after it")
     if options.share is not None:

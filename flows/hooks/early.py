@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from gossip.flows.process.tuning import leave_no_core, settle_heap
 from gossip.flows.run.cache_folder import default_cache_folder
+from gossip.flows.settings import SETTINGS_NAME
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -20,7 +21,9 @@ if TYPE_CHECKING:
     from gossip.engine.detect.screening import Screen
 
 FILE_BYTES_MAX = 4 << 20
-_SWITCHES = frozenset({"--accept-incomplete", "--no-messages", "--report-only"})
+_SWITCHES = frozenset({"--accept-incomplete", "--no-messages", "--no-settings", "--report-only"}).union(
+    f"--fail-on={level}" for level in ("low", "medium", "high")
+)
 """The options that can neither add a finding nor be wrong. The whole hook has to check all others."""
 _GIT = ("git", "--no-replace-objects", "-c", "core.useReplaceRefs=false", "-c", "core.fsmonitor=false")
 """Some versions of Git, such as 2.39, let the setting for replacement refs override the option."""
@@ -51,10 +54,18 @@ def adds_no_secret(arguments: Sequence[str]) -> bool:
         settle_heap()
         with ExitStack() as stack:
             diff, objects = _Git(stack, *_DIFF), _Git(stack, "cat-file", "--batch")
+            has_settings = "--no-settings" not in arguments and os.path.lexists(SETTINGS_NAME)
+            if has_settings:
+                from gossip.flows.hooks.checked_settings import are_remembered
+
+                if not are_remembered(os.getcwd()):
+                    return False
             from gossip.engine.detect.screening import load_screen
 
             screen = load_screen(default_cache_folder())
-            return screen is not None and all(_is_quiet(one, screen, objects) for one in _changes(diff.result()))
+            # A moved file may come from a path that the settings exclude, and then its secrets are new.
+            changes = _changes(diff.result(), with_moved=has_settings)
+            return screen is not None and all(_is_quiet(one, screen, objects) for one in changes)
     except Exception:  # the whole hook meets the same error, if it matters, and reports it properly
         return False
 
@@ -64,6 +75,8 @@ def _scans_index(arguments: Sequence[str]) -> bool:
     options = [word for word in arguments if word.startswith("-")]
     if not _SWITCHES.issuperset(options) or any(map(os.path.lexists, options)):
         return False
+    if "--report-only" in options and any(word.startswith("--fail-on") for word in options):
+        return False
     by_hand = len(options) < len(arguments) or any(name.startswith("PRE_COMMIT") for name in os.environ)
     return "GIT_INDEX_FILE" in os.environ or not by_hand
 
@@ -71,16 +84,18 @@ def _scans_index(arguments: Sequence[str]) -> bool:
 def _is_plain_call() -> bool:
     """Whether Git's variables are as Git sets them for a hook. Otherwise Git and `calling` may disagree about them."""
     folder, index = os.environ.get("GIT_DIR", ".git"), os.environ.get("GIT_INDEX_FILE")
+    if not os.path.samefile(os.environ.get("GIT_WORK_TREE", os.curdir), os.curdir):
+        return False
     if index is None:
         return os.path.exists(".git") and "GIT_DIR" not in os.environ and "GIT_WORK_TREE" not in os.environ
     return os.path.exists(".git") and os.path.isfile(index) and os.path.samefile(os.path.dirname(index), folder)
 
 
-def _changes(diff: bytes) -> Iterator[_Change]:
+def _changes(diff: bytes, *, with_moved: bool) -> Iterator[_Change]:
     """Yield the staged files whose content is not known to be in HEAD, given the output of `git diff --raw -z`."""
     fields = diff.split(b"\0")[:-1]
     rows = [(path, *line.split()) for line, path in zip(fields[::2], fields[1::2], strict=True)]
-    moved = {old for _, _, _, old, _, _ in rows}
+    moved = set() if with_moved else {old for _, _, _, old, _, _ in rows}
     for path, old_mode, mode, old, new, status in rows:
         if status not in {b"A", b"D", b"M", b"T"}:
             raise _UnprovenError

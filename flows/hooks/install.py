@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -37,7 +38,7 @@ class Installer:
             raise MisuseError(f"{location}: not a Git repository and in none")
         repository = Repository(found.location, found.shown(location))
         named, self._shared = repository.git.hooks_path()
-        self._root = found.root
+        self.root = found.root
         self._common = str(repository.common.resolve())
         # git-config(1): a relative core.hooksPath is relative to the folder in which hooks run.
         folder = Path(found.root, os.path.expanduser(named)) if named else repository.common.absolute() / "hooks"
@@ -50,9 +51,18 @@ class Installer:
                 f"{visible(str(folder))}: core.hooksPath names it, and it is no folder: Git runs no hooks"
             )
 
-    def options(self, kind: str, values: Mapping[str, Any]) -> list[str]:
+    def options(self, kind: str, values: Mapping[str, Any], typed: frozenset[str] = frozenset()) -> list[str]:
         """Return the options to write into a hook. githooks(5): pre-receive runs in the Git directory."""
-        return script_options(values, self._common if kind == "pre-receive" else self._root)
+        return script_options(values, self._common if kind == "pre-receive" else self.root, typed)
+
+    def ensure(self, kind: str) -> list[str]:
+        """Install the hook unless it is installed, perhaps with options. Raises MisuseError like `install`."""
+        path = self._path(kind)
+        # A new clone has the hook in .husky, but not yet the generated file that runs it.
+        if is_ours(path) and (self._husky is None or os.path.lexists(self._husky / kind)):
+            return [f"kept {visible(str(path))}, which is installed already"]
+        options = shlex.split(options_in(os.fsdecode(_beginning(path))))
+        return self.install(kind, options, append=False, force=False)
 
     def install(self, kind: str, options: list[str], *, append: bool, force: bool) -> list[str]:
         """Write the hook and return messages on what was done. Raises MisuseError if another hook is in the way."""

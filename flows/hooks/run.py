@@ -18,8 +18,9 @@ from gossip.flows.process.stdio import say_compiling, tell
 from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.scan import Scan
+from gossip.flows.settings.choosing import with_settings
+from gossip.flows.settings.options import Configurable
 from gossip.flows.targets.sources import open_source
-from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import options_of
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import KnownSecrets
 
-_BASELINE_OPTIONS = ("baseline", "tenant_key_file", *options_of(Detection, "baseline"))
+_BASELINE_OPTIONS = ("baseline", "tenant_key_file", *options_of(Configurable, "baseline"))
 """The options that a hook must pass on to `gossip baseline`, so that both find the same secrets."""
 
 
@@ -45,33 +46,51 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
         options,
         baseline=_resolved(options.baseline, scope.root),
         rules=_required(options.rules, scope.root),
+        exclude_paths=_required(options.exclude_paths, scope.root),
         tenant_key_file=_required(options.tenant_key_file, scope.root),
     )
+    with with_settings(options, None if kind == "pre-receive" else scope.root, scope.base) as merged:
+        return _judge(scope, merged)
+
+
+def _judge(scope: Scope, options: HookOptions) -> int:
     reporter = HookReporter(scope.what, scope.stand, _baseline_advice(options, scope), scope.root)
     config = _config(options, scope.target)
     known = _Suppressed(_baseline_secrets(options, config.tenant_key), scope.named)
     source = open_source(scope.target)  # a wrong revision is misuse, not a loss that an option could accept
     summary = Scan(config, sources=lambda _target: source, compiling=say_compiling).run(reporter, known)
-    tell(reporter.text(summary, options.report_only, accept_incomplete=options.accept_incomplete))
+    _remember(options)
+    tell(reporter.text(summary, options))
     if options.report_only:
         return EXIT_CLEAN
+    fails = options.fails(reporter.levels)
     if summary.losses and options.accept_incomplete:
-        return EXIT_FINDINGS if summary.findings else EXIT_CLEAN
-    return summary.exit_code()
+        return EXIT_FINDINGS if fails else EXIT_CLEAN
+    return summary.exit_code(exit_zero=not fails)
+
+
+def _remember(options: HookOptions) -> None:
+    """Let the early exit know that the settings were loaded without an error. It uses the default tenant key."""
+    if options.settings and options.tenant_key_file is None:
+        from gossip.flows.hooks.checked_settings import remember
+
+        remember(options.settings)
 
 
 def _baseline_advice(options: HookOptions, scope: Scope) -> str:
     """Advice on adding a finding to the baseline, if there is one. For a commit, it includes the command."""
     if not options.baseline:
         return ""
-    advice = f", or add it to {visible(options.baseline)}"
+    shown = options.settings.files.shown(options.baseline) if options.settings else options.baseline
+    advice = f", or add it to {visible(shown)}"
     if scope.what != "commit":
         return f"{advice}."
     from gossip.flows.hooks.script import script_options
 
     verb = "update" if os.path.lexists(options.baseline) else "create"
     cwd = os.path.normpath(os.path.join(scope.root, scope.stand))
-    words = script_options({name: getattr(options, name) for name in _BASELINE_OPTIONS}, cwd)
+    given = options.as_typed()
+    words = script_options({name: getattr(given, name) for name in _BASELINE_OPTIONS}, cwd, given.typed)
     return f"{advice}:\n  {shell_line('gossip', 'baseline', verb, *words)}"
 
 
@@ -95,7 +114,7 @@ def _required(path: str | None, root: str) -> str | None:
 def _baseline_secrets(options: HookOptions, tenant_key: bytes) -> KnownSecrets | None:
     """The baseline's secrets, or None if this worktree or branch has no baseline file. Raises MisuseError."""
     path = options.baseline
-    if path is None or not (os.path.isabs(path) or os.path.lexists(path)):
+    if path is None or not (os.path.lexists(path) or (os.path.isabs(path) and not options.is_supplied("baseline"))):
         return None
     from gossip.flows.run.baseline import known_secrets
 
@@ -104,9 +123,10 @@ def _baseline_secrets(options: HookOptions, tenant_key: bytes) -> KnownSecrets |
     return known
 
 
-def warm_up(options: HookOptions) -> None:
-    """Compile the rules now, so that the first commit need not wait. Raises MisuseError for invalid rules."""
-    Scan(_config(options, Target("files", ".", ".")), compiling=say_compiling)
+def warm_up(options: HookOptions, root: str | None = None) -> None:
+    """Compile the rules, with the settings in `root`, so that the first commit need not wait. Raises MisuseError."""
+    with with_settings(options, root) as merged:
+        Scan(_config(merged, Target("files", ".", ".")), compiling=say_compiling)
 
 
 def _config(options: HookOptions, target: Target) -> ScanConfig:

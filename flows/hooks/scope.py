@@ -38,6 +38,8 @@ class Scope(NamedTuple):
     """The user's folder within the worktree."""
     named: frozenset[str] = frozenset()
     """The files to report on; empty means all."""
+    base: str | None = None
+    """The revision of pre-commit's `--from-ref`, whose settings apply instead of those on disk."""
 
 
 def scope_of(
@@ -67,7 +69,7 @@ class _Hook(NamedTuple):
         if "GIT_INDEX_FILE" not in self.environment:
             start, end = map(self._variable, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF"))
             if start and end:
-                return self._pushed("commits", [(self._commit(end), end, self._commit(start))], [])
+                return self._pushed("commits", [(self._commit(end), end, self._commit(start))], [], start)
             if (names or self._variable("PRE_COMMIT")) and not self._is_staged(names):
                 return self._files(names)
         return self._scope("commit", "git", {"mode": "staged"}, names)
@@ -75,18 +77,20 @@ class _Hook(NamedTuple):
     def to_push(self) -> Scope | None:
         """Return the scope of pre-push: commits that the remote lacks, going by its refs and our tracking refs."""
         rows = [(new, ref, old) for ref, new, _, old in _rows(4, "<ref> <id> <ref> <id>")]
-        what = "push"
+        what, base = "push", None
         if not rows and not self.arguments:  # Git passes the remote; pre-commit passes only variables
             start, end, ref = map(
                 self._variable, ("PRE_COMMIT_FROM_REF", "PRE_COMMIT_TO_REF", "PRE_COMMIT_LOCAL_BRANCH")
             )
             if end or ref:  # the first push of a history has only the branch
                 rows = [(self._commit(end or ref), ref or end, self._commit(start) if start else "0")]
+                if start and not self._variable("PRE_COMMIT_REMOTE_NAME"):  # --from-ref, and not a real push
+                    base = start
             elif self._variable("PRE_COMMIT"):
                 return self._files(frozenset())  # run by hand, without a push
         if not rows:  # either nothing is pushed, or a wrapper has consumed Git's input; we cannot tell which
             what, rows = "head", self._head()
-        return self._pushed(what, rows, self._tracking())
+        return self._pushed(what, rows, self._tracking(), base)
 
     def _head(self) -> list[tuple[str, str, str]]:
         """Return HEAD as a pushed ref, or nothing if it has no commit."""
@@ -167,7 +171,9 @@ class _Hook(NamedTuple):
         except MisuseError as err:
             raise MisuseError(f"{revision}: not a commit of this repository (is the clone shallow?)") from err
 
-    def _pushed(self, what: str, rows: Iterable[tuple[str, str, str]], known: list[str]) -> Scope | None:
+    def _pushed(
+        self, what: str, rows: Iterable[tuple[str, str, str]], known: list[str], base: str | None = None
+    ) -> Scope | None:
         """Return a scope of the new commits, or None if there are none. `rows` are (new id, ref, old id)."""
         from gossip.connectors.git.modes.push import BYTES_MAX, HIDDEN, OBJECTS_MAX, TIPS
 
@@ -188,7 +194,7 @@ class _Hook(NamedTuple):
             OBJECTS_MAX: str(self.options.max_objects or FILES_MAX),
             BYTES_MAX: str((self.options.max_mib or MIB_MAX) * _MIB),
         }
-        return self._scope(what, "pushed", named)
+        return self._scope(what, "pushed", named)._replace(base=base)
 
 
 def _rows(width: int, shape: str) -> list[list[str]]:

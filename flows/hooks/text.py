@@ -10,6 +10,7 @@ from gossip.connectors.report.display import shell_line, visible
 from gossip.schemas.git_messages import is_message
 
 if TYPE_CHECKING:
+    from gossip.flows.hooks.options import HookOptions
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
@@ -20,7 +21,7 @@ LOSSES_SHOWN_MAX = 10
 _WHAT = {
     "commit": "what is staged",
     "push": "what is pushed",
-    "head": "HEAD, which is looked at where no pushed refs are named",
+    "head": "HEAD (scanned because the hook was not told which refs are pushed)",
     "received": "this push",
     "files": "these files",
     "commits": "these commits",
@@ -37,15 +38,15 @@ _REMOVE = {
     "files": "revoke it, and take it out of the file; if it was committed, the history keeps it.",
 }
 _ALLOW = "put a comment with gossip:allow on its line"
-_REWORD = "revoke it, and reword the commit (git commit --amend, git rebase -i) or make the tag again."
+_REWORD = "revoke it, and reword the commit (git commit --amend, git rebase -i) or recreate the tag."
 _ALLOW_IN_MESSAGE = "put gossip:allow on its line of the message"
 _SAME_COMMIT = " in the same commit"
 """A comment added by a later commit does not apply to this one."""
-_ELSE = "; where none can stand, the hook's option --baseline helps."
-_UNSEEN = "What could not be scanned is for you to look into. The hook's option --accept-incomplete lets it pass."
-_SKIP_PUSH = "git push --no-verify skips this check, and every other."
+_ELSE = ", or record it in a baseline (gossip init --baseline)."
+_UNSEEN = "Check the unscanned content yourself. To allow it, give the hook the option --accept-incomplete."
+_SKIP_PUSH = "git push --no-verify skips this check and all other checks."
 _PASS = {
-    "commit": "git commit --no-verify skips this check, and every other.",
+    "commit": "git commit --no-verify skips this check and all other checks.",
     "push": _SKIP_PUSH,
     "head": _SKIP_PUSH,
 }
@@ -65,10 +66,12 @@ class HookReporter:
         self._or_else = or_else
         self._root = root
         self._secrets: dict[str, list[Finding]] = {}
+        self.levels: set[str] = set()
 
     def finding(self, finding: Finding, /) -> None:
         """Add a finding to the group of its secret."""
         self._secrets.setdefault(finding.finding_id, []).append(finding)
+        self.levels.add(finding.level)
 
     def close(self, summary: Summary) -> None:
         """Do nothing: the caller prints `text`."""
@@ -76,23 +79,36 @@ class HookReporter:
     def abort(self) -> None:
         """Do nothing: nothing was written."""
 
-    def text(self, summary: Summary, report_only: bool, *, accept_incomplete: bool) -> str:  # noqa: FBT001
+    def text(self, summary: Summary, options: HookOptions) -> str:
         """Return the hook's whole output, with line ends."""
         lines: list[str] = []
         incomplete = bool(summary.losses)
-        refused = not report_only and (bool(self._secrets) or (incomplete and not accept_incomplete))
+        unseen = incomplete and not options.accept_incomplete and not options.report_only
+        refused = unseen or (options.fails(self.levels) and not options.report_only)
         if self._secrets:
             count = len(self._secrets)
             noun = "secret" if count == 1 else "secrets"
             lines.append(f"gossip: {count:,} {noun} in {_WHAT[self._what]}{self._refusal(refused=refused)}")
-            for findings in list(self._secrets.values())[:SECRETS_SHOWN_MAX]:
+            # The secrets that cause the refusal come first, so that they are never among those left out.
+            ordered = sorted(self._secrets.values(), key=lambda places: not options.fails(one.level for one in places))
+            for findings in ordered[:SECRETS_SHOWN_MAX]:
                 lines += ["", *self._block(findings)]
             if count > SECRETS_SHOWN_MAX:
                 lines += ["", f"  and {count - SECRETS_SHOWN_MAX:,} more"]
         if incomplete:
             head = f"gossip: {_WHAT[self._what]} could not be scanned in full"
             lines += [head + ("" if self._secrets else self._refusal(refused=refused)), *_losses(summary)]
-        advice = self._advice(unseen=incomplete and refused and not accept_incomplete)
+        lines += _oversized(summary)
+        advice = self._advice(unseen=unseen)
+        if refused and self._what in _PASS:
+            advice.append(_PASS[self._what])
+        if self._secrets and not refused:
+            below = f"all findings are below the fail-on level, which is {options.fail_on}"
+            advice.append(
+                f"The hook let this pass, because {'it has --report-only' if options.report_only else below}."
+            )
+        if lines and options.settings:
+            advice.append(options.settings.line)
         if advice:
             lines += ["", *advice]
         if not lines:
@@ -117,7 +133,7 @@ class HookReporter:
             found = [f"If it is real: {remove}", f"If it is not: {allow}{or_else}"]
         if unseen:
             found.append(_UNSEEN)
-        return [*found, _PASS[self._what]] if found and self._what in _PASS else found
+        return found
 
     def _block(self, findings: list[Finding]) -> list[str]:
         """Return the lines for one secret and its first occurrences."""
@@ -147,6 +163,14 @@ class HookReporter:
         members = "".join(f"!{member}" for member in finding.container_path)
         inside = f" ({visible(finding.location)})" if finding.location else ""
         return f"{visible(self._path(finding) + members)}:{finding.line}:{finding.column}{inside}"
+
+
+def _oversized(summary: Summary) -> list[str]:
+    """Name the files that `--max-file-size` has left out."""
+    named = summary.named("oversized")[:LOSSES_SHOWN_MAX]
+    lines = [f"gossip: {visible(one.where)} was not scanned, because it exceeds max-file-size" for one in named]
+    more = summary.skipped["oversized"] - len(named)
+    return [*lines, f"  and {more:,} more"] if more > 0 else lines
 
 
 def _losses(summary: Summary) -> list[str]:

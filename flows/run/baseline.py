@@ -34,10 +34,16 @@ class KnownSecrets:
         self._matched: set[Known] = set()
         self.suppressed = 0
         """Number of findings that the baseline covered; one secret may have many."""
+        self.has_other_key = False
+
+    def note_key(self, tenant_key: bytes) -> None:
+        """Note whether the baseline was made with another tenant key. If so, it covers no finding."""
+        self.has_other_key = self.baseline.key_id != tenant_key_id(tenant_key).hex()
 
     def check_key(self, tenant_key: bytes, state: str | None = None) -> None:
         """Raise MisuseError if the baseline was made with another tenant key: no hash would match."""
-        if self.baseline.key_id != tenant_key_id(tenant_key).hex():
+        self.note_key(tenant_key)
+        if self.has_other_key:
             instead = f"; this scan has the state {state}, and --no-state in its place scans without" if state else ""
             raise MisuseError(
                 f"{self._where}: was made with another tenant key than this scan uses; give that one, or recreate "

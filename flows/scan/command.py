@@ -46,7 +46,9 @@ def run_scan(options: ScanOptions) -> int:
     with open_session(options, named, to) as session, fetching(named, options) as fetched:
         sources.add(target for target in fetched.targets if target not in named.targets)
         config = replace(fetched, tenant_key=session.state.tenant_key) if session else fetched
-        if known is not None:
+        if known is not None and options.is_supplied("baseline"):
+            known.note_key(config.tenant_key)  # every state has its own key, so an error would rule out all states
+        elif known is not None:
             known.check_key(config.tenant_key, options.state)
         profiles = _profiles() if options.profile else None
         scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
@@ -61,7 +63,8 @@ def run_scan(options: ScanOptions) -> int:
             from gossip.flows.scan.summary import say_summary
 
             say_summary(report, config, options, known, outputs.listing, verdicts=verifying.said if verifying else "")
-        return report.summary.exit_code(exit_zero=options.exit_zero) if stopped is None else stopped
+        passes = options.exit_zero or not options.fails(report.levels)
+        return report.summary.exit_code(exit_zero=passes) if stopped is None else stopped
 
 
 def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
@@ -109,7 +112,7 @@ def _scan(
     compiling: Compiling = nullcontext if options.quiet else say_compiling
     scan = Scan(config, session, sources=sources, observer=observer, compiling=compiling)
     for warning in () if options.quiet else scan.rules.warnings:
-        tell(f"gossip: {visible(warning)}\n")
+        tell(f"gossip: {visible(options.settings.files.shown(warning) if options.settings else warning)}\n")
     if (options.jobs or 1) > 1 and not options.quiet and not has_bytewax():
         say(f"gossip: --jobs {options.jobs} is ignored: without the package bytewax, a scan runs in one process\n")
     if session is not None:

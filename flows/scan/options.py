@@ -5,15 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE
-from gossip.schemas.detection import Detection
+from gossip.flows.settings.options import Configurable
 from gossip.schemas.options import option
 from gossip.schemas.permits import Permits
 
-BASELINE_NAME = ".gossip-baseline"
-
 
 @dataclass(frozen=True, repr=False, eq=False)
-class ScanOptions(Permits, Detection):
+class ScanOptions(Permits, Configurable):
     """The parsed command line of a scan."""
 
     targets: tuple[str, ...]
@@ -49,8 +47,8 @@ class ScanOptions(Permits, Detection):
     tenant_key_file: str | None = option(
         None, "--tenant-key-file", "Key of the secret hashes: 32 bytes, or 64 hex digits.", metavar="FILE"
     )
-    baseline: str | None = option(
-        None, "--baseline", "Ignore the secrets recorded in FILE; see gossip baseline.", metavar="FILE"
+    settings_from: str | None = option(
+        None, "--settings-from", "Git: read .gossip.toml from REV; default: the REV of --since.", metavar="REV"
     )
     state: str | None = option(
         None, "--state", f"Keep state in DIR; scan and report only what is new. Default: ${VARIABLE}.", metavar="DIR"

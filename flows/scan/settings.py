@@ -60,7 +60,7 @@ def use_stores(config: ScanConfig, options: ScanOptions) -> None:
 
 def baseline_of(options: ScanOptions) -> KnownSecrets | None:
     """The secrets of `--baseline`. Raises MisuseError."""
-    if options.baseline is None:
+    if options.baseline is None or (options.is_supplied("baseline") and not os.path.exists(options.baseline)):
         return None
     from gossip.flows.run.baseline import known_secrets
 

@@ -1,6 +1,6 @@
 """The text that `gossip scan` prints on stderr when it ends: the summary, unused configuration, and the next step.
 
-Rule and ignore files in a target are never used automatically: anyone who can write to it could silence its scan.
+Rule and ignore files in a target are used only if they are named: anyone who can write to it could silence its scan.
 """
 
 from __future__ import annotations
@@ -22,12 +22,15 @@ from gossip.connectors.report.terminal import ROWS_SHOWN, columns_of, use_color
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import is_pipe, is_terminal, say, tell
 from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
-from gossip.flows.scan.options import BASELINE_NAME, ScanOptions
+from gossip.flows.scan.options import ScanOptions
+from gossip.flows.settings import BASELINE_NAME
+from gossip.flows.settings.advice import settings_lines
+from gossip.flows.settings.options import Configurable
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.options import options_of
 from gossip.schemas.packages import is_installed
 from gossip.schemas.permits import Permits
-from gossip.schemas.summary import PARKED
+from gossip.schemas.summary import EXIT_FINDINGS, PARKED
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -47,7 +50,9 @@ class Advice:
     """Produces lines of advice, without line ends. Each command is on an indented line of its own."""
 
     def __init__(self, options: ScanOptions, targets: Sequence[Target]) -> None:
-        self._options = options
+        self._merged = options
+        self._options = options.as_typed()
+        """Suggested commands read the settings again, so they repeat only what was typed."""
         self._targets = targets
 
     def unused(self) -> Iterator[str]:
@@ -55,12 +60,12 @@ class Advice:
         found = [(target.name, name) for target in self._targets for name in self._unused_in(target.name)]
         if found and len(self._targets) > 1:
             names = ", ".join(sorted({name for _, name in found}))
-            yield f"Not used: {names}, in {counted(len(dict(found)), 'target')}; a scan of one says how to use them"
+            yield f"Not used: {names}, in {counted(len(dict(found)), 'target')}; scan one target to see how to use them"
             return
         for root, name in found:
             path, baseline = (from_here(os.path.join(root, each)) for each in (name, BASELINE_NAME))
             if name == BASELINE_NAME:
-                yield f"Not used: {name}. If you trust it, leave out what it knows:"
+                yield f"Not used: {name}. If you trust it, ignore the secrets that it lists:"
                 yield self._again("--baseline", path)
             elif name in _RULE_FILES:
                 yield f"Not used: {name}. If you trust it, scan with its rules:"
@@ -68,23 +73,39 @@ class Advice:
             else:
                 rules = ("--rules", self._options.rules) if self._options.rules else ()
                 elsewhere = (root, "-b", baseline) if baseline != BASELINE_NAME else ()
-                yield f"Not used: {name}. If you trust it, make a baseline of it:"
+                yield f"Not used: {name}. If you trust it, convert it to a baseline:"
                 yield f"  {command('baseline', 'import', path, *elsewhere, *rules)}"
 
     def _unused_in(self, root: str) -> list[str]:
         def there(*names: str) -> list[str]:
             return [name for name in names if os.path.isfile(os.path.join(root, name))]
 
-        rules = [] if self._options.rules else there(*_RULE_FILES)
+        rules = [] if self._merged.rules else there(*_RULE_FILES)
         # If there is a Gossip baseline, assume that other scanners' files were imported into it.
-        return rules + ([] if self._options.baseline else there(BASELINE_NAME) or there(*_IGNORE_FILES))
+        return rules + ([] if self._merged.baseline else there(BASELINE_NAME) or there(*_IGNORE_FILES))
 
     def baseline_check(self) -> str:
         """Return the command that checks this scan's baseline against its targets."""
         if not can_be_repeated(self._options):
             return command("baseline", "check")
-        shared = {"baseline", "rules", "decode", "tenant_key_file"}
+        shared = {"baseline", "rules", "decode", "tenant_key_file", "no_settings"}
         return command("baseline", "check", *_words(self._options, shared))
+
+    def baseline(self, known: KnownSecrets | None, summary: Summary) -> Iterator[str]:
+        """Say what the baseline left out, or why the one that the settings name was not used."""
+        options = self._merged
+        if known is not None and not known.has_other_key:
+            complete = _sees_all(options) and not known.unseen(options.targets, summary)
+            yield known.said(self.baseline_check(), complete=complete).rstrip("\n")
+        elif options.settings and options.baseline:
+            unused = f"Not used: {visible(options.settings.files.shown(options.baseline))}, because it"
+            if known is None:
+                yield f"{unused} does not exist; `gossip baseline create` writes it"
+            elif options.state is None:
+                yield f"{unused} was made with another key; check --tenant-key-file"
+            else:
+                yield f"{unused} was made with another key than the state's. To use it, scan without the state:"
+                yield self._again()
 
     def state(self) -> Iterator[str]:
         """Name the state if it came from the environment, since the command line does not show it."""
@@ -96,20 +117,20 @@ class Advice:
         """Suggest the next step. `cut` means that the list did not show all secrets."""
         options = self._options
         if "interrupted" in summary.losses:
-            goes_on = "it goes on where it was" if options.state else "with --state DIR a stopped scan goes on"
+            goes_on = "it resumes where it stopped" if options.state else "with --state DIR, a stopped scan can resume"
             yield f"Next: run it again; {goes_on}"
         elif PARKED in summary.losses:
             yield "Next: fix what could not be read, and let the next scan try it again:"
             yield f"  {command('unpark', *lake_words(options.state))}"
         elif options.state is not None:
-            yield "Next: see all that is open, and decide on it:"
+            yield "Next: review the open findings:"
             yield f"  {command('findings', *lake_words(options.state))}"
         elif summary.findings:
             yield from self._look_closer(cut=cut)
         elif summary.losses:
-            yield "Next: look into what was not scanned; it may hold secrets"
+            yield "Next: check the content that was not scanned; it may hold secrets"
         elif self._lacks_hook():
-            yield "Next: keep it so, with a hook that refuses commits with secrets:"
+            yield "Next: install a hook that refuses commits with secrets:"
             yield f"  {command('install-hook', self._targets[0].name)}"
 
     def _look_closer(self, *, cut: bool) -> Iterator[str]:
@@ -118,15 +139,15 @@ class Advice:
         if pages:
             yield f"Next: open {visible(pages[0])} in a browser"
         elif cut and not all(map(is_installed, FORMATS["html"].needs)):
-            yield "Next: see all of them:"
+            yield "Next: list all the secrets:"
             yield self._again("--all")
         elif cut:
-            yield "Next: see all of them, here with --all, or on a page:"
+            yield "Next: list all the secrets with --all, or write an HTML report:"
             yield self._again("-o", _free_name())
         elif options.fmt == "text":
-            yield "Next: revoke those that are real; to take them out of the files is not enough"
+            yield "Next: revoke the real secrets; removing them from the files is not enough"
         else:
-            yield "Next: revoke those that are real. Their commits, and what each is for:"
+            yield "Next: revoke the real secrets. To see the details of each one, run:"
             yield self._again("-v")
 
     def _lacks_hook(self) -> bool:
@@ -161,11 +182,12 @@ def can_be_repeated(options: ScanOptions) -> bool:
 
 
 def _words(options: ScanOptions, only: Collection[str] | None = None) -> Iterator[str]:
-    """Yield the targets and the non-default options as arguments; with `only`, just the options of those fields."""
+    """Yield the targets and the options that matter as arguments; with `only`, just the options of those fields."""
     yield from (f"./{target}" if target.startswith("-") else target for target in options.targets)
+    overriding = options.typed.intersection(options_of(Configurable))
     for name, one in options_of(ScanOptions).items():
         if only is None or name in only:
-            yield from chain.from_iterable(one.spelled(getattr(options, name)))
+            yield from chain.from_iterable(one.spelled(getattr(options, name), typed=name in overriding))
 
 
 def say_summary(  # noqa: PLR0913
@@ -195,10 +217,15 @@ def say_summary(  # noqa: PLR0913
     )
     say("".join(f"{line}\n" for line in summary_lines(summary, shown)) + verdicts)
     advice = Advice(options, config.targets)
-    if known is not None:
-        complete = _sees_all(options) and not known.unseen(options.targets, summary)
-        tell(known.said(advice.baseline_check(), complete=complete))
-    lines = [*advice.unused(), *advice.state()]
+    revision = options.settings_from or options.since
+    lines = [
+        *settings_lines(options, options.targets, revision, shared=options.share is not None),
+        *advice.baseline(known, summary),
+        *advice.unused(),
+        *advice.state(),
+    ]
+    if summary.exit_code(exit_zero=options.exit_zero) == EXIT_FINDINGS and not options.fails(report.levels):
+        lines.append(f"Passed: all findings are below the fail-on level, which is {options.fail_on}")
     if next_steps is not None:
         lines += next_steps
     elif is_terminal(sys.stdout):
@@ -209,7 +236,5 @@ def say_summary(  # noqa: PLR0913
 def _sees_all(options: ScanOptions) -> bool:
     """Return whether the scan covered everything, so that a secret it did not find is absent."""
     refs = options.branches or options.refs or options.excluded_refs
-    rules = options.enabled_rules or options.disabled_rules or options.min_confidence
-    unopened = options.decode == "off" or not options.archives
     chosen = options.state is not None or options.staged or options.since is not None or not options.history
-    return not (chosen or refs or rules or unopened or options.no_git)
+    return not (chosen or refs or options.without_filters() or options.settings_from or options.no_git)

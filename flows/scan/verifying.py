@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gossip.flows.process.command_line import command
@@ -26,6 +27,9 @@ class Verifying:
     """Verifies a scan's findings once it has ended. Creating it raises MisuseError for invalid options."""
 
     def __init__(self, config: ScanConfig, options: ScanOptions, state: State | None, to: EventTopic | None) -> None:
+        self._built_in_only = options.is_supplied("rules")
+        if self._built_in_only:  # the repository chose these rules, so they must not decide what is sent, or where
+            config = replace(config, rules=None, enabled_rules=(), disabled_rules=())
         self._verifier = Verifier(config, options, Targets.of_run(config.targets))
         self._quiet = options.quiet or options.no_progress
         self._state, self._to = state, to
@@ -42,12 +46,14 @@ class Verifying:
         run, self.stop = verify_now(self._verifier, candidates, self._state, self._to, quiet=self._quiet)
         self.unverified = sum(outcome.said.failed for outcome in run.outcomes.values())
         self.said = stderr_text(
-            [*summary_lines(list(run.outcomes.values()), left_out, run.paused_until), *self._earlier()]
+            [*summary_lines(list(run.outcomes.values()), left_out, run.paused_until), *self._advice()]
         )
         known = {name: outcome.liveness for name, outcome in run.outcomes.items()}
         return [finding._replace(liveness=known.get(finding.secret_hash)) for finding in findings]
 
-    def _earlier(self) -> Iterator[str]:
+    def _advice(self) -> Iterator[str]:
+        if self._built_in_only:
+            yield "Only built-in checks were used. If you trust the checks in your rule file, name it with --rules."
         if self._state is not None:
             yield "To verify the findings of earlier scans too, run:"
             yield f"  {command('verify', *lake_words(self._state.folder))}"

@@ -129,7 +129,7 @@ class SharedScan(Service):
             say_summary(report, config, options, known, outputs.listing, self._next_steps(parked))
         if parked is None and self.stopped is not None:
             return EXIT_SIGNAL + self.stopped
-        return report.summary.exit_code(exit_zero=options.exit_zero)
+        return report.summary.exit_code(exit_zero=options.exit_zero or not options.fails(report.levels))
 
     def _join(self) -> None:
         config, detector = self._poller.config, self._detector

@@ -13,7 +13,7 @@ from tests.support.hooks import Did, clone, commit, git, install, needs_git, sec
 pytestmark = needs_git
 
 DAMAGED = "PK\x03\x04 this was an archive"
-UNSEEN = "What could not be scanned is for you to look into. The hook's option --accept-incomplete lets it pass."
+UNSEEN = "Check the unscanned content yourself. To allow it, give the hook the option --accept-incomplete."
 
 
 def test_a_file_that_cannot_be_scanned(tmp_path: Path, rules: str) -> None:
@@ -25,7 +25,7 @@ def test_a_file_that_cannot_be_scanned(tmp_path: Path, rules: str) -> None:
         1,
         "gossip: what is staged could not be scanned in full; nothing was committed\n"
         "  archive-damaged: data/old.zip: no central directory\n\n"
-        f"{UNSEEN}\ngit commit --no-verify skips this check, and every other.\n",
+        f"{UNSEEN}\ngit commit --no-verify skips this check and all other checks.\n",
     )
     git(local, "commit", "-q", "--no-verify", "-m", "a")
     git(local, "mv", "data", "moved")
@@ -91,5 +91,5 @@ def test_a_push_that_nobody_describes(tmp_path: Path, rules: str) -> None:
     install(local, rules, "--type", "pre-push")
     commit(local, "a.py", secret(1))
     refused = git(local, "push", "origin", "HEAD~1:refs/heads/main", may_fail=True)
-    head = "gossip: 1 secret in HEAD, which is looked at where no pushed refs are named; nothing was pushed"
+    head = "gossip: 1 secret in HEAD (scanned because the hook was not told which refs are pushed); nothing was pushed"
     assert (refused.code, refused.err.splitlines()[0]) == (1, head)

@@ -18,8 +18,8 @@ pytestmark = needs_git
 
 ADVICE_COMMIT = """
 If it is real: take it out of the file, stage the file again, and revoke it if anybody else has seen it.
-If it is not: put a comment with gossip:allow on its line; where none can stand, the hook's option --baseline helps.
-git commit --no-verify skips this check, and every other.
+If it is not: put a comment with gossip:allow on its line, or record it in a baseline (gossip init --baseline).
+git commit --no-verify skips this check and all other checks.
 """
 
 
@@ -39,8 +39,8 @@ def advice(what: str) -> list[str]:
     allow = "If it is not: put a comment with gossip:allow on its line in the same commit"
     if what == "this push":
         return [real, f"{allow}."]
-    more = "; where none can stand, the hook's option --baseline helps."
-    return [real, allow + more, "git push --no-verify skips this check, and every other."]
+    more = ", or record it in a baseline (gossip init --baseline)."
+    return [real, allow + more, "git push --no-verify skips this check and all other checks."]
 
 
 def push(local: Path, *arguments: str) -> Did:
@@ -203,7 +203,7 @@ def test_a_push_over_the_limits_is_refused_and_may_be_let_through(tmp_path: Path
         "gossip: this push could not be scanned in full; it was refused",
         "  push-limit: the push: 2 of 4 new files: over the limit of 2",
         "",
-        "What could not be scanned is for you to look into. The hook's option --accept-incomplete lets it pass.",
+        "Check the unscanned content yourself. To allow it, give the hook the option --accept-incomplete.",
     ]
     install(server, rules, "--type", "pre-receive", "--max-objects", "2", "--accept-incomplete")
     assert push(local, "main").remote == [

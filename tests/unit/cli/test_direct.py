@@ -11,6 +11,7 @@ import pytest
 from gossip.flows.cli.direct import direct_command, parsed
 from gossip.flows.cli.habits import translated
 from gossip.flows.cli.hook import hook
+from gossip.flows.cli.options import typed_options
 from gossip.flows.cli.scan import scan
 from gossip.flows.cli.scanning import SCAN_OPTIONS
 from gossip.flows.hooks.options import HOOK_OPTIONS
@@ -52,7 +53,9 @@ def test_what_is_accepted_is_parsed_as_by_click(
         if (found := parsed(args, options)) is not None:
             words, values = found
             positional = {"targets": words} if command is scan else {"kind": words[0], "arguments": words[1:]}
-            assert command.make_context("", list(args)).params == values | positional, args
+            defaults = {name: one.default for name, one in options.items()}
+            with command.make_context("", list(args)) as context:
+                assert (context.params, typed_options()) == (defaults | values | positional, set(values)), args
             assert translated([str(command.name), *args]) == [command.name, *args]
             accepted += 1
     assert accepted > 100
@@ -61,7 +64,7 @@ def test_what_is_accepted_is_parsed_as_by_click(
 @pytest.mark.parametrize(
     "line",
     [
-        *("", "rules list", "scan", "scan -q", "scan --help", "scan . --share a", "scan . --no-banner", "scan . -j 0"),
+        *("", "rules list", "scan --help", "scan . --share a", "scan . --no-banner", "scan . -j 0"),
         *("hook", "hook post-commit", "hook pre-commit -h", "hook pre-commit --report-only"),
     ],
 )

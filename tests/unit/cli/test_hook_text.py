@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.text import HookReporter
 from gossip.schemas.summary import Summary
 from tests.support.lake import finding
@@ -16,7 +17,7 @@ def lines(reporter: HookReporter, *paths: str) -> list[str]:
     """Return what a hook prints about a secret in each of the paths."""
     for number, path in enumerate(paths):
         reporter.finding(finding(number, path=path))
-    return reporter.text(Summary(), report_only=False, accept_incomplete=False).splitlines()
+    return reporter.text(Summary(), HookOptions()).splitlines()
 
 
 def test_names_that_are_not_utf8(tmp_path: Path) -> None:
@@ -31,3 +32,11 @@ def test_a_secret_in_a_message() -> None:
     said = lines(HookReporter("push", "src"), "<commit message>")
     assert said[2].startswith("  <commit message>:")
     assert said[-3].startswith("If it is real: revoke it, and reword the commit")
+
+
+def test_a_file_above_the_size_limit() -> None:
+    """It is named although the hook passes."""
+    summary = Summary()
+    summary.skip("oversized", "dump.sql")
+    said = HookReporter("commit").text(summary, HookOptions())
+    assert said == "gossip: dump.sql was not scanned, because it exceeds max-file-size\n"

@@ -11,11 +11,15 @@ import pytest
 
 from gossip.engine.detect import screening
 from gossip.engine.rules.examples import expand
+from gossip.flows.baseline import BaselineOptions, create
+from gossip.flows.cli.init import TEMPLATE
 from gossip.flows.hooks import early
 from gossip.flows.hooks.early import adds_no_secret
 from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.run import warm_up
+from gossip.schemas.errors import MisuseError
 from tests.bench.early_exit import compare, whole_hook_passes
+from tests.support.cli import TOKEN_RULES
 from tests.support.hooks import git, needs_git
 
 pytestmark = needs_git
@@ -158,3 +162,38 @@ def test_a_history_is_compared_commit_by_commit(tmp_path):
         stage(CHANGES[name][0])
         git(tmp_path, "commit", "-q", "-m", name)
     assert compare(tmp_path) == ({"early": 1, "passed": 1, "refused": 2}, [])
+
+
+@pytest.fixture
+def settings():
+    """The file that `gossip init` writes, with an exclude and a baseline, after one run of the whole hook."""
+    Path(".gossip.toml").write_text(f'{TEMPLATE}exclude = "old.py"\nbaseline = "known"\n')
+    create(BaselineOptions(baseline="known", quiet=True))
+    assert (adds_no_secret([]), whole_hook_passes(), adds_no_secret([])) == (False, True, True)
+
+
+@pytest.mark.usefixtures("settings")
+@pytest.mark.parametrize("old", [None, b"other\n", BEFORE["old.py"]], ids=["moved", "replaced", "copied"])
+def test_a_file_that_leaves_an_excluded_path(old):
+    """Its secrets were never reported, so the whole hook decides."""
+    git(Path(), "add", "-A")
+    git(Path(), "commit", "-qm", "settings")
+    stage({"old.py": old, "new.py": BEFORE["old.py"]})
+    assert not adds_no_secret([])
+
+
+@pytest.mark.usefixtures("settings")
+@pytest.mark.parametrize("name", [".gossip.toml", "known"])
+def test_broken_settings(name):
+    """The whole hook reports the error every time."""
+    Path(name).write_text("broken")
+    with pytest.raises(MisuseError):
+        whole_hook_passes()
+    assert (adds_no_secret([]), adds_no_secret(["--no-settings"])) == (False, True)
+
+
+def test_settings_with_rules():
+    """The early exit knows only the built-in rules."""
+    Path("rules.toml").write_text(TOKEN_RULES)
+    Path(".gossip.toml").write_text('rules = "rules.toml"')
+    assert (whole_hook_passes(), adds_no_secret([])) == (True, False)
