@@ -7,7 +7,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 if TYPE_CHECKING:
-    from gossip.schemas.live import Liveness
+    from gossip.schemas.live import Liveness, SecretPlace
 
 Level = Literal["low", "medium", "high"]
 Validation = Literal["valid", "invalid", "indeterminate", "none"]
@@ -163,6 +163,12 @@ class Finding(NamedTuple):
     def alert_rule_id(self) -> str:
         """Rule id for services that identify alerts by it. It is the original id, so that a rename reopens no alert."""
         return self.first_rule_id or self.rule_id
+
+    def secret_place(self) -> SecretPlace:
+        """Return the fields that an occurrence in the lake has too."""
+        from gossip.schemas.live import SecretPlace
+
+        return SecretPlace(**{name: getattr(self, name) for name in SecretPlace._fields if name in self._fields})
 
     def sort_key(self) -> tuple[Any, ...]:
         """Return a key that sorts findings in the same total order however the scan was run."""

@@ -5,15 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.reading import document_of
+from gossip.schemas.protocols import Document
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from gossip.schemas.protocols import Opened
 
 _HANDLE = 0
 _PATH = b"-"
+KEPT_BYTES_MAX = 4 << 20
+_beginning = bytearray()
+"""Kept to show the lines of findings. Like standard input itself, it belongs to the process."""
 
 
 class StdinSource:
@@ -36,4 +40,25 @@ class StdinSource:
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """The one document."""
-        yield document_of(_HANDLE, _PATH)
+        opened = document_of(_HANDLE, _PATH)
+        _beginning.clear()
+        if isinstance(opened, Document) and opened.lineage is not None:
+            _beginning.extend(opened.lineage.data or b"")
+        elif isinstance(opened, Document):
+            opened.chunks = _kept(opened.chunks)
+        yield opened
+
+    def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
+        """The beginning of what this process has read."""
+        yield Document("-", (bytes(_beginning),), lambda: _PATH)
+
+
+def _kept(chunks: Iterable[bytes]) -> Iterator[bytes]:
+    """Pass the chunks through, and keep the whole lines among their first KEPT_BYTES_MAX bytes."""
+    rest = iter(chunks)
+    for chunk in rest:
+        _beginning.extend(chunk)
+        yield chunk
+        if len(_beginning) > KEPT_BYTES_MAX:
+            del _beginning[_beginning.rfind(b"\n") + 1 :]
+            yield from rest

@@ -10,16 +10,19 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Iterable, Iterator
+from contextlib import closing
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import groupby
 from operator import itemgetter
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Self
 
-from gossip.connectors.lake.views import FORMS, ROWS_PER_BATCH, Explained, connect
+from gossip.connectors.lake.views import FORMS, ROWS_PER_BATCH, Explained, connect, query
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.finding import LOCATION
+from gossip.schemas.finding import EXPIRES, LINK, LOCATION
 from gossip.schemas.live import RANKS
+from gossip.schemas.rows import encodable
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -33,11 +36,11 @@ _LISTED_MAX = 1000
 _COLUMNS = """
 finding_id rule_id description level confidence status reason until decided_by decided_at state introduced first_seen
 last_seen removed_commit target secret_hash preview secret_bytes validation unreachable rule_fingerprint places paths
-occurrences
+target_id occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
-unreachable decode_path container_path location
+unreachable decode_path container_path location start end expires link
 """
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
@@ -46,10 +49,16 @@ _TIMES = frozenset({"until", "decided_at", "introduced", "first_seen", "last_see
 _ORDER = "introduced, rule_id, finding_id"
 _URGENT_FIRST = f"""
 CASE coalesce(live, '') {" ".join(f"WHEN '{live}' THEN {rank}" for live, rank in RANKS.items())} END,
-list_position(['high', 'medium', 'low'], level), introduced DESC, first_path, first_line, finding_id
+list_position(['high', 'medium', 'low'], level), at_head IS false, at_head IS false AND unreachable, introduced DESC,
+first_path, first_line, finding_id
 """
-LOCATION_SQL = f"coalesce(list_filter(facts, lambda fact: fact ^@ '{LOCATION}=')[1][{len(LOCATION) + 2}:], '')"
-"""SQL for where in a structured document an occurrence is; empty in other content."""
+FACT_SQL = MappingProxyType(
+    {
+        name: f"coalesce(list_filter(facts, lambda fact: fact ^@ '{name}=')[1][{len(name) + 2}:], '')"
+        for name in (EXPIRES, LINK, LOCATION)
+    }
+)
+"""SQL for the values of some facts of an occurrence, by name. A fact that it lacks is empty."""
 VERDICT = "coalesce(live, 'unasked')"
 """SQL for the liveness of a finding's secret, as filters name it."""
 # Built as text: a MAP would refuse a duplicate name, and with it the whole list.
@@ -90,6 +99,10 @@ SEMI JOIN (SELECT tenant, target_id, form AS secret_hash FROM forms) USING (tena
 WHERE finding_id <> $1 AND state <> 'retracted' ORDER BY first_seen, rule_id, finding_id
 """
 
+_SECRETS = """
+SELECT DISTINCT secret_hash, preview FROM occurrence_rows WHERE kind = 'found'
+AND target_id IN (SELECT target_id FROM occurrence_rows WHERE target IN (SELECT unnest($targets)))
+"""
 
 _RULES = """
 rule_id IN (SELECT rule_id FROM occurrence_rows SEMI JOIN (
@@ -219,7 +232,7 @@ class Findings:
 
     def _placed(self, of: str, also: str, values: list[str]) -> Iterator[tuple[int, list[str]]]:
         """Yield each row's occurrences as JSON, in row order. They are fetched whole: a connection has one reader."""
-        place = _object(*((name, LOCATION_SQL if name == LOCATION else f'"{name}"') for name in PLACE_FIELDS))
+        place = _object(*((name, FACT_SQL.get(name, f'"{name}"')) for name in PLACE_FIELDS))
         table = places_of(self._connection, f"{place} AS place", of, f"AND n <= {self.shown} {also}", values)
         batches = table.to_batches(ROWS_PER_BATCH)
         return ((n, [text for _, text in pairs]) for n, pairs in groupby(_values(iter(batches)), key=itemgetter(0)))
@@ -278,6 +291,12 @@ def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
         return [_resolved(connection, name, place) for name in names]
     finally:
         connection.close()
+
+
+def secrets_in(place: Location, targets: Iterable[str]) -> list[tuple[str, str]]:
+    """Return the hash and the preview of every secret that was ever found in the named targets. Raises GossipError."""
+    with closing(query(place, _SECRETS, {"targets": list(map(encodable, targets))})) as answer:
+        return list(answer.rows())
 
 
 def id_range(name: str) -> tuple[str, str] | None:

@@ -6,17 +6,20 @@ All numbers come from SQL over the views. The selected findings are computed onc
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.found import LOCATION_SQL, VERDICT, Wanted, choose, places_of
+from gossip.connectors.lake.found import FACT_SQL, VERDICT, Wanted, choose, places_of
 from gossip.connectors.lake.views import Explained
 from gossip.schemas.triage import KNOWN_STATES
 
 if TYPE_CHECKING:
     import duckdb
+
+CurrentPath = Callable[[str, str, str], str]
+"""Returns the current path of a file, given its target, its first path and its blob."""
 
 RANKED_MAX = 10
 """Most rules and targets that are listed by name; the others are added up."""
@@ -34,6 +37,7 @@ _TOTALS = f"""
 SELECT count(*) AS findings, {_OPEN}) AS open,
        {_OPEN} AND level = 'high') AS high, {_OPEN} AND level = 'medium') AS medium, {_OPEN} AND level = 'low') AS low,
        {_OPEN} AND at_head) AS at_head, {_OPEN} AND at_head IS NULL) AS head_unknown,
+       {_OPEN} AND NOT at_head AND unreachable) AS unreachable,
        count(*) FILTER (status = 'accepted') AS accepted, count(*) FILTER (status = 'fixed') AS fixed,
        count(*) FILTER (status = 'false') AS false, coalesce(sum(places), 0)::BIGINT AS places,
        count(*) FILTER (first_date <> '') AS dated,
@@ -97,7 +101,7 @@ CASE WHEN path = '' AND object_id <> '' THEN '<blob ' || left(object_id, 8) || '
 line, "column", left(commit, 12) AS commit, author || CASE WHEN email = '' THEN '' ELSE ' <' || email || '>' END AS who,
 {date} AS date, presence,
 array_to_string(list_concat(container_path, list_filter([{location}], lambda one: one <> ''), decode_path), ' > ')
-AS inside
+AS inside, {link} AS link, {expires} AS expires, o.target, object_id
 """
 
 
@@ -128,7 +132,12 @@ class Overview:
     """Open findings by liveness, or `unasked`. Empty if no finding was verified."""
 
 
-def overview(connection: duckdb.DuckDBPyConnection, targets: tuple[str, ...], now: datetime) -> Overview:
+def overview(
+    connection: duckdb.DuckDBPyConnection,
+    targets: tuple[str, ...],
+    now: datetime,
+    current_path: CurrentPath | None = None,
+) -> Overview:
     """Return the overview of these targets (names or globs; empty: all), without retracted findings.
 
     Raises the errors of `views.query`. Leaves temporary tables in the connection.
@@ -160,11 +169,22 @@ def overview(connection: duckdb.DuckDBPyConnection, targets: tuple[str, ...], no
             losses=_losses(_rows(connection, _LOSSES)),
             scanned=_rows(connection, _SCANNED)[0],
             findings=connection.sql(_FINDINGS.format(verdict=VERDICT, **days_of)).to_arrow_table(),
-            places=places_of(
-                connection, _PLACES.format(location=LOCATION_SQL, date=_DAY.format("try_cast(date AS TIMESTAMPTZ)"))
-            ),
+            places=_places(connection, current_path),
             verdicts=verdicts if verdicts.keys() - {"unasked"} else {},
         )
+
+
+def _places(connection: duckdb.DuckDBPyConnection, current_path: CurrentPath | None) -> Any:
+    import pyarrow as pa
+
+    table = places_of(connection, _PLACES.format(**FACT_SQL, date=_DAY.format("try_cast(date AS TIMESTAMPTZ)")))
+    if current_path is not None:
+        columns = (table[name].to_pylist() for name in ("presence", "target", "path", "object_id"))
+        places = list(zip(*columns, strict=True))
+        moved = {place: current_path(*place[1:]) for place in sorted({x for x in places if x[0] == "present"})}
+        paths = pa.array([moved.get(place, place[2]) for place in places], pa.string())
+        table = table.set_column(table.column_names.index("path"), "path", paths)
+    return table.drop_columns(["target", "object_id"])
 
 
 def _rows(connection: duckdb.DuckDBPyConnection, sql: str) -> list[dict[str, Any]]:

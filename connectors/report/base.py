@@ -16,9 +16,11 @@ from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.finding import Finding
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
+    from gossip.connectors.report.today import Today
     from gossip.schemas.errors import GossipError
+    from gossip.schemas.excerpts import SourceLines
     from gossip.schemas.summary import Summary
 
 STDOUT: Final = "-"
@@ -75,6 +77,16 @@ class Options(NamedTuple):
     """Whether the scan covered only what a change adds."""
     verified: bool = False
     """Whether the scan verifies secrets. Tables then have liveness columns, even if no finding fills them."""
+    today: Callable[[Sequence[Finding], Summary], Mapping[str, Today]] | None = None
+    """Returns the current state of the secrets of some findings, by finding id."""
+    lines: Callable[[Sequence[Finding], Summary], SourceLines] | None = None
+    """Makes a reader for the source lines of all findings of a scan."""
+
+    def states(self, findings: Sequence[Finding], summary: Summary) -> Mapping[str, Today]:
+        """Return the current state of each secret, by finding id. Without `today`, it is unknown."""
+        from gossip.connectors.report.today import Today
+
+        return self.today(findings, summary) if self.today else {one.finding_id: Today("", ()) for one in findings}
 
 
 class Output:

@@ -30,7 +30,7 @@ class HtmlReporter(CollectingReporter):
         from gossip.engine.rules.loader import advice
 
         now = datetime.now(UTC)
-        connection = connect_rows(scan_tables(findings, summary, now))
+        connection = connect_rows(scan_tables(findings, summary, now, self._options.states(findings, summary)))
         try:
             found = overview(connection, (), now)
         finally:

@@ -21,6 +21,7 @@ from gossip.connectors.report.base import CollectingReporter, foremost
 from gossip.connectors.report.display import visible
 from gossip.connectors.report.live import live_first, rank_of, told, with_verdict
 from gossip.connectors.report.notes import sentences
+from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS
 from gossip.connectors.report.places import Layout
 
 if TYPE_CHECKING:
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
-COMMIT_SHORT_CHARS = 12
 _ALIKE: Final = re.compile("[^0-9A-Za-z]")
 
 

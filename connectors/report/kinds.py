@@ -8,6 +8,8 @@ from typing import Final
 from gossip.schemas import lazy
 
 KIND_CHARS_MAX: Final = 48
+_KIND_CHARS_USUAL: Final = 32
+"""What fits beside the state and the author of a secret in 80 columns."""
 _OPENING: Final = lazy.regex(r"(?:Detected|Discovered|Found|Identified|Uncovered) (?:an? )?(?:potential |possible )?")
 """The words with which gitleaks and its successors begin a description."""
 _CLAUSE: Final = lazy.regex(r", (?:which|with|as|of|in|out|told|the|an?|\w+ing|\w+ly)\b|[;:.](?:\s|$)|\n")
@@ -41,6 +43,7 @@ _KINDS: Final = MappingProxyType(
         "generic-translated-name": "Password or key",
         "generic-translated-table-cell": "Password or key in a table",
         "generic-url-password": "Password in a URL or command",
+        "gitlab-pat": "GitLab access token",
         "http-basic-auth-url": "Password in a URL",
         "intra42-client-secret": "42 intranet client secret",
         "maven-settings-password": "Maven server password",
@@ -64,6 +67,8 @@ def kind_of(rule_id: str, description: str) -> str:
     """
     opening = _OPENING.match(description)
     kind = _KINDS.get(rule_id) or _CLAUSE.split(description[opening.end() if opening else 0 :], 1)[0].strip()
-    if len(kind) > KIND_CHARS_MAX:
-        kind = _DETAIL.split(kind, 1)[0]
+    short = _DETAIL.split(kind, 1)[0]
+    names_provider = " " in short and short.lower().startswith(rule_id[:3])
+    if len(kind) > (_KIND_CHARS_USUAL if names_provider else KIND_CHARS_MAX):
+        kind = short
     return kind if 0 < len(kind) <= KIND_CHARS_MAX else rule_id

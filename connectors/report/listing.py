@@ -1,167 +1,167 @@
-"""The terminal list of secrets: one line per secret, with as many columns as fit.
+"""The terminal list: a block of a few lines for each secret.
 
-Paths are never truncated, so that an editor can open them. Other columns are shortened or dropped, and a path that
-still does not fit gets its own line.
+    HIGH    GitLab access token                  in files, added 9 months ago by Ada
+            config/app.ini:2                                              gitlab-pat
+            token = glpa**********************
+
+What has no room at the right edge moves to a line of notes. A path is never shortened: it continues on the next line.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections import Counter
 from datetime import UTC, datetime
-from typing import Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from rich.cells import cell_len
 
-from gossip.connectors.report.display import visible
-from gossip.connectors.report.terminal import styled
-from gossip.schemas.finding import LEVELS
-from gossip.schemas.live import RANKS
+from gossip.connectors.report.cells import ROOM_MIN, command_lines, folded, source_line
+from gossip.connectors.report.display import counted, visible
+from gossip.connectors.report.kinds import kind_of
+from gossip.connectors.report.phrases import ago, expiry, git_show
+from gossip.connectors.report.places import file_of, from_here
+from gossip.connectors.report.terminal import linked, styled, use_color
+from gossip.connectors.report.today import PRESENCE
+from gossip.engine.masking import mask_of
+from gossip.schemas.excerpts import Excerpt
+from gossip.schemas.finding import BLOB_SHORT_CHARS, EXPIRES, LOCATION
 
-UNCOMMITTED: Final = datetime.max.replace(tzinfo=UTC)
-"""Sort time of an uncommitted secret: newer than any commit."""
-_NAME_CELLS_MAX: Final = 20
-_TITLES: Final = {
-    "short id": "id", "level": "", "live": "verdict", "date": "since", "author": "by", "name": "by", "presence": "now"
-}  # fmt: skip
-_PRESENCE: Final = {"files": "in files", "history": "only in history", "no ref": "unreachable", "": ""}
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
 
-Presence = Literal["files", "history", "no ref", ""]
-"""Current location of a secret: in the files, only in history, or only in unreachable objects; empty if unknown."""
+    from gossip.connectors.report.base import Output
+    from gossip.connectors.report.rows import Row
+    from gossip.schemas.live import SecretPlace
 
-
-class _Layout(NamedTuple):
-    """The columns in front of the path."""
-
-    gap: int
-    aligned: tuple[str, ...]
-    ragged: tuple[str, ...] = ()
-
-
-_LAYOUTS: Final = (
-    _Layout(2, ("id", "level", "live", "status", "presence", "date", "author", "rule", "secret")),
-    _Layout(2, ("id", "level", "live", "status", "presence", "date", "author", "rule")),
-    _Layout(2, ("short id", "level", "live", "status", "in", "date", "name", "rule")),
-    _Layout(1, ("short id", "level", "live", "status", "in", "date", "name", "rule")),
-    _Layout(1, ("short id", "level", "live", "status", "in", "age", "name", "rule")),
-    _Layout(1, ("short id", "level", "live", "status", "in", "age"), ("name", "rule")),
-)
-"""Layouts to try, widest first."""
+LINES_MAX: Final = 43
+"""Most lines of a brief list. Two more give the number of the other secrets."""
+ROWS_MAX: Final = LINES_MAX // 3
+"""Most secrets that can fit a brief list."""
+_INDENT: Final = " " * 8
+_GAP: Final = 2
+_EDGE_MAX: Final = 100
+"""The column of the right edge on wider terminals, on which the eye would lose the line."""
+_ID_CHARS: Final = 12
+_ENCODINGS: Final = frozenset({"base64", "hex"})
 
 
-class Row(NamedTuple):
-    """One secret."""
+class Style(NamedTuple):
+    """How a list is rendered."""
 
-    level: str
-    rule: str
-    preview: str
-    file: str
-    """Path of an occurrence in the current files if there is one, else of the first occurrence."""
-    line: int
-    author: str
-    since: datetime | None
-    """Date of the first commit; None where no commit holds the secret."""
-    presence: Presence
-    finding_id: str = ""
-    status: str = ""
-    """Triage status or scan state to show; empty if the secret is simply open."""
-    live: str = ""
-    """The provider's verdict: `live`, `limited`, `unclear` or `revoked`; empty if the secret was not verified."""
-    location: str = ""
-    """Where in a structured document the secret is, such as `page 3`."""
+    columns: int | None
+    color: bool
+    now: datetime
+    headings: bool = False
+    """Whether the secrets of each target stand under its name."""
+    ids: bool = False
+    """Whether to show finding ids, which only the commands on a lake take."""
+
+    @classmethod
+    def of(cls, out: Output, *, headings: bool, ids: bool = False) -> Style:
+        """Return the style for an output."""
+        return cls(out.columns, use_color(is_terminal=out.is_terminal), datetime.now(UTC), headings, ids)
 
 
-def urgency(row: Row) -> tuple[int, int, float, str, int]:
-    """Return the sort key of a row: live secrets first and revoked ones last, then by level, then newest first."""
-    return RANKS[row.live], LEVELS.index(row.level), -(row.since or UNCOMMITTED).timestamp(), row.file, row.line
+def listed(rows: Sequence[Row], style: Style, *, brief: bool = False) -> tuple[str, int]:
+    """Return the list with line ends, and the number of rows in it. A `brief` one has as many as fit a screen."""
+    targets = Counter(name for name, _ in {_target(row.place) for row in rows})
+    groups: dict[tuple[str, str], list[str]] = {}
+    used, count = -1, 0
+    for row in rows:
+        name, target_id = key = _target(row.place)
+        lines = [*_Block(row, style).lines(), ""]
+        if style.headings and name and key not in groups:
+            title = from_here(name) + (f" (target {target_id[:8]})" if targets[name] > 1 else "")
+            lines[:0] = (styled(one, "heading", color=style.color) for one in folded(title, _room(style)))
+        used += len(lines)
+        if brief and count and used > LINES_MAX:
+            break
+        groups.setdefault(key, []).extend(lines)
+        count += 1
+    # Single files come first, where no heading stands above them.
+    return "\n".join(line for key in sorted(groups, key=lambda key: bool(key[0])) for line in groups[key]), count
 
 
-def presence_of(*, in_files: bool | None, unreachable: bool) -> Presence:
-    """Return the `Presence` of a secret in a repository. `in_files` is None if it is unknown."""
-    if in_files is None:
-        return ""
-    return "files" if in_files else "no ref" if unreachable else "history"
+def _target(place: SecretPlace) -> tuple[str, str]:
+    """Return the name and the id of the target to which a path is relative. Both are empty for a single file."""
+    alone = not place.object_id and file_of(place.target, place.path or place.target, ()) == place.target
+    return ("", "") if alone else (place.target, place.target_id)
 
 
-def commit_time(text: str | None) -> datetime | None:
-    """Parse an ISO 8601 author date. Returns None if it is missing or invalid."""
-    try:
-        return datetime.fromisoformat(text or "").astimezone(UTC)
-    except (ValueError, OverflowError):
-        return None
+def _room(style: Style) -> int:
+    return max((style.columns or sys.maxsize) - len(_INDENT), ROOM_MIN)
 
 
-def listed(rows: Sequence[Row], columns: int | None, *, color: bool, now: datetime) -> str:
-    """Render the rows below a title line, with line ends. Returns an empty string if there are no rows."""
-    if not rows:
-        return ""
-    cells = [_cells(row, now) for row in rows]
-    paths = [visible(f"{row.file}:{row.line}{f' ({row.location})' if row.location else ''}") for row in rows]
-    room = columns or sys.maxsize
+class _Block:
+    """The lines of one secret."""
 
-    def too_long(layout: _Layout) -> int:
-        _, *fronts = (used for _, used in _fronts(cells, layout, color=False))
-        if max(fronts) > room:
-            return len(rows)
-        return sum(used + cell_len(path) > room for used, path in zip(fronts, paths, strict=True))
+    def __init__(self, row: Row, style: Style) -> None:
+        self._row, self._style, self._place = row, style, row.place
+        self._room = _room(style)
+        self._edge = min(self._room, _EDGE_MAX - len(_INDENT))
+        self._notes: list[str] = []
 
-    # A few paths that fit no layout do not narrow the lines of all others.
-    unavoidable = min(too_long(_LAYOUTS[-1]), len(rows) // 4)
-    layout = next((layout for layout in _LAYOUTS if too_long(layout) <= unavoidable), _LAYOUTS[-1])
-    (titles, used), *fronts = _fronts(cells, layout, color=color)
-    lines = [titles + styled("where", "dim", color=color) if used + len("where") <= room else titles.rstrip()]
-    for (front, used), path in zip(fronts, paths, strict=True):
-        if used + cell_len(path) <= room:
-            lines.append(front + path)
-        else:
-            lines += [front.rstrip(), " " * (room - cell_len(path)) + path]
-    return "".join(f"{line}\n" for line in lines)
+    def lines(self) -> list[str]:
+        first, *others = (*self._title(), *self._path(), *self._details())
+        level = self._row.level
+        return [self._styled(level.upper(), level) + _INDENT[len(level) :] + first, *(_INDENT + x for x in others)]
 
+    def _styled(self, text: str, style: str) -> str:
+        return styled(text, style, color=self._style.color)
 
-def _fronts(cells: list[dict[str, str]], layout: _Layout, *, color: bool) -> Iterator[tuple[str, int]]:
-    """Yield the text before the path, and its width, for the titles and each row. Empty columns are left out."""
-    filled = (name for name in layout.aligned + layout.ragged if any(row[name] for row in cells))
-    titles = {name: _TITLES.get(name, name) for name in filled}
-    widths = {name: max(cell_len(row[name]) for row in (titles, *cells)) for name in titles}
-    for row in (titles, *cells):
-        text, used = "", 0
-        for name, width in widths.items():
-            padding = layout.gap + (width - cell_len(row[name]) if name in layout.aligned else 0)
-            text += styled(row[name], "dim" if row is titles else _style(name, row), color=color) + " " * padding
-            used += cell_len(row[name]) + padding
-        yield text, used
+    def _beside(self, left: str, parts: Sequence[tuple[str, str]]) -> str:
+        """Return texts with their styles, padded to end at the right edge after `left`; empty if they do not fit."""
+        padding = self._edge - cell_len(left) - cell_len(", ".join(text for text, _ in parts))
+        return " " * padding + ", ".join(self._styled(*part) for part in parts) if parts and padding >= _GAP else ""
 
+    def _title(self) -> Iterator[str]:
+        row = self._row
+        *above, kind = folded(kind_of(self._place.rule_id, row.description), self._room)
+        presence = PRESENCE[row.presence], row.level if row.presence == "files" else ""
+        state = [part for part in ((row.live, row.live), (row.status, ""), presence) if part[0]]
+        origins = self._origins()
+        right = next(filter(None, (self._beside(kind, [*state, (text, "dim")]) for text in origins)), "")
+        if not right:
+            right = self._beside(kind, state)
+            self._notes += [*(() if right else (text for text, _ in state)), *origins[:1]]
+        yield from (self._styled(line, "bold") for line in above)
+        yield self._styled(kind, "bold") + right
 
-def _style(name: str, row: dict[str, str]) -> str:
-    if name == "level" or (name in {"presence", "in"} and row["in"] == "files"):
-        return row["level"].lower()
-    if name == "live":
-        return row["live"]
-    return "bold" if name == "rule" else ""
+    def _origins(self) -> list[str]:
+        """Return who added the secret and when, in ever shorter forms."""
+        row = self._row
+        author = visible(row.author).strip()
+        if row.since is None and not author:
+            return []
+        added = f"added {ago(row.since, self._style.now)}" if row.since else "added"
+        return [f"{added} by {name}" for name in (author, author.partition(" ")[0])] if author else [added]
 
+    def _path(self) -> Iterator[str]:
+        place = self._place
+        path = place.path or f"<blob {place.object_id[:BLOB_SHORT_CHARS]}>"
+        file = "!".join((path if _target(place)[0] else from_here(place.target), *place.container_path))
+        *above, last = folded(f"{file}:{place.line}", self._room)
+        name = f"id {place.finding_id[:_ID_CHARS]}" if self._style.ids else ""
+        rule = "" if kind_of(place.rule_id, self._row.description) == place.rule_id else visible(place.rule_id)
+        right = self._beside(last, [(text, "dim") for text in (rule, name) if text])
+        if name and not (right := right or self._beside(last, [(name, "dim")])):
+            self._notes.append(name)
+        lines = [linked(self._styled(x, "path"), self._row.link, color=self._style.color) for x in (*above, last)]
+        yield from (*lines[:-1], lines[-1] + right)
 
-def _cells(row: Row, now: datetime) -> dict[str, str]:
-    """Return the text of every column of a row, in its long and short forms."""
-    author = visible(row.author).strip()
-    name = author.partition(" ")[0]
-    return {
-        "id": row.finding_id[:12],
-        "short id": row.finding_id[:8],
-        "level": row.level.upper(),
-        "live": row.live,
-        "rule": visible(row.rule),
-        "status": row.status,
-        "secret": visible(row.preview),
-        "date": row.since.date().isoformat() if row.since else "",
-        "age": _age((now - row.since).days) if row.since else "",
-        "author": author if cell_len(author) <= _NAME_CELLS_MAX else name,
-        "name": name,
-        "presence": _PRESENCE[row.presence],
-        "in": row.presence,
-    }
-
-
-def _age(days: int) -> str:
-    if days < 30:
-        return f"{max(days, 0)}d"
-    return f"{days // 7}w" if days < 365 else f"{days // 365}y"
+    def _details(self) -> Iterator[str]:
+        row, place, facts = self._row, self._place, dict(self._place.facts)
+        if place.preview:
+            excerpt = row.excerpt or Excerpt("", mask_of(place.preview), "")
+            yield source_line(excerpt, self._style.columns, len(_INDENT), row.level, color=self._style.color)
+        notes = (
+            expiry(facts.get(EXPIRES, ""), self._style.now),
+            facts.get(LOCATION, ""),
+            *(f"{step}-encoded" for step in dict.fromkeys(place.decode_path) if step in _ENCODINGS),
+            f"also in {counted(row.other_files, 'other file')}" if row.other_files else "",
+        )
+        if text := ", ".join(filter(None, (*self._notes, *notes))):
+            yield from (self._styled(line, "dim") for line in folded(text, self._room))
+        if row.presence in {"history", "no ref"} and place.object_id:
+            yield from (self._styled(line, "dim") for line in command_lines(git_show(place, row.commit), self._room))

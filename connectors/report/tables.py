@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from datetime import datetime, timedelta
 from itertools import groupby
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from gossip.schemas.ledger import RunRecord, ShardContext, Status, UnitRecord
+from gossip.schemas.ledger import Event, RunRecord, ShardContext, Status, UnitRecord
 from gossip.schemas.live import CheckRow, VerificationResult
 from gossip.schemas.rows import (
     Accepted,
@@ -21,18 +22,48 @@ from gossip.schemas.rows import (
 from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gossip.connectors.report.today import Today
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
 _SCAN = "scan"
 
 
-def scan_tables(findings: list[Finding], summary: Summary, now: datetime) -> dict[str, Any]:
-    """Return Arrow tables by name: one run, a unit per target, a verification per secret. `findings` are sorted."""
+def scan_tables(
+    findings: list[Finding], summary: Summary, now: datetime, states: Mapping[str, Today] | None = None
+) -> dict[str, Any]:
+    """Return Arrow tables by name: one run, a unit per target, a verification per secret. `findings` are sorted.
+
+    With `states`, the tables say which occurrences are in the current files, and have those under their current paths.
+    """
+    # The place of a secret that an incremental scan only knows to be in the files is not among its findings.
+    known = {
+        name: one for name, one in (states or {}).items() if one.presence and (one.places or one.presence != "files")
+    }
+    current = {place.occurrence_id: place for one in known.values() for place in one.places}
+    findings = [current.get(finding.occurrence_id, finding) for finding in findings]
+    events: defaultdict[str, list[Event]] = defaultdict(list)
+    for one in findings:
+        if one.finding_id in known:
+            event = Event(
+                "present" if one.occurrence_id in current else "absent",
+                finding_id=one.finding_id,
+                occurrence_id=one.occurrence_id,
+            )
+            events[one.target].append(event)
     by_target: dict[str, list[Finding]] = {target: [] for target in summary.targets}
     by_target |= {target: list(found) for target, found in groupby(findings, key=attrgetter("target"))}
     units = [
-        Accepted(UnitRecord(f"{_SCAN} {target}", target, target, _SCAN), found, (), len(found), Status.SCANNED_CLEAN, 1)
+        Accepted(
+            UnitRecord(f"{_SCAN} {target}", target, target, _SCAN),
+            found,
+            events[target],
+            len(found),
+            Status.SCANNED_CLEAN,
+            1,
+        )
         for target, found in by_target.items()
     ]
     if units:

@@ -9,12 +9,10 @@ from typing import IO, Any, Final
 from gossip.schemas import lazy
 
 _COLUMNS_USUAL: Final = 80
-ROWS_SHOWN: Final = 20
-"""Most secrets in a list on a terminal."""
 _WORD: Final = lazy.regex(r"( *)((?:`[^`]*`|[^ ])+)")
 """A word and the spaces before it. A command in backticks counts as one word, so that it can be copied."""
 _STYLES: Final = MappingProxyType(
-    {"high": "1;31", "medium": "33", "low": "36", "bold": "1", "dim": "2"}
+    {"high": "1;31", "medium": "33", "low": "36", "bold": "1", "dim": "2", "path": "35", "heading": "1;4"}
     | {"live": "1;7;31", "limited": "1;31", "revoked": "32"}
 )
 """Escape codes by style. They use only the eight basic colours, which every theme adapts (ECMA-48, 8.3.117)."""
@@ -26,8 +24,14 @@ def use_color(*, is_terminal: bool) -> bool:
 
 
 def styled(text: str, style: str, *, color: bool) -> str:
-    """Text in the colour of a level or a verdict, or `bold`, or `dim`; plain for any other style."""
+    """Return text in a style of `_STYLES`, such as that of a level or a verdict; plain for any other style."""
     return f"\x1b[{_STYLES[style]}m{text}\x1b[0m" if color and text and style in _STYLES else text
+
+
+def linked(text: str, url: str, *, color: bool) -> str:
+    """Make text a hyperlink (OSC 8) where colours are used. The Linux console would print the URL instead."""
+    safe = url.startswith(("https://", "http://")) and url.isascii() and url.isprintable()
+    return f"\x1b]8;;{url}\x1b\\{text}\x1b]8;;\x1b\\" if color and safe and os.environ.get("TERM") != "linux" else text
 
 
 def columns_of(stream: IO[Any] | None) -> int | None:

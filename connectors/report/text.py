@@ -1,4 +1,4 @@
-"""Text output: one detailed block per finding.
+"""Text output: one detailed block for each secret and file.
 
 All scanned text passes through `visible`, so no escape sequence, line break or change of text direction in a path or an
 author reaches the terminal.
@@ -6,21 +6,31 @@ author reaches the terminal.
 
 from __future__ import annotations
 
+from collections import defaultdict
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
-from gossip.connectors.report.display import visible
+from gossip.connectors.report.base import Options
+from gossip.connectors.report.display import shell_line, utf8, visible
 from gossip.connectors.report.live import told
+from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS, FORMS, expiry, git_show
 from gossip.connectors.report.places import location
 from gossip.connectors.report.terminal import styled, use_color, wrapped
+from gossip.connectors.report.today import PRESENCE, UNCOMMITTED, Today, commit_time, earliest
+from gossip.schemas.finding import EXPIRES
 
 if TYPE_CHECKING:
-    from gossip.connectors.report.base import Options, Output
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gossip.connectors.report.base import Output
+    from gossip.schemas.excerpts import Excerpt, SourceLines
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
-COMMIT_SHORT_CHARS: Final = 12
 _LEVEL_CHARS: Final = 8
 _LABEL_CHARS: Final = 11
+
+Labelled = tuple[str, str]
 
 
 def _commit(finding: Finding) -> str:
@@ -32,8 +42,18 @@ def _commit(finding: Finding) -> str:
     )
 
 
-def render_finding(finding: Finding, columns: int | None, *, color: bool, debug: bool) -> str:
+def render_finding(
+    finding: Finding,
+    columns: int | None,
+    *,
+    color: bool,
+    debug: bool,
+    excerpt: Excerpt | None = None,
+    state: Sequence[Labelled] = (),
+) -> str:
     """One finding as a block that ends in an empty line. Paths and values stay in one line, to be copied."""
+    from gossip.connectors.report.cells import source_line  # a scan without findings need not load rich
+
     rule = visible(finding.rule_id)
     text = styled(f"{finding.level.upper():<{_LEVEL_CHARS}}", finding.level, color=color)
     text += styled(rule, "bold", color=color)
@@ -41,13 +61,17 @@ def render_finding(finding: Finding, columns: int | None, *, color: bool, debug:
     rows = [
         ("at", location(finding)),
         ("in", visible(finding.location)),
+        ("line", source_line(excerpt, columns, _LABEL_CHARS, finding.level, color=color) if excerpt else ""),
         ("secret", visible(finding.preview)),
         # Only with --show-secrets; line breaks of keys are shown as escapes like everything else.
         ("value", visible(finding.secret or "")),
         ("decoded", visible(" > ".join(finding.decode_path))),
         ("commit", wrapped(_commit(finding), columns, _LABEL_CHARS, _LABEL_CHARS)),
+        *state,
+        ("link", visible(finding.link)),
         ("note", "unreachable: no ref leads to this object" if finding.unreachable else ""),
-        ("checked", finding.validation if finding.validation in ("valid", "invalid") else ""),
+        ("format", wrapped(FORMS.get(finding.validation, ""), columns, _LABEL_CHARS, _LABEL_CHARS)),
+        ("expiry", expiry(dict(finding.facts).get(EXPIRES, ""), datetime.now(UTC))),
     ]
     for label, said in told(finding.liveness):
         lines = wrapped(visible(said), columns, _LABEL_CHARS, _LABEL_CHARS)
@@ -69,31 +93,71 @@ def render_finding(finding: Finding, columns: int | None, *, color: bool, debug:
 
 
 class TextReporter:
-    """Writes one block per secret and file as findings arrive, in scan order. It does not write the summary.
+    """Writes one block for each secret and file. It does not write the summary.
 
-    Every version of a file in a history repeats the secret, so only the first occurrence is shown.
+    Blocks with source lines wait for the end of the scan. Only then is it known which version of a file is today's, and
+    which secrets must be masked. Others, such as those of a dataflow, are written as the findings arrive.
     """
 
     def __init__(self, output: Output, options: Options | None = None) -> None:
         self._output = output
-        self._debug = options.debug if options else False
+        self._options = options = options or Options()
         self._shown: set[str] = set()
-        color = options.color if options else None
-        self._color = use_color(is_terminal=output.is_terminal) if color is None else color
+        self._waiting: list[Finding] = []
+        self._color = use_color(is_terminal=output.is_terminal) if options.color is None else options.color
 
     def finding(self, finding: Finding, /) -> None:
-        """Write a block, unless one was already written for this secret and file."""
+        """Write a block, unless it has to wait, or one was already written for this secret and file."""
         name = f"{finding.finding_id} {finding.target}/{finding.shown_path}"
-        if name in self._shown:
-            return
-        self._shown.add(name)
-        self._output.write(render_finding(finding, self._output.columns, color=self._color, debug=self._debug).encode())
-        self._output.flush()
+        if self._options.lines is not None:
+            self._waiting.append(finding)
+        elif name not in self._shown:
+            self._shown.add(name)
+            self._output.write(self._block(finding))
+            self._output.flush()
 
-    def close(self, _summary: Summary) -> None:
-        """Move the file into place."""
+    def close(self, summary: Summary) -> None:
+        """Write the blocks that have waited, and move the file into place."""
+        if self._waiting and self._options.lines is not None:
+            self._write_waiting(
+                self._options.states(self._waiting, summary), self._options.lines(self._waiting, summary)
+            )
         self._output.commit()
+
+    def _write_waiting(self, states: Mapping[str, Today], lines: SourceLines) -> None:
+        """Write the blocks by target and file, and those of a history oldest first."""
+        secrets: defaultdict[str, list[Finding]] = defaultdict(list)
+        for finding in self._waiting:
+            secrets[finding.finding_id].append(finding)
+        files = [file for name, places in secrets.items() for file in _files(places, states[name])]
+        files.sort(key=lambda file: (file[0].target, file[0].path, file[0].object_id, file[0].sort_key()))
+        blocks = [(one, lines(one.secret_place()), state) for one, state in files]
+        for block in sorted(blocks, key=lambda each: (each[0].target, commit_time(each[0].date) or UNCOMMITTED)):
+            self._output.write(self._block(*block))
 
     def abort(self) -> None:
         """Discard the output; an existing file stays unchanged."""
         self._output.abort()
+
+    def _block(self, finding: Finding, excerpt: Excerpt | None = None, state: Sequence[Labelled] = ()) -> bytes:
+        columns, debug = self._output.columns, self._options.debug
+        return utf8(render_finding(finding, columns, color=self._color, debug=debug, excerpt=excerpt, state=state))
+
+
+def _files(places: list[Finding], today: Today) -> Iterator[tuple[Finding, list[Labelled]]]:
+    """Yield the place and the state of a secret in each of its files, with the commit that first had it there."""
+    current = {place.shown_path: place for place in reversed(today.places)}
+    paths = {place.occurrence_id: place.shown_path for place in today.places}
+    renamed = {place.shown_path: paths[place.occurrence_id] for place in places if place.occurrence_id in paths}
+    by_file: defaultdict[str, list[Finding]] = defaultdict(list)
+    for place in places:
+        by_file[paths.get(place.occurrence_id) or renamed.get(place.shown_path, place.shown_path)].append(place)
+    for path, versions in by_file.items():
+        first, state = earliest(versions), PRESENCE[today.presence]
+        if path in current:
+            added = current[path]._replace(commit=first.commit, author=first.author, email=first.email, date=first.date)
+            yield added, [("state", state)]
+        else:
+            state += f", but now at {location(today.places[0])}" if today.places else ""
+            show = shell_line(*git_show(first.secret_place(), first.commit)[0]) if first.object_id else ""
+            yield first, [("state", state), ("show", show)]

@@ -92,11 +92,12 @@ def make_page(
     from gossip.connectors.lake.overview import overview
     from gossip.connectors.lake.views import connect
     from gossip.connectors.report.page.building import About, build_page
+    from gossip.flows.findings.rows import CurrentPaths
 
     now = datetime.now(UTC)
     connection = connect(place)
     try:
-        found = overview(connection, targets, now)
+        found = overview(connection, targets, now, CurrentPaths())
     finally:
         connection.close()
     about = About(place.shown, now, gossip.__version__, state=state, lake_options=shell_line("--lake", place.shown))

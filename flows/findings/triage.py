@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.report.display import counted, utf8
-from gossip.connectors.report.listing import listed
-from gossip.connectors.report.terminal import ROWS_SHOWN, use_color
+from gossip.connectors.report.listing import ROWS_MAX, Style, listed
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.findings.query import default_format
-from gossip.flows.findings.text import finding_lines, list_row
+from gossip.flows.findings.rows import list_rows
+from gossip.flows.findings.text import finding_lines
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import say
 from gossip.flows.run.lake_names import lake_named, lake_words
@@ -26,7 +26,6 @@ from gossip.schemas.triage import KNOWN_STATES, REASON_CHARS_MAX, STATUSES
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.found import Findings, Wanted
-    from gossip.connectors.report.base import Output
     from gossip.schemas.triage import VerdictStatus
 
 TABLE_ROWS = 100
@@ -53,14 +52,20 @@ def list_findings(values: Mapping[str, Any]) -> int:
     limit = values["limit"]
     out = Output(values["output"])
     on_terminal = chosen == "table" and out.is_terminal
-    if limit is None and chosen == "table" and not values["everything"]:
-        limit = ROWS_SHOWN if on_terminal else TABLE_ROWS
+    brief = limit is None and chosen == "table" and not values["everything"]
+    if brief:
+        limit = ROWS_MAX if on_terminal else TABLE_ROWS
     try:
         with Findings(place, wanted, limit or None, urgent_first=chosen == "table") as found:
-            for piece in _WRITERS[chosen](found, out):
-                out.write(piece)
             total, shown = found.total, found.shown
-            footer = _footer(found, values) if on_terminal else ""
+            if chosen == "table":
+                rows, style = list_rows(found.rows(), place, values), Style.of(out, headings=True, ids=True)
+                text, shown = listed(rows, style, brief=brief and on_terminal)
+                out.write(utf8(text))
+            else:
+                for piece in (_csv if chosen == "csv" else _jsonl)(found):
+                    out.write(piece)
+            footer = _footer(found, shown, values) if on_terminal else ""
         out.commit()
     except BaseException:
         out.abort()
@@ -72,16 +77,16 @@ def list_findings(values: Mapping[str, Any]) -> int:
     return EXIT_FINDINGS if total and not values["exit_zero"] else EXIT_CLEAN
 
 
-def _footer(found: Findings, values: Mapping[str, Any]) -> str:
+def _footer(found: Findings, shown: int, values: Mapping[str, Any]) -> str:
     """Return the text that follows the list on a terminal: the counts and the next step."""
     if not found.total and (values["live"] or values["liveness"]):
         return (
             f"No secrets to list. Only verified secrets have a verdict; to verify, run:\n  {_verify_command(values)}\n"
         )
     if not found.total:
-        return "No secrets to list; --status all takes in those that were decided on\n"
+        return "No secrets to list; --status all includes those that were triaged\n"
     levels, first = found.tally()
-    more = f"and {found.total - found.shown:,} more; --all shows them\n" if found.shown < found.total else ""
+    more = f"\nand {found.total - shown:,} more; --all shows them\n" if shown < found.total else ""
     counts = ", ".join(f"{levels[level]:,} {level}" for level in LEVELS if level in levels)
     verdicts = found.verdicts()
     if verdicts:
@@ -173,7 +178,7 @@ def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
     for tenant, ids in sorted(by_tenant.items()):
         record_verdicts(place, [replace(proto, finding_id=finding) for finding in ids], tenant=tenant)
     count = sum(map(len, by_tenant.values()))
-    say(f"gossip: {count} finding{'s are' if count != 1 else ' is'} {status} now\n")
+    say(f"gossip: marked {counted(count, 'finding')} as {'false positive' if status == 'false' else status}\n")
 
 
 def _login() -> str:
@@ -196,6 +201,7 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
     with Findings(place, Wanted(ids=(finding,))) as found:
         row = next(iter(found.rows()))
         row["also"] = found.also(finding)
+        rows = list_rows([row] if values["fmt"] != "json" else [], place, values)
         last_check = found.verification(tenant, row["secret_hash"]) if row["live"] else None
     references, checks = advice(Path(values["rules_file"]) if values["rules_file"] else None)
     row["references"] = list(references.get(row["rule_id"], ()))
@@ -208,19 +214,19 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
         out.write(json_utf8(row) + b"\n")
     else:
         verify = _verify_command(values, "--finding", row["finding_id"][:12]) if row["rule_id"] in checks else ""
-        lines = finding_lines(row, out.columns, _finding_command("fix", finding, values), verify)
+        lines = finding_lines(row, rows[0], out.columns, _finding_command("fix", finding, values), verify)
         out.write("".join(f"{line}\n" for line in lines).encode())
     out.commit()
 
 
-def _jsonl(found: Findings, _out: Output) -> Iterator[bytes]:
+def _jsonl(found: Findings) -> Iterator[bytes]:
     from gossip.connectors.report.display import safe_json
 
     for text in found.json():
         yield safe_json(text) + b"\n"
 
 
-def _csv(found: Findings, _out: Output) -> Iterator[bytes]:
+def _csv(found: Findings) -> Iterator[bytes]:
     from gossip.connectors.report.csv_ import csv_row
 
     yield csv_row(_CSV_COLUMNS)
@@ -228,11 +234,3 @@ def _csv(found: Findings, _out: Output) -> Iterator[bytes]:
         row["authors"] = list(dict.fromkeys(o["email"] or o["author"] for o in row["occurrences"] if o["author"]))
         row["occurrences"] = [f"{o['path']}:{o['line']}" for o in row["occurrences"]]
         yield csv_row("" if row[name] is None else row[name] for name in _CSV_COLUMNS)
-
-
-def _table(found: Findings, out: Output) -> Iterator[bytes]:
-    rows = [list_row(row) for row in found.rows()]
-    yield utf8(listed(rows, out.columns, color=use_color(is_terminal=out.is_terminal), now=datetime.now(UTC)))
-
-
-_WRITERS = {"csv": _csv, "jsonl": _jsonl, "table": _table}

@@ -38,8 +38,13 @@ def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Lo
     if state is None and uri is not None:
         return find_lake(uri, options)
     folder = usual_state() if state is None else state
-    if folder is None or uri is not None:
-        raise MisuseError(f"name the lake: either --state DIR or --lake URI, or set {VARIABLE}")
+    if uri is not None:
+        raise MisuseError("--state and --lake exclude each other: a state knows where its findings are")
+    if folder is None:
+        raise MisuseError(
+            "a scan keeps its findings only with a state: run `gossip scan --state DIR`, then give the same "
+            f"--state DIR here (or set {VARIABLE}, or give --lake URI)"
+        )
     return lake_of(folder, storage_options(options))
 
 

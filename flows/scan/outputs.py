@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.disk.reading import leave_out_outputs
+from gossip.connectors.report.base import Options
 from gossip.flows.process.stdio import is_terminal
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN
@@ -15,13 +16,19 @@ from gossip.flows.targets.urls import is_elsewhere
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
     from gossip.connectors.kafka.events import EventTopic
+    from gossip.connectors.report.today import Today
     from gossip.flows.run.session import Session
     from gossip.flows.scan.listing import ListReporter
     from gossip.flows.scan.options import ScanOptions
     from gossip.flows.scan.progress import ProgressBar
     from gossip.schemas.config import ScanConfig
+    from gossip.schemas.excerpts import SourceLines
+    from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
+    from gossip.schemas.summary import Summary
 
 
 class Outputs(NamedTuple):
@@ -35,8 +42,9 @@ class Outputs(NamedTuple):
 
 def open_outputs(config: ScanConfig, options: ScanOptions, session: Session | None, to: EventTopic | None) -> Outputs:
     """Open all outputs, and exclude their files from the scan. Raises GossipError."""
-    bar, listing = _progress_bar(options), _listing(config, options, session)
-    reporters = _reporters(options, bar, to, session, listing)
+    shown = _report_options(config, options, session)
+    bar, listing = _progress_bar(options), _listing(options, shown)
+    reporters = _reporters(options, shown, bar, to, session, listing)
     leave_out_outputs()
     return Outputs(reporters, bar, listing)
 
@@ -63,17 +71,41 @@ def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
         taken[place] = "another output"
 
 
-def _listing(config: ScanConfig, options: ScanOptions, session: Session | None) -> ListReporter | None:
+def _report_options(config: ScanConfig, options: ScanOptions, session: Session | None) -> Options:
+    """The settings that all outputs share. Only those for people look at the targets again, and load what it takes."""
+    lake = session.state.lake if session else None
+
+    def today(findings: Sequence[Finding], summary: Summary) -> Mapping[str, Today]:
+        from gossip.flows.scan.today import today_of
+
+        return today_of(config.targets, lake, findings, summary)
+
+    def lines(findings: Sequence[Finding], summary: Summary) -> SourceLines:
+        from gossip.flows.scan.source_lines import lines_of_scan
+
+        return lines_of_scan(config, lake, findings, summary)
+
+    return Options(
+        rules=options.rules,
+        changes=options.staged or options.since is not None or options.state is not None,
+        verified=options.verify,
+        today=today,
+        lines=lines,
+    )
+
+
+def _listing(options: ScanOptions, shown: Options) -> ListReporter | None:
     """The list of secrets for standard output: on a terminal or with `--all`, unless a format is given."""
     if options.fmt is not None or STDIN in options.outputs or not (options.everything or is_terminal(sys.stdout)):
         return None
     from gossip.flows.scan.listing import ListReporter
 
-    return ListReporter(config.targets, session.state.lake if session else None, everything=options.everything)
+    return ListReporter(shown, everything=options.everything)
 
 
 def _reporters(
     options: ScanOptions,
+    shown: Options,
     bar: ProgressBar | None,
     to: EventTopic | None,
     session: Session | None,
@@ -82,8 +114,7 @@ def _reporters(
     """Open the reporters. An incremental scan has none for the topic, because its shards send the events themselves."""
     from gossip.connectors.report import open_reporter
 
-    changes = options.staged or options.since is not None or options.state is not None
-    open_one = partial(open_reporter, rules=options.rules, changes=changes, verified=options.verify)
+    open_one = partial(open_reporter, **shown._asdict())
     reporters: list[Reporter] = [open_one(None, path) for path in options.outputs]
     elsewhere = options.outputs or to is not None
     if listing is not None:

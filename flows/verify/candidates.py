@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
-from gossip.connectors.report.listing import commit_time
+from gossip.connectors.report.today import commit_time
 from gossip.engine.live.form import check_of
 from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.requests import request_of
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from gossip.engine.live.model import Check
     from gossip.engine.rereading import Reading
     from gossip.engine.rules.model import RuleSet
-    from gossip.schemas.finding import Finding
 
 NO_CHECK, BELOW_LEVEL, NOT_VALID = "no-check", "below-level", "invalid-or-expired"
 """Reasons why a secret is not a candidate."""
@@ -37,6 +36,7 @@ class RuleCheck(NamedTuple):
     check: Check
     built_in: bool
     """True if the check is the unchanged one of a built-in rule. Its hosts are allowed without `--host`."""
+    description: str = ""
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,16 +59,11 @@ def checks_by_rule(rules: RuleSet, built_in: RuleSet) -> dict[str, RuleCheck]:
     """Return the rules that have a check, keyed by their current and former ids."""
     own = {rule.id: rule.live for rule in built_in.rules}
     return {
-        name: RuleCheck(rule.id, check_of(rule.live), own.get(rule.id) == rule.live)
+        name: RuleCheck(rule.id, check_of(rule.live), own.get(rule.id) == rule.live, rule.description)
         for rule in rules.rules
         if rule.live
         for name in (*rule.formerly, rule.id)
     }
-
-
-def place_of(finding: Finding) -> SecretPlace:
-    """Return the occurrence that a finding of the current scan describes."""
-    return SecretPlace(**{name: getattr(finding, name) for name in SecretPlace._fields if name in finding._fields})
 
 
 def candidates_of(

@@ -19,7 +19,6 @@ from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.detect import enclosing, is_repository
 from gossip.connectors.git.remote.urls import is_remote, normal_url, parse_remote
 from gossip.connectors.git.repository import Repository
-from gossip.connectors.state.folder import folders_of
 from gossip.engine.decode.content import Content, Policy, contents
 from gossip.engine.findings import item_of
 from gossip.engine.rereading import Reading, Rereader, Sought
@@ -48,7 +47,7 @@ class Targets:
     """Resolves occurrences to their targets. `named(name, target_id)` returns the targets that may be meant."""
 
     def __init__(self, named: Callable[[str, str], list[Target]]) -> None:
-        self._named = cache(named)
+        self.named = cache(named)
         self._opened = lru_cache(_OPEN_MAX)(open_source)
         self._home = cache(_home)
 
@@ -59,13 +58,14 @@ class Targets:
         return cls(lambda name, _id: [by_name[name]] if name in by_name else [])
 
     @classmethod
-    def of_state(cls, folder: str) -> Targets:
-        """Resolve among all targets that were ever scanned with the state in `folder`."""
-        return cls(_StateTargets(folder).named)
+    def of_state(cls, folder: str, *, local: bool = False) -> Targets:
+        """Resolve among all targets that were ever scanned with the state in `folder`, or only the `local` ones."""
+        named = _StateTargets(folder).named
+        return cls(lambda name, target_id: [] if local and is_url(name) else named(name, target_id))
 
     def sources(self, place: SecretPlace) -> Iterator[RereadSource]:
         """Yield the sources that may contain `place`, skipping those that cannot be opened."""
-        for target in self._named(place.target, place.target_id):
+        for target in self.named(place.target, place.target_id):
             try:
                 source = self._opened(target)
             except (GossipError, OSError):
@@ -75,11 +75,11 @@ class Targets:
 
     def is_elsewhere(self, place: SecretPlace) -> bool:
         """Return whether reading `place` requires contacting a server."""
-        return any(map(is_elsewhere, self._named(place.target, place.target_id)))
+        return any(map(is_elsewhere, self.named(place.target, place.target_id)))
 
     def homes(self, places: Iterable[SecretPlace]) -> set[str]:
         """Return the servers of the repositories that contain `places`, from their URL or a clone's `origin`."""
-        return {self._home(target) for place in places for target in self._named(place.target, place.target_id)}
+        return {self._home(target) for place in places for target in self.named(place.target, place.target_id)}
 
 
 def _home(target: Target) -> str:
@@ -94,6 +94,8 @@ class _StateTargets:
     """Resolves the target names stored in the lake of a state."""
 
     def __init__(self, folder: str) -> None:
+        from gossip.connectors.state.folder import folders_of
+
         self._folder = folder
         self._folders = folders_of(folder)
         self._by_id = cache(self._targets_by_id)
@@ -168,19 +170,24 @@ class Reader:
 
     def _in_document(self, sought: list[Sought]) -> Iterator[tuple[Sought, Reading]]:
         place, left = sought[0].place, set(sought)
-        # A compressed member is named after its file, but a history scan did not know the file's name. Try both.
-        names = (place.path.rpartition("/")[2], "")[:: -1 if place.object_id else 1]
-        combinations = product(self._rereaders, names, self.targets.sources(place), raw_paths(place.path))
+        combinations = product(self._rereaders, file_names(place), self.targets.sources(place), raw_paths(place.path))
         for rereader, name, source, path in combinations:
             first = rereader is self._rereaders[0]
             wanted = [one for one in sought if one in left and (first or one.place.decode_path)]
             with suppress(GossipError, OSError):  # treated as if the occurrence were gone
-                for one, reading in rereader.read(_contents(source, path, place, name), wanted) if wanted else ():
+                texts = contents_of(source, path, place.object_id, name)
+                for one, reading in rereader.read(texts, wanted) if wanted else ():
                     left.remove(one)
                     yield one, reading
 
 
-def _contents(source: RereadSource, path: bytes, place: SecretPlace, name: str) -> Iterator[Content]:
-    for opened in source.reopen(path, place.object_id):
+def file_names(place: SecretPlace) -> tuple[str, ...]:
+    """Return the names to try. A compressed member is named after its file, whose name a history scan did not know."""
+    return (place.path.rpartition("/")[2], "")[:: -1 if place.object_id else 1]
+
+
+def contents_of(source: RereadSource, path: bytes, object_id: str, name: str) -> Iterator[Content]:
+    """Open a document again, and yield its contents as they are read under the file name `name`."""
+    for opened in source.reopen(path, object_id):
         if isinstance(opened, Document):
             yield from contents(name, opened.chunks, _EVERYTHING, time.monotonic, opened.seekable)

@@ -10,9 +10,9 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import counted, json_utf8, utf8, visible
-from gossip.connectors.report.listing import Row, listed
-from gossip.connectors.report.places import file_of, from_here
-from gossip.connectors.report.terminal import ROWS_SHOWN, columns_of, use_color, wrapped
+from gossip.connectors.report.listing import Style, listed
+from gossip.connectors.report.rows import Row
+from gossip.connectors.report.terminal import columns_of, wrapped
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
 from gossip.flows.verify.candidates import BELOW_LEVEL, NO_CHECK, NOT_VALID
@@ -56,11 +56,10 @@ def outcome_pieces(
     if fmt == "jsonl":
         yield from (json_utf8(record) + b"\n" for record in (*map(_record, ordered), _summary(outcomes, left_out)))
     elif ordered:
-        shown = ordered if everything or not out.is_terminal else ordered[:ROWS_SHOWN]
-        color = use_color(is_terminal=out.is_terminal)
-        yield utf8(listed([_row(one) for one in shown], out.columns, color=color, now=datetime.now(UTC)))
-        more = f"and {len(ordered) - len(shown):,} more; --all shows them\n" if len(shown) < len(ordered) else ""
-        yield utf8(more + ("\n" if out.is_terminal else ""))
+        rows, style = [_row(one) for one in ordered], Style.of(out, headings=True, ids=True)
+        text, shown = listed(rows, style, brief=out.is_terminal and not everything)
+        more = f"\nand {len(rows) - shown:,} more; --all shows them\n" if shown < len(rows) else ""
+        yield utf8(text + more + ("\n" if out.is_terminal else ""))
 
 
 def _urgency(outcome: Outcome) -> tuple[object, ...]:
@@ -101,17 +100,9 @@ def _summary(outcomes: Sequence[Outcome], left_out: Counter[str]) -> dict[str, o
 
 def _row(outcome: Outcome) -> Row:
     place = outcome.candidate.places[0]
+    rule = outcome.candidate.rule
     return Row(
-        level=level_of(place.confidence),
-        rule=outcome.candidate.rule.rule_id,
-        preview=place.preview,
-        file=from_here(file_of(place.target, place.path, place.container_path)),
-        line=place.line,
-        author="",
-        since=None,
-        presence="",
-        finding_id=place.finding_id,
-        live=outcome.liveness.live,
+        place._replace(rule_id=rule.rule_id), level_of(place.confidence), rule.description, live=outcome.liveness.live
     )
 
 

@@ -348,13 +348,15 @@ def test_a_scan_that_verifies(desk: Desk, provider: Provider, jobs: str) -> None
 
 
 def test_a_remembered_scan_that_verifies(desk: Desk, provider: Provider) -> None:
-    """It keeps its answers, and uses those that it has; standard input cannot be read again, and that is exit code 3."""
+    """It keeps its answers, and uses those that it has; the end of a long standard input cannot be read again."""
     desk.scan("--verify", *provider.all, a=lines_of([ONE]))
     assert [one["live"] for one in desk.scan("--verify", *provider.all, b=lines_of([ONE])).findings] == ["live"]
     assert (verdicts(desk.verify(*provider.all)), provider.tokens) == (["live"], {ONE: 1})
-    ran = desk.run("scan", "-", "--verify", *provider.all, stdin=lines_of([ONE]).encode())
+    ran = desk.run("scan", "-", "--verify", *provider.all, stdin=b"line\n" * 2_000_000 + lines_of([ONE]).encode())
     assert (ran.code, [one["live_reason"] for one in ran.findings], provider.tokens) == (3, ["unreadable"], {ONE: 1})
     assert (ran.summary["status"], ran.summary["unverified"]) == ("complete", 1)
+    ran = desk.run("scan", "-", "--verify", *provider.all, stdin=lines_of([ONE]).encode())
+    assert (ran.code, [one["live"] for one in ran.findings], provider.tokens) == (1, ["live"], {ONE: 2})
 
 
 def test_a_scan_that_is_stopped_while_it_asks(desk: Desk, provider: Provider) -> None:

@@ -22,6 +22,7 @@ from gossip.connectors.lake.overview import RANKED_MAX
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.report.live import MEANINGS
 from gossip.connectors.report.page import charts
+from gossip.connectors.report.phrases import FORMS
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import REASONS, WORKING
 
@@ -167,8 +168,10 @@ def _lead(overview: Overview) -> str:
     known = totals["open"] - totals["head_unknown"]
     if known:
         parts.append(f"{totals['at_head']:,} still in the current files")
-    if known > totals["at_head"]:
-        parts.append(f"{known - totals['at_head']:,} only in history, which every clone has")
+    if past := known - totals["at_head"] - totals["unreachable"]:
+        parts.append(f"{past:,} only in history")
+    if totals["unreachable"]:
+        parts.append(f"{totals['unreachable']:,} only in unreachable Git objects")
     text = ", ".join(parts)
     return f"{text[0].upper()}{text[1:]}." if text else ""
 
@@ -219,7 +222,7 @@ def _charts(overview: Overview, *, kept: bool) -> list[list[dict[str, Any]]]:
 
 def _foot(overview: Overview, about: About) -> str:
     scanned = overview.scanned
-    text = f"{counted(scanned['documents'], 'document')} scanned, {size_of(scanned['bytes'])}"
+    text = f"{counted(scanned['documents'], 'file')} scanned, {size_of(scanned['bytes'])}"
     last = f", the last on {scanned['last']:%-d %b %Y, %H:%M} UTC" if about.kept and scanned["last"] else ""
     return f"{text}{last}. Gossip {about.program}."
 
@@ -234,6 +237,8 @@ def _data(
     data = {
         "size": overview.findings.num_rows,
         "kept": about.kept,
+        "stated": about.kept or overview.totals["open"] > overview.totals["head_unknown"],
+        "forms": dict(FORMS),
         "lake": about.lake_options,
         "targets": {visible(name): visible(short) for name, short in short_names(targets).items()},
         "references": {

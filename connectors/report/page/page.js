@@ -4,10 +4,10 @@ const PAGE = 50, PLACES = 100;
 const LOOK = 3000, QUIET = 5000;
 const STATUS = { open: "Open", accepted: "Accepted", fixed: "Fixed", false: "No secret" };
 const STATE = { present: "In files", reappeared: "In files again", removed: "In history", open: "" };
-const NOW = { files: "In current files", history: "Only in history", unknown: "Not known" };
+const NOW = { files: "In current files", history: "Only in history", unreachable: "Unreachable", unknown: "Not known" };
 const VERDICT = { live: "Live", limited: "Limited", unclear: "Unclear", unasked: "Not asked", revoked: "Revoked" };
 const HEADS = {
-  level: "Level", verdict: "Verdict", rule: "Rule", secret: "Secret", target: "Target", path: "First place",
+  level: "Level", verdict: "Verdict", rule: "Rule", secret: "Secret", target: "Target", path: "Place",
   places: "Places", date: "Introduced", who: "Who", state: "State",
 };
 const HIGHEST_FIRST = ["level", "verdict", "places", "date"];
@@ -42,14 +42,14 @@ function el(tag, attributes, ...children) {
 /** Untrusted text, isolated so that it cannot change the direction of the text around it. */
 const text = (value, title) => el("bdi", { title }, value);
 
-const link = (url) =>
-  el("a", { href: url, rel: "noreferrer noopener", target: "_blank" }, url.replace(/^https?:\/\//, ""));
+const link = (url, label = url.replace(/^https?:\/\//, "")) =>
+  /^https?:\/\//.test(url) ? el("a", { href: url, rel: "noreferrer noopener", target: "_blank" }, label) : label;
 
 const mark = (verdict) => verdict !== "unasked" && el("span", { class: `mark is-${verdict}` }, VERDICT[verdict]);
 
 const several = () => Object.keys(findings.data.targets).length > 1;
 const columns = () => Object.keys(HEADS).filter((name) =>
-  (name !== "target" || several()) && (name !== "state" || findings.data.kept)
+  (name !== "target" || several()) && (name !== "state" || findings.data.stated)
   && (name !== "verdict" || findings.data.live));
 
 function readAddress() {
@@ -118,18 +118,19 @@ function drawChoice(name, counts, all, labels, none = "") {
 
 function drawRow(row) {
   const { of, place, first } = findings, at = first[row], status = of.status(row);
-  const path = findings.path(row), cut = path.lastIndexOf("/") + 1, line = place.line(at);
+  const path = findings.path(row), cut = path.lastIndexOf("/") + 1, line = place.line(findings.shown(row));
+  const now = findings.now(row) === "unreachable" ? NOW.unreachable : STATE[of.state(row)];
   const cells = {
     level: el("button", { type: "button", "aria-expanded": "false", class: `dot ${of.level(row)}` }, of.level(row)),
     verdict: mark(of.verdict(row)),
     rule: text(of.rule(row), of.description(row)),
     secret: text(of.preview(row)),
     target: text(findings.data.targets[of.target(row)], of.target(row)),
-    path: el("span", { title: `${path}:${line}` }, text(path.slice(0, cut)), text(`${path.slice(cut)}:${line}`)),
+    path: el("span", { title: `${path}:${line}` }, text(path.slice(0, cut)), text(path.slice(cut)), `:${line}`),
     places: number(of.places(row)),
     date: day(findings.data.kept ? of.introduced(row) : place.date(at)),
     who: text((place.who(at) || "").replace(/ <.*/, ""), place.who(at)),
-    state: status === "open" ? STATE[of.state(row)] : STATUS[status],
+    state: status === "open" ? now : STATUS[status],
   };
   const open = (event) => {
     state.id = toggle(event.currentTarget, row) ? of.id(row) : "";
@@ -154,7 +155,7 @@ function toggle(line, row) {
 function drawPlaces(row) {
   const { place, first } = findings, list = el("ul", { "aria-label": "Places" }), end = first[row + 1];
   const draw = (at) => el("li", {},
-    text(`${findings.path(row, at)}:${place.line(at)}:${place.column(at)}`),
+    link(place.link(at), text(`${findings.path(row, at)}:${place.line(at)}:${place.column(at)}`)),
     place.inside(at) && text(`inside ${place.inside(at)}`),
     text(joined([place.who(at), day(place.date(at)), place.commit(at)], "  ")),
     el("span", {}, { present: "in files", absent: "in history" }[place.presence(at)]));
@@ -177,7 +178,7 @@ function drawVerdict(row, say) {
   say(mark(verdict), " ", text(live.meanings[verdict] || why));
   say(`Asked ${time} UTC`);
   if (of.facts(row)) say(el("code", {}, text(of.facts(row))));
-  if (why && verdict !== "unclear") say(text(`A later asking was unclear: ${why}.`));
+  if (why && verdict !== "unclear") say(text(`A later verification was unclear: ${why}.`));
 }
 
 function drawSteps(row, say) {
@@ -187,7 +188,9 @@ function drawSteps(row, say) {
   say(revoked ? "Make sure that it is revoked for good, and not only suspended."
     : "Revoke it where it was issued and replace it. Taking it out of the files is not enough.");
   if (how && !revoked) say(text(how));
-  for (const url of new Set([page, ...data.references[of.rule(row)]].filter(Boolean))) say(link(url));
+  for (const url of new Set([page, ...data.references[of.rule(row)]].filter(Boolean))) {
+    say(url === page ? "Revoke it at " : "Reference: ", link(url));
+  }
   if (data.kept) say("Then: ", el("code", {}, `gossip findings fix ${of.id(row)} ${data.lake}`.trim()));
 }
 
@@ -201,7 +204,9 @@ function drawAdvice(row) {
     say(text(joined([`${STATUS[status]} since ${day(of.decided(row))}`, until, `by ${of.decided_by(row)}`])));
     if (of.reason(row)) say(text(of.reason(row)));
   }
-  if (of.validation(row) === "valid") say("Its form or checksum is valid.");
+  const form = findings.data.forms[of.validation(row)], expires = findings.place.expires(findings.first[row]);
+  if (form) say(`It is ${form}.`);
+  if (expires) say(text(`It ${new Date(expires) <= Date.now() ? "expired" : "expires"} on ${expires.slice(0, 10)}.`));
   if (of.unreachable(row)) say("Only in objects that no ref leads to.");
   if (status === "open") drawSteps(row, say);
   say("Finding ", el("code", {}, of.id(row)));
@@ -240,7 +245,8 @@ function prepare() {
   $("heads").append(...columns().map((name) => el("th",
     { role: "columnheader", scope: "col", "data-name": name, class: name },
     el("button", { type: "button", onclick: () => sortBy(name) }, HEADS[name]))));
-  $("status").hidden = $("now").hidden = !findings.data.kept;
+  $("status").hidden = !findings.data.kept;
+  $("now").hidden = !findings.data.stated;
   $("target").hidden = !several();
   $("verdict").hidden = !findings.data.live;
   $("q").addEventListener("input", () => show({ q: $("q").value }));

@@ -45,10 +45,22 @@ class Rows {
 
   now(row) {
     const state = this.of.state(row);
-    return state === "removed" ? "history" : state === "open" ? "unknown" : "files";
+    if (state === "removed") return this.of.unreachable(row) ? "unreachable" : "history";
+    return state === "open" ? "unknown" : "files";
   }
 
-  path(row, place = this.first[row]) {
+  /** The place that the terminal names too: in the current files (uncommitted, then by path and line), else the first. */
+  shown(row) {
+    const { presence, commit, path, line } = this.place;
+    const order = (a, b) => !commit(b) - !commit(a) || (path(a) > path(b)) - (path(a) < path(b)) || line(a) - line(b);
+    let best = this.first[row];
+    for (let at = best + 1; at < this.first[row + 1]; at++) {
+      if (presence(at) === "present" && (presence(best) !== "present" || order(at, best) < 0)) best = at;
+    }
+    return best;
+  }
+
+  path(row, place = this.shown(row)) {
     return this.place.path(place) || this.of.target(row);
   }
 

@@ -17,7 +17,7 @@ from gossip.engine.live.model import Answer, Check, Example
 from gossip.engine.rules.examples import expand
 from gossip.engine.rules.loader import load_builtin
 from gossip.flows.run.config import scan_config
-from gossip.flows.verify.candidates import Candidate, place_of
+from gossip.flows.verify.candidates import Candidate
 from gossip.flows.verify.reading import Targets
 from gossip.flows.verify.run import Run, Verifier
 from gossip.schemas.permits import Permits
@@ -77,7 +77,7 @@ class World:
         """A candidate of the rule that can be asked, and its secret."""
         for text in _texts(rule):
             (self.folder / "a.txt").write_text(text)
-            places = [place_of(one) for one in scan_folder(self.folder).findings if one.rule_id == rule.id]
+            places = [one.secret_place() for one in scan_folder(self.folder).findings if one.rule_id == rule.id]
             run = Run(self.verifier, {})
             run.prepare(self.verifier.candidates(places)[0])
             for request_plan in run.request_plans:

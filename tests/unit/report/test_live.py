@@ -16,7 +16,6 @@ from gossip.connectors.report.text import render_finding
 from gossip.flows.scan.listing import ListReporter
 from gossip.schemas.finding import FINDING_FIELDS
 from gossip.schemas.live import Liveness
-from gossip.schemas.units import Target
 from tests.support.pages import column, data_of
 from tests.unit.report.examples import finding, reporter, summary
 
@@ -113,17 +112,16 @@ def test_text() -> None:
 def test_the_list_of_a_scan(capfd: pytest.CaptureFixture[str]) -> None:
     """It has the verdicts of the findings."""
     found = [one._replace(target="repo") for one in ASKED]
-    report = ListReporter((Target("files", "repo", "repo"),), None, everything=True)
+    report = ListReporter(Options(), everything=True)
     for item in found:
         report.finding(item)
     report.close(summary(found, []))
-    assert capfd.readouterr().out.splitlines() == [
-        "      verdict  rule           secret            where",
-        "LOW   live     example-token  exmp… (20 bytes)  e:3",
-        "HIGH  limited  example-token  exmp… (20 bytes)  d:3",
-        "HIGH           example-token  exmp… (20 bytes)  b:3",
-        "HIGH  unclear  example-token  exmp… (20 bytes)  c:3",
-        "HIGH  revoked  a-rule         exmp… (20 bytes)  a:3",
+    assert [" ".join(block.split()) for block in capfd.readouterr().out.split("\n\n")] == [
+        "repo LOW Example service token live e:3 example-token ********",
+        "HIGH Example service token limited d:3 example-token ********",
+        "HIGH Example service token b:3 example-token ********",
+        "HIGH Example service token unclear c:3 example-token ********",
+        "HIGH Example service token revoked a:3 a-rule ********",
     ]
 
 

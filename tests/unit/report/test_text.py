@@ -79,7 +79,7 @@ def test_debug() -> None:
         "  at       repo/src/app.py:3:9\n"
         "  secret   exmp… (20 bytes)\n"
         "  commit   cdcdcdcdcdcd  Zoë Ünal <zoe@example.org>  2026-03-01T12:00:00+01:00\n"
-        "  checked  valid\n"
+        "  format   well-formed, which does not mean that it works\n"
         "  score    9 of 10\n"
         "  bytes    40 to 60\n"
         f"  object   {'ab' * 20}\n"

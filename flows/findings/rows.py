@@ -1,0 +1,107 @@
+"""Completes the findings of a lake from their targets, if these are on this machine: current paths and source lines."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+from gossip.connectors.git.detect import is_repository
+from gossip.connectors.report.rows import Row, with_lines
+from gossip.connectors.report.today import commit_time, presence_of
+from gossip.connectors.state.folder import is_state, open_state
+from gossip.flows.run.config import config_of
+from gossip.flows.run.keys import given_key
+from gossip.flows.run.lake_names import usual_state
+from gossip.schemas.detection import Detection
+from gossip.schemas.errors import GossipError
+from gossip.schemas.finding import EXPIRES, LOCATION
+from gossip.schemas.live import SecretPlace
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from gossip.connectors.git.modes.head import RepositoryHead
+    from gossip.connectors.lake.location import Location
+
+_IN_FILES = {"present": True, "reappeared": True, "removed": False}
+_STATUS_WORDS = {"false": "false positive", "retracted": "no longer matched"}
+_HEADS_OPEN_MAX = 16
+
+
+class CurrentPaths:
+    """Follows renamed files. The lake has a file's first name, and a local repository knows its current one."""
+
+    def __init__(self) -> None:
+        self._head = lru_cache(_HEADS_OPEN_MAX)(_head)
+
+    def __call__(self, target: str, path: str, blob: str) -> str:
+        """Return the path in HEAD of a blob that was found at `path`."""
+        with suppress(GossipError, OSError):
+            if path and blob and (head := self._head(target)):
+                return head.path_of(blob, path) or path
+        return path
+
+
+def _head(target: str) -> RepositoryHead | None:
+    if not (os.path.isdir(target) and is_repository(target)):
+        return None
+    from gossip.connectors.git.source import GitSource
+    from gossip.schemas.units import Target
+
+    return GitSource(Target("git", target, target)).head()
+
+
+def list_rows(records: Iterable[Mapping[str, Any]], lake: Location, values: Mapping[str, Any]) -> list[Row]:
+    """Convert findings to rows of the list. They get source lines if the options name a state with its tenant key."""
+    current_path = CurrentPaths()
+    rows = [_row(record, current_path) for record in records]
+    folder = None if values["uri"] else values["state"] or usual_state()
+    if not (rows and folder and is_state(folder)):
+        return rows
+    try:
+        key = open_state(folder, key=given_key(None)).tenant_key
+    except GossipError:
+        return rows
+    from gossip.connectors.lake.found import secrets_in
+    from gossip.flows.scan.source_lines import LineReader
+    from gossip.flows.verify.reading import Targets
+
+    config, secrets = config_of(Detection(), tenant_key=key), secrets_in(lake, {row.place.target for row in rows})
+    return with_lines(rows, LineReader(config, Targets.of_state(folder, local=True), secrets))
+
+
+def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
+    places = record["occurrences"]
+    present = [
+        place | {"path": current_path(record["target"], place["path"], place["object_id"])}
+        for place in places
+        if place["presence"] == "present"
+    ]
+    shown = min(present, key=lambda place: (bool(place["commit"]), place["path"], place["line"]), default=places[0])
+    in_files = _IN_FILES.get(record["state"])
+    remarks = [record["status"]] if record["status"] != "open" else []
+    if in_files is False and not any(place["object_id"] for place in places):
+        in_files = None  # a plain file has no history
+    if record["state"] == "reappeared" or (in_files is None and record["state"] != "open"):
+        remarks.append(record["state"])
+    return Row(
+        _secret_place({**record, **shown}),
+        record["level"],
+        record["description"] or "",
+        presence=presence_of(in_files=in_files, unreachable=record["unreachable"]),
+        author=places[0]["author"] or "",
+        since=commit_time(places[0]["date"]),
+        commit=shown["commit"] or "",
+        link=shown["link"],
+        other_files=len({place["path"] for place in present} - {shown["path"]}),
+        status=", ".join(_STATUS_WORDS.get(remark, remark) for remark in remarks),
+        live=record["live"] or "",
+    )
+
+
+def _secret_place(fields: dict[str, Any]) -> SecretPlace:
+    fields["facts"] = tuple((name, fields[name]) for name in (LOCATION, EXPIRES) if fields[name])
+    fields |= {name: tuple(fields[name] or ()) for name in ("decode_path", "container_path")}
+    return SecretPlace(**{name: fields[name] for name in SecretPlace._fields if name in fields})

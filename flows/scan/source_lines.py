@@ -1,0 +1,83 @@
+"""Reads the source lines of findings from their targets again, because no finding and no lake holds a line."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import cached_property, lru_cache
+from itertools import product
+from typing import TYPE_CHECKING
+
+from gossip.connectors.disk.presence import raw_paths
+from gossip.engine.excerpts import DocumentLines, Hashes
+from gossip.engine.identity import TenantKey
+from gossip.flows.run.config import config_of
+from gossip.flows.run.detector import build_detector
+from gossip.flows.verify.reading import Targets, contents_of, file_names
+from gossip.schemas.detection import Detection
+from gossip.schemas.errors import GossipError
+from gossip.schemas.rows import secret_bytes
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from gossip.connectors.lake.location import Location
+    from gossip.engine.detect.detector import Detector
+    from gossip.schemas.config import ScanConfig
+    from gossip.schemas.excerpts import Excerpt, SourceLines
+    from gossip.schemas.finding import Finding
+    from gossip.schemas.live import SecretPlace
+    from gossip.schemas.protocols import RereadSource
+    from gossip.schemas.summary import Summary
+
+_DOCUMENTS_HELD = 2
+
+
+def lines_of_scan(
+    config: ScanConfig, lake: Location | None, findings: Sequence[Finding], summary: Summary
+) -> SourceLines:
+    """Return the lines of a scan that has ended. Earlier scans into `lake` have found secrets to mask, too."""
+    secrets = summary.withheld | {(finding.secret_hash, finding.preview) for finding in findings}
+    secrets.update((part.secret_hash, part.preview) for finding in findings for part in finding.parts)
+    if lake is not None:
+        from gossip.connectors.lake.found import secrets_in
+
+        try:
+            secrets.update(secrets_in(lake, {finding.target for finding in findings}))
+        except GossipError:  # the findings are still reported
+            return lambda _place: None
+    return LineReader(config, Targets.of_run(config.targets), secrets)
+
+
+class LineReader:
+    """The `SourceLines` of some targets."""
+
+    def __init__(self, config: ScanConfig, targets: Targets, secrets: Iterable[tuple[str, str]]) -> None:
+        """`secrets` are hashes and previews. These secrets are also masked where no rule matches them."""
+        self._config, self._targets = config, targets
+        self._hashes = Hashes(TenantKey(config.tenant_key))
+        for secret_hash, preview in secrets:
+            self._hashes.add(secret_hash, secret_bytes(preview) or 0)
+        self._document = lru_cache(_DOCUMENTS_HELD)(self._read)
+
+    def __call__(self, place: SecretPlace) -> Excerpt | None:
+        """Return the masked line of an occurrence."""
+        if not place.preview:  # the rule has matched the file's name
+            return None
+        for name, source, path in product(file_names(place), self._targets.sources(place), raw_paths(place.path)):
+            document = self._document(source, path, place.object_id, name)
+            if excerpt := document and document.line(place):
+                return excerpt
+        return None
+
+    def _read(self, source: RereadSource, path: bytes, object_id: str, name: str) -> DocumentLines | None:
+        with suppress(GossipError, OSError):
+            return DocumentLines(contents_of(source, path, object_id, name), self._detectors, self._hashes)
+        return None
+
+    @cached_property
+    def _detectors(self) -> list[Detector]:
+        """The scan's rules, and the built-in ones if the scan may have passed over what those find."""
+        config = self._config
+        narrower = config.rules or config.enabled_rules or config.disabled_rules or config.decode_depth
+        others = [config_of(Detection())] if narrower or config.decode == "off" else []
+        return [build_detector(one) for one in (config, *others)]
