@@ -46,12 +46,15 @@ _KINDS = MappingProxyType(
     | {"ghe": "github", "forgejo": "gitea", "codeberg": "gitea"}
 )
 """The kind of host that a word in its name implies."""
-_RENDERED = frozenset("adoc asciidoc csv ipynb markdown md mdx org rdoc rst svg textile tsv".split())
+_RENDERED = frozenset(
+    "adoc asc asciidoc csv ipynb markdown md mdown mdx mediawiki mkd org pod rdoc rst svg textile tsv wiki".split()
+)
 _PUBLIC = lazy.regex(r"(?:(?:alt)?ssh\.|www\.)?(github\.com|gitlab\.com|bitbucket\.org|codeberg\.org)(?:[-_][\w-]+)?")
 """A public host, also under its name for port 443, or under an SSH alias such as `github.com-work`."""
 _HOST = lazy.regex(r"([a-z0-9._-]+|\[[0-9a-f:]+\])(?::(\d+))?")
 _WORD = lazy.regex(r"[a-z]+")
 _BITBUCKET_SSH_PORT = "7999"
+_AZURE_SSH = frozenset({"ssh.dev.azure.com", "vs-ssh.visualstudio.com"})
 
 
 class Links(NamedTuple):
@@ -62,13 +65,15 @@ class Links(NamedTuple):
 
     def of(self, finding: Finding) -> str:
         """Return the link to a finding in its commit, or an empty string if the host has no page for it."""
-        if not finding.commit or finding.unreachable or finding.path.startswith("<tag "):
+        message = is_message(finding.path)
+        if not finding.commit or finding.unreachable or (message and finding.path.startswith("<tag ")):
             return ""
         routes = self.routes
-        route = routes.commit if is_message(finding.path) else routes.file
+        *_, path = raw_paths(finding.path)
+        # A crafted tree can have `..` in a path, which a browser would follow to another page of the host.
+        route = routes.commit if message or not path or b".." in path.split(b"/") else routes.file
         if route == routes.file and finding.end > finding.start and not finding.container_path:
             route += (routes.source if finding.path.rpartition(".")[2].lower() in _RENDERED else "") + routes.line
-        *_, path = raw_paths(finding.path)
         return self.base + route.format(
             commit=finding.commit, path=quote(path), line=finding.line, next=finding.line + 1
         )
@@ -81,21 +86,28 @@ def links_of(url: str) -> Links | None:
     'https://gitlab.example.org/team/app'
     """
     try:
-        remote = parse_remote(url)
+        remote = parse_remote(url.replace(" ", "%20"))  # Azure DevOps allows spaces in names
     except MisuseError:
         return None
     # A query may hold a token, and an `@` in the path is the end of a password with a slash in it.
     path, host = remote.path.partition("?")[0].partition("#")[0], _HOST.fullmatch(remote.host)
-    if host is None or "@" in path:
+    if host is None or "@" in remote.path:
         return None
     parts = quote(os.fsencode(path), safe="/%").strip("/").removesuffix(".git").split("/")
     kind, site = _kind(host[1], host[2], parts), _site(remote, host[1])
-    if kind == "azure" and parts[0] == "v3":
+    if host[1] == "gist.github.com" or (parts[-1].endswith(".wiki") and kind in {"github", "gitlab", "gitea"}):
+        return None  # gists and wikis have no such pages
+    if host[1] in _AZURE_SSH and parts[0] == "v3":
         site, parts = "https://dev.azure.com", [*parts[1:-1], "_git", parts[-1]]
+    elif host[1] in _AZURE_SSH:
+        return None  # the older form has the organisation only as its user name, and no login goes into a link
     elif kind == "bitbucket" and site != "https://bitbucket.org" and len(parts) > 1:
         *context, owner, name = parts
         owners = ("users", owner[1:]) if owner.startswith("~") else ("projects", owner.upper())
-        kind, parts = "bitbucket-server", [*context[:-1], *owners, "repos", name]
+        kind, parts = (
+            "bitbucket-server",
+            [*(context[:-1] if context[-1:] == ["scm"] else context), *owners, "repos", name],
+        )
     return Links("/".join((site, *parts)), _ROUTES[kind]) if kind and site else None
 
 
@@ -111,7 +123,7 @@ def _site(remote: Remote, name: str) -> str:
 def _kind(name: str, port: str | None, parts: list[str]) -> str:
     if kind := named_hosts().get(name):
         return kind
-    if "_git" in parts or name in {"ssh.dev.azure.com", "vs-ssh.visualstudio.com"}:
+    if name in _AZURE_SSH or ("_git" in parts[:-1] and not _PUBLIC.fullmatch(name)):
         return "azure"
     otherwise = "bitbucket" if port == _BITBUCKET_SSH_PORT or parts[-3:-2] == ["scm"] else ""
     return next((_KINDS[word] for word in _WORD.findall(name) if word in _KINDS), otherwise)
@@ -123,10 +135,16 @@ def named_hosts() -> dict[str, str]:
     hosts = {os.environ.get("GITHUB_SERVER_URL", ""): actions, os.environ.get("CI_SERVER_URL", ""): "gitlab"}
     for entry in os.environ.get("GOSSIP_GIT_HOSTS", "").lower().replace(",", " ").split():
         host, _, kind = entry.partition("=")
-        if not host or kind not in {*_KINDS, "azure"}:
+        if not _name_in(host) or kind not in {*_KINDS, "azure"}:
             raise MisuseError(
                 "GOSSIP_GIT_HOSTS: write HOST=KIND for each host, such as git.example.org=gitlab; KIND is github, "
                 "gitlab, gitea, bitbucket or azure"
             )
         hosts[host] = _KINDS.get(kind, kind)
-    return {found[1]: kind for url, kind in hosts.items() if (found := _HOST.match(url.lower().rpartition("//")[2]))}
+    return {name: kind for url, kind in hosts.items() if (name := _name_in(url))}
+
+
+def _name_in(address: str) -> str:
+    """Return the name in a host or a URL, or an empty string if it has none."""
+    found = _HOST.fullmatch(address.lower().rpartition("://")[2].partition("/")[0].rpartition("@")[2])
+    return found[1] if found else ""
