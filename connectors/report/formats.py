@@ -12,9 +12,13 @@ from gossip.connectors.report.display import visible
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
+    from gossip.connectors.report.today import Today
+    from gossip.schemas.excerpts import SourceLines
+    from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
+    from gossip.schemas.summary import Summary
 
 
 class Format(NamedTuple):
@@ -35,6 +39,7 @@ class Format(NamedTuple):
 FORMATS: Final[Mapping[str, Format]] = MappingProxyType(
     {
         "csv": Format("gossip.connectors.report.csv_:CsvReporter", (".csv",)),
+        "github": Format("gossip.connectors.report.github:GithubReporter", (".annotations",)),
         "gitlab": Format("gossip.connectors.report.gitlab:GitlabReporter", name="gl-secret-detection-report.json"),
         "html": Format(
             "gossip.connectors.report.html_:HtmlReporter", (".html", ".htm"), needs=("duckdb", "jinja2", "pyarrow")
@@ -42,6 +47,7 @@ FORMATS: Final[Mapping[str, Format]] = MappingProxyType(
         "json": Format("gossip.connectors.report.json_:JsonReporter", (".json",)),
         "jsonl": Format("gossip.connectors.report.json_:JsonlReporter", (".jsonl", ".ndjson"), streamed=True),
         "junit": Format("gossip.connectors.report.junit:JunitReporter", (".xml",)),
+        "markdown": Format("gossip.connectors.report.markdown:MarkdownReporter", (".md",)),
         "parquet": Format("gossip.connectors.report.parquet:ParquetReporter", (".parquet",), needs=("pyarrow",)),
         "sarif": Format("gossip.connectors.report.sarif:SarifReporter", (".sarif",)),
         "text": Format("gossip.connectors.report.text:TextReporter", (".txt",)),
@@ -99,6 +105,9 @@ def open_reporter(  # noqa: PLR0913 - one keyword for each of `Options`
     rules: str | None = None,
     changes: bool = False,
     verified: bool = False,
+    today: Callable[[Sequence[Finding], Summary], Mapping[str, Today]] | None = None,
+    lines: Callable[[], SourceLines] | None = None,
+    repositories: frozenset[str] = frozenset(),
 ) -> Reporter:
     """Open the output and return the reporter that writes to it; no path, or `-`, is standard output. See `Options`.
 
@@ -108,5 +117,14 @@ def open_reporter(  # noqa: PLR0913 - one keyword for each of `Options`
     row = FORMATS[format_of(fmt, path)]
     module, _, attribute = row.reporter.partition(":")
     factory = cast("Callable[[Output, Options], Reporter]", getattr(importlib.import_module(module), attribute))
-    options = Options(color=color, debug=debug, rules=rules, changes=changes, verified=verified)
+    options = Options(
+        color=color,
+        debug=debug,
+        rules=rules,
+        changes=changes,
+        verified=verified,
+        today=today,
+        lines=lines,
+        repositories=repositories,
+    )
     return factory(Output(path, streamed=row.streamed), options)

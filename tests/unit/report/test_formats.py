@@ -19,7 +19,7 @@ from tests.unit.report.examples import FINDINGS, TEXTS, Terminal, summary, writt
 if TYPE_CHECKING:
     from pathlib import Path
 
-CHOICE = "use one of .csv, .html, .htm, .json, .jsonl, .ndjson, .xml, .parquet, .sarif, .txt"
+CHOICE = "use one of .csv, .annotations, .html, .htm, .json, .jsonl, .ndjson, .xml, .md, .parquet, .sarif, .txt"
 
 
 def test_sorted() -> None:
@@ -80,7 +80,8 @@ def test_format_of_stdout(monkeypatch: pytest.MonkeyPatch, stream: io.BytesIO, p
         (
             "ya\nml",
             None,
-            r"unknown output format 'ya\nml'; choose one of csv, gitlab, html, json, jsonl, junit, parquet, sarif, text",
+            r"unknown output format 'ya\nml'; choose one of csv, github, gitlab, html, json, jsonl, junit, "
+            "markdown, parquet, sarif, text",
         ),
         (None, "out.\x1bx", rf"cannot tell the output format of 'out.\x1bx' from its extension '.\x1bx'; {CHOICE}"),
         (None, "out", f"cannot tell the output format of 'out' from its extension ''; {CHOICE}"),

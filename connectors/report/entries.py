@@ -1,0 +1,134 @@
+"""What the formats `github` and `markdown` say: one entry for each secret and file, and the totals."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from itertools import islice
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from gossip.connectors.report.display import counted, visible
+from gossip.connectors.report.kinds import kind_of
+from gossip.connectors.report.live import rank_of, verdict_told
+from gossip.connectors.report.notes import losses_told
+from gossip.connectors.report.places import Layout
+from gossip.connectors.report.today import PRESENCE, Today, earliest
+from gossip.schemas.finding import LEVELS
+from gossip.schemas.git_messages import is_message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gossip.connectors.report.base import Options
+    from gossip.schemas.finding import Finding
+    from gossip.schemas.summary import Summary
+
+REMARKS_MAX: Final = 10
+_TEXT_CHARS_MAX: Final = 300
+_LINK_CHARS_MAX: Final = 2000
+
+
+class Entry(NamedTuple):
+    """One secret in one file."""
+
+    finding: Finding
+    """Its occurrence in the current file if there is one, and otherwise `first`."""
+    first: Finding
+    """The occurrence that added it to the file."""
+    path: str
+    """Relative to the root of the repository."""
+    current: bool
+    """Whether `finding` is known to be in the current file."""
+    state: str
+
+    @property
+    def kind(self) -> str:
+        """The kind of the secret in words."""
+        return kind_of(self.finding.rule_id, self.finding.description)
+
+    @property
+    def place(self) -> str:
+        """The path with its archive members, and the line or the location in a document."""
+        finding = self.finding
+        file = "!".join((self.path, *finding.container_path))
+        if finding.location:
+            return f"{file} ({finding.location})"
+        return f"{file}:{finding.line}" if finding.end > finding.start else file
+
+    @property
+    def verdict(self) -> str:
+        """What the provider said, or an empty string."""
+        said = self.first.liveness
+        return verdict_told(said.live, said.live_reason) if said else ""
+
+    @property
+    def link(self) -> str:
+        """The link to the host, unless it is so long that it would leave no room for other entries."""
+        return self.finding.link if len(self.finding.link) <= _LINK_CHARS_MAX else ""
+
+
+def entries_of(findings: list[Finding], summary: Summary, options: Options) -> list[Entry]:
+    """Return the entries, with the most urgent first: by verdict, then by level, then those in current files."""
+    layout = Layout({*summary.targets, *(finding.target for finding in findings)})
+    states = options.states(findings, summary)
+    secrets: dict[str, list[Finding]] = defaultdict(list)
+    for finding in findings:
+        secrets[finding.finding_id].append(finding)
+    entries = (one for key, found in secrets.items() for one in _by_file(found, states[key], layout))
+    return sorted(entries, key=_urgency)
+
+
+def _urgency(entry: Entry) -> tuple[int, int, bool, int, str, int]:
+    found = entry.finding
+    return rank_of(entry.first), LEVELS.index(found.level), not entry.current, -found.confidence, entry.path, found.line
+
+
+def _by_file(occurrences: list[Finding], today: Today, layout: Layout) -> Iterator[Entry]:
+    """Yield the entries of one secret. A renamed file has one entry, under its current path."""
+    current: dict[str, Finding] = {}
+    for place in today.places or filter(_is_uncommitted, occurrences):
+        current.setdefault(layout.path(place), place)
+    paths = {place.occurrence_id: layout.path(place) for place in today.places}
+    renamed = {layout.path(one): paths[one.occurrence_id] for one in occurrences if one.occurrence_id in paths}
+    files: dict[str, list[Finding]] = defaultdict(list)
+    for one in occurrences:
+        path = layout.path(one)
+        files[path if path in current else renamed.get(path, path)].append(one)
+    for path, place in current.items():
+        first = earliest(files.pop(path, occurrences))
+        yield Entry(place, first, path, current=True, state=PRESENCE["files"] if today.presence else "")
+    for path, past in files.items():
+        first = earliest(past)
+        state = "in another file today" if today.presence == "files" else PRESENCE[today.presence]
+        yield Entry(first, first, path, current=False, state=state)
+
+
+def _is_uncommitted(finding: Finding) -> bool:
+    return not (finding.commit or finding.unreachable or is_message(finding.path))
+
+
+def headline(entries: list[Entry], summary: Summary, options: Options) -> str:
+    """Return a sentence, without its full stop, that counts the secrets by level."""
+    if not entries:
+        new = "new " if options.changes or summary.suppressed["baseline"] else ""
+        return f"Gossip found no {new}secrets{', but the scan is incomplete' if summary.losses else ''}"
+    # A secret counts once, at the level of its most urgent entry.
+    levels = Counter({entry.finding.finding_id: entry.finding.level for entry in reversed(entries)}.values())
+    counts = ", ".join(f"{levels[level]:,} {level}" for level in LEVELS if levels[level])
+    return f"Gossip found {counted(levels.total(), 'secret')}: {counts}"
+
+
+def gaps(summary: Summary) -> list[str]:
+    """Return a few lines of untrusted text on what could not be scanned or verified."""
+    losses = (sentence for _, sentence in losses_told(summary))
+    lines = list(islice(losses, REMARKS_MAX))
+    if next(losses, None):
+        lines.append(f"not scanned: {counted(summary.losses.total(), 'item')} in all")
+    if summary.unverified:
+        lines.append(f"not verified: {counted(summary.unverified, 'secret')}")
+    return lines
+
+
+def brief(text: str) -> str:
+    """Return untrusted text as one safe line of limited length. Its end is kept, as a path has the name there."""
+    text, half = visible(text), _TEXT_CHARS_MAX // 2
+    return text if len(text) <= _TEXT_CHARS_MAX else f"{text[:half]}...{text[-half:]}"
