@@ -16,7 +16,7 @@ inputs:
     description: A file of rules instead of the built-in ones.
     default: ""
   min-confidence:
-    description: Leave out findings below it, 0 to 10.
+    description: Leave out findings below it, 1 to 10. With 0, .gossip.toml decides.
     default: "0"
   sarif:
     description: Where the report in SARIF goes, for github/codeql-action/upload-sarif.
@@ -27,7 +27,15 @@ inputs:
   fail:
     description: Whether findings fail the job. An incomplete scan always does.
     default: "true"
+  fail-on:
+    description: >-
+      The lowest level that fails the job: low, medium or high. Findings below it are still shown. Default: what
+      .gossip.toml says, or low.
+    default: ""
 outputs:
+  markdown:
+    description: The path of a copy of the job summary, for a comment on the pull request.
+    value: ${{ steps.scan.outputs.markdown }}
   sarif:
     description: The report in SARIF.
     value: ${{ inputs.sarif }}
@@ -94,6 +102,7 @@ runs:
         SARIF: ${{ inputs.sarif }}
         ARGUMENTS: ${{ inputs.arguments }}
         FAIL: ${{ inputs.fail }}
+        FAIL_ON: ${{ inputs.fail-on }}
       run: |
         export PATH="$RUNNER_TEMP/gossip/bin:$PATH" GIT_TERMINAL_PROMPT=0
         # In a container the checkout belongs to somebody else, and Git would refuse it.
@@ -102,24 +111,46 @@ runs:
         say() { echo "::$1 title=Gossip::${*:2}"; }
         depth=()
         if shallow; then depth=(--depth=1); fi
-        # Commits that the change starts from. The server is asked for what the clone lacks: the base in a shallow one, and
-        # what a forced push has replaced.
+        # The server is asked for what the clone lacks: the base in a shallow one, and what a forced push has replaced.
+        commit_of() {
+          repo rev-parse --verify --quiet "$1^{commit}" || {
+            repo fetch --quiet --no-tags "${depth[@]}" -- origin "${1/#refs\/remotes\/origin/refs\/heads}" &&
+              repo rev-parse --verify --quiet 'FETCH_HEAD^{commit}'
+          }
+        }
+        # A change must not silence its own scan, so its settings come from where it is going, whatever is scanned.
+        trusted=
+        merged=
+        if [ -n "$PULL_BASE" ]; then
+          read -r -a parents <<<"$(repo cat-file commit HEAD | sed -n '/^$/q; s/^parent //p' | tr '\n' ' ')"
+          if [ "${#parents[@]}" = 2 ] && [ "${PULL_HEAD:-${parents[1]}}" = "${parents[1]}" ]; then
+            merged=${parents[0]} # GitHub has merged the pull request into its base
+          fi
+          trusted=${merged:-$PULL_BASE}
+        elif [ -n "$QUEUE_BASE" ]; then
+          trusted=$QUEUE_BASE
+        elif [ -n "$PUSH_BASE" ]; then
+          default=${DEFAULT_BRANCH:-$(repo symbolic-ref refs/remotes/origin/HEAD | sed 's,.*/origin/,,')} || true
+          if [ "${GITHUB_REF:-$(repo symbolic-ref HEAD)}" != "refs/heads/$default" ]; then
+            trusted="refs/remotes/origin/$default"
+          fi
+        fi
+        settings=
+        if [ -n "$trusted" ]; then settings=$(commit_of "$trusted") || true; fi
+        # Commits that the change starts from.
         known=()
         missing=
         start_from() {
           if [[ "$1" =~ ^0*$ ]]; then return; fi
-          if found=$(repo rev-parse --verify --quiet "$1^{commit}") ||
-            found=$(repo fetch --quiet --no-tags "${depth[@]}" -- origin "${1/#refs\/remotes\/origin/refs\/heads}" &&
-              repo rev-parse --verify --quiet 'FETCH_HEAD^{commit}'); then known+=("$found"); else missing=$1; fi
+          if found=$(commit_of "$1"); then known+=("$found"); else missing=$1; fi
         }
         within() { repo merge-base --is-ancestor HEAD "$1"; }
         if [ -n "$BASE" ]; then
           if [ "$BASE" != all ]; then start_from "$BASE"; fi
         elif [ -n "$PULL_BASE" ]; then
           base="refs/remotes/origin/${GITHUB_BASE_REF:-none}"
-          read -r -a parents <<<"$(repo cat-file commit HEAD | sed -n '/^$/q; s/^parent //p' | tr '\n' ' ')"
-          if [ "${#parents[@]}" = 2 ] && [ "${PULL_HEAD:-${parents[1]}}" = "${parents[1]}" ]; then
-            start_from "${parents[0]}" # GitHub has merged the pull request into its base
+          if [ -n "$merged" ]; then
+            start_from "$merged"
           elif [ "$(repo rev-parse HEAD)" != "$PULL_HEAD" ] && { within "$PULL_BASE" || within "$base"; }; then
             say error "The checkout has the base of the pull request and not its commits. Give actions/checkout the ref" \
               "refs/pull/NUMBER/merge."
@@ -132,10 +163,7 @@ runs:
           start_from "$QUEUE_BASE"
         elif [ -n "$PUSH_BASE" ]; then
           start_from "$PUSH_BASE"
-          default=${DEFAULT_BRANCH:-$(repo symbolic-ref refs/remotes/origin/HEAD | sed 's,.*/origin/,,')} || true
-          if [ "${GITHUB_REF:-$(repo symbolic-ref HEAD)}" != "refs/heads/$default" ]; then
-            start_from "refs/remotes/origin/$default"
-          fi
+          start_from "$trusted"
         fi
         # Where a shallow clone ends, nobody can tell what is new: it has to reach back to where the change starts.
         ends_early() { shallow && [ -n "$(repo rev-list --max-parents=0 HEAD --not "${known[@]}")" ]; }
@@ -155,6 +183,16 @@ runs:
           range=(--all HEAD)
           if [ "${#known[@]}" != 0 ]; then range=(HEAD --not "${known[@]}"); fi
           lacking=$(repo rev-list --objects --missing=print "${range[@]}" | sed -n 's/^?//p') || true
+          # The settings may name a baseline, and rule files that extend each other.
+          from=${settings:-${known[0]}}
+          if [ -n "$from" ] && text=$(repo cat-file blob "$from:.gossip.toml"); then
+            lacking=$({
+              echo "$lacking"
+              repo -c core.quotePath=false ls-tree -r --full-tree "$from" | while read -r _ type id path; do
+                if [[ $type = blob && ($path = *.toml || $text = *"$path"*) ]]; then echo "$id"; fi
+              done
+            } | grep .) || true
+          fi
           if [ -n "$lacking" ]; then # asked for as Git itself does it
             repo -c fetch.negotiationAlgorithm=noop fetch --quiet --no-tags --filter=blob:none --stdin -- origin \
               <<<"$lacking" || true
@@ -164,14 +202,38 @@ runs:
           one=$(repo -c user.name=gossip -c user.email=gossip@localhost \
             commit-tree "${known[@]/#/-p}" -m known "${known[0]}^{tree}") && known=("$one")
         fi
-        options=(--format text --output "$SARIF" --min-confidence "$MIN_CONFIDENCE" --no-progress)
+        read -r -d '' -a more <<<"$ARGUMENTS" || true
+        typed() { [[ " ${more[*]} " = *" $1"[\ =]* ]]; }
+        report=$(mktemp -d "$RUNNER_TEMP/report.XXXXXX")/gossip
+        options=(--format text --output "$SARIF" --output "$report.annotations" --output "$report.md" --no-progress)
+        if [ "${MIN_CONFIDENCE:-0}" != 0 ]; then options+=(--min-confidence "$MIN_CONFIDENCE"); fi
+        if [ -n "$trusted" ] && ! typed --no-settings && ! typed --settings-from; then
+          # Gossip reads settings only for the repository that it is started in.
+          if [ "$(repo rev-parse --show-toplevel)" != "$(TARGET=. repo rev-parse --show-toplevel)" ]; then
+            options+=(--no-settings)
+          elif [ -n "$settings" ]; then
+            options+=(--settings-from "$settings")
+          else
+            echo "The base of this change cannot be fetched, so no .gossip.toml is read."
+            options+=(--no-settings)
+          fi
+        fi
         if [ "${#known[@]}" != 0 ]; then options+=(--since "${known[0]}"); fi
         scope=changes
         if [ "${#known[@]}" = 0 ] && [ "$(repo rev-parse --is-shallow-repository)" = false ]; then scope=history; fi
         if [ -n "$RULES" ]; then options+=(--rules "$RULES"); fi
-        if [ "$FAIL" != true ]; then options+=(--exit-zero); fi
-        read -r -d '' -a more <<<"$ARGUMENTS" || true
+        if [ "$FAIL" != true ]; then
+          options+=(--exit-zero)
+        elif [ -n "$FAIL_ON" ] && ! typed --exit-zero; then
+          options+=(--fail-on "$FAIL_ON")
+        fi
         code=0
         gossip scan "${options[@]}" "${more[@]}" "$TARGET" || code=$?
         printf '%s\n' "exit-code=$code" "scope=$scope" >>"$GITHUB_OUTPUT"
+        # A scan that could not start has written neither file.
+        if [ -f "$report.annotations" ]; then cat "$report.annotations"; fi
+        if [ -f "$report.md" ]; then
+          cat "$report.md" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"
+          echo "markdown=$report.md" >>"$GITHUB_OUTPUT"
+        fi
         exit "$code"

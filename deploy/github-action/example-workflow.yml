@@ -26,7 +26,9 @@ jobs:
       - uses: OWNER/gossip/deploy/github-action@VERSION
         id: gossip
         with:
-          min-confidence: "4"
+          fail-on: medium
+      # Without code scanning, delete this step and keep only the permission `contents`. The annotations and the job
+      # summary need nothing else.
       - uses: github/codeql-action/upload-sarif@v4
         if: always() && steps.gossip.outputs.exit-code != ''
         with:

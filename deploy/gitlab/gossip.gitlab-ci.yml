@@ -10,7 +10,9 @@ variables:
     # There is no default: Gossip is in no package index, so whatever has its name there is somebody else's.
     value: ""
     description: Required. Where pip gets Gossip, such as git+https://HOST/GROUP/gossip.git@COMMIT, or the URL of a wheel.
-  GOSSIP_MIN_CONFIDENCE: "0"
+  # While these two are empty, .gossip.toml decides.
+  GOSSIP_MIN_CONFIDENCE: ""
+  GOSSIP_FAIL_ON: ""
   GOSSIP_ARGUMENTS: ""
 
 gossip:
@@ -47,7 +49,25 @@ gossip:
         base="refs/remotes/origin/$CI_DEFAULT_BRANCH"
       fi
       set -f # the words of GOSSIP_ARGUMENTS are no patterns of files
-      set -- --format text --min-confidence "$GOSSIP_MIN_CONFIDENCE" --no-progress $GOSSIP_ARGUMENTS
+      set -- --format text --no-progress $GOSSIP_ARGUMENTS
+      words=" $* "
+      typed() { case "$words" in *" $1 "* | *" $1="*) true ;; *) false ;; esac; }
+      if [ -n "$GOSSIP_MIN_CONFIDENCE" ]; then set -- --min-confidence "$GOSSIP_MIN_CONFIDENCE" "$@"; fi
+      if [ -n "$GOSSIP_FAIL_ON" ] && ! typed --exit-zero; then set -- --fail-on "$GOSSIP_FAIL_ON" "$@"; fi
+      # A change must not silence its own scan, so its settings come from where it is going.
+      if [ -n "$base$CI_MERGE_REQUEST_IID$CI_EXTERNAL_PULL_REQUEST_IID" ] && ! typed --no-settings && ! typed --settings-from; then
+        commit_of() { git -c safe.directory='*' rev-parse --verify --quiet "$1^{commit}" 2>/dev/null; }
+        # The target branch may have newer settings than where the request began. A fork has only its own copy of it.
+        tip=$CI_MERGE_REQUEST_TARGET_BRANCH_SHA
+        if [ -z "$tip" ] && [ "$CI_PROJECT_ID" = "$CI_MERGE_REQUEST_PROJECT_ID" ]; then
+          tip="refs/remotes/origin/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
+        fi
+        if settings=$(commit_of "$tip" || commit_of "$base"); then
+          set -- "$@" --settings-from "$settings"
+        else
+          set -- "$@" --no-settings
+        fi
+      fi
       if [ -n "$base" ]; then set -- "$@" --since "$base"; fi
       gossip scan "$@" --output gossip.sarif --output gossip.xml --output gl-secret-detection-report.json .
   artifacts:

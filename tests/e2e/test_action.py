@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 from tests.support.hooks import git, needs_git, rev, secret
 from tests.support.workflows import Server, check_out, files_found, run_action
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 pytestmark = needs_git
 
@@ -39,7 +37,7 @@ def run(server: Server, rules: str) -> Run:
         output = checkout.parent / "temporary/output"
         said = dict(line.split("=") for line in output.read_text().splitlines()) if output.exists() else {}
         assert said.get("exit-code", "2") == str(done.returncode), done.stderr
-        told = "".join(line for line in done.stdout.splitlines() if line.startswith("::"))
+        told = "".join(line for line in done.stdout.splitlines() if " title=Gossip::" in line)
         return done.returncode, said.get("scope", ""), files_found(done.stdout), told
 
     return run_it
@@ -127,6 +125,42 @@ def test_a_pull_request_that_is_not_there(depth: int, run: Run, server: Server) 
     )
 
 
+def test_annotations_and_the_summary(server: Server, rules: str) -> None:
+    """A secret is marked at its current line. One that a later commit removed is listed, and marks no line."""
+    server.add("mine", "bad.py", secret(4) + secret(5))
+    server.add("mine", "bad.py", "\n" * 6 + secret(4))
+    ref = "refs/pull/7/merge"
+    checkout = check_out(server.bare, server.place(), server.merge("mine", ref), ref)
+    done = run_action(checkout, pull(server), {"rules": rules})
+    commands = [line for line in done.stdout.splitlines() if line.startswith("::")]
+    assert [line.partition(" ")[2].partition("title=")[0] for line in commands] == ["file=bad.py,line=7,", ""]
+    summary, output = ((checkout.parent / "temporary" / name).read_text() for name in ("summary", "output"))
+    rows = [line.split(" | ")[3:5] for line in summary.splitlines()[4:-2]]
+    assert rows == [["`bad.py:7`", "in files"], ["`bad.py:2`", "only in history"]]
+    assert Path(output.partition("markdown=")[2].strip()).read_text() == summary
+
+
+@pytest.mark.parametrize(("depth", "sparse"), [(0, ""), (1, ""), (0, "docs")])
+def test_a_change_cannot_choose_its_settings(depth: int, sparse: str, run: Run, server: Server, rules: str) -> None:
+    """Those of main apply, also if everything is scanned, or if an earlier push brought other settings."""
+    (server.local / "ci").mkdir()
+    server.add("main", "ci/rules.toml", Path(rules).read_text())
+    server.add("main", ".gossip.toml", 'rules = "ci/rules.toml"\nexclude = ["old.py", "theirs.py", "sample.py"]\n')
+    before = server.add("mine", ".gossip.toml", 'exclude = ["*.py"]\n')
+    server.add("mine", "sample.py", secret(3))
+    head = server.add("mine", "bad.py", secret(4))
+    for event, base in ((pull(server), ""), (pull(server), "all"), ({"before": before}, "")):
+        code, _, found, _ = run(event, head, "refs/heads/mine", depth, sparse, base=base, rules="")
+        assert (code, found) == (1, ["bad.py"]), (event, base)
+
+
+def test_no_settings_without_the_base(run: Run, server: Server) -> None:
+    """The pull request's own settings do not take their place."""
+    head = server.add("mine", ".gossip.toml", 'exclude = ["*.py"]\n')
+    expected = (1, "history", ["old.py", "theirs.py"], "")
+    assert run(pull(server, base="1" * 40), head, "refs/heads/mine", base="all") == expected
+
+
 def test_a_merge_queue(run: Run, server: Server) -> None:
     """The commits that wait to get into main."""
     base = rev(server.local, "main")
@@ -194,7 +228,7 @@ def test_a_base_of_ones_own(run: Run, server: Server) -> None:
 def test_values_are_no_code(run: Run, server: Server, tmp_path: Path) -> None:
     """Whoever names a branch, a folder or an option runs nothing by it."""
     hit = tmp_path / "hit"
-    names = ["base", "sarif", "min-confidence", "arguments"]
+    names = ["base", "sarif", "min-confidence", "fail-on", "arguments"]
     for value in (f"$(touch {hit})", f"`touch {hit}`", f"--upload-pack=touch {hit};", f"x; touch {hit}"):
         for given in (names, [*names, "target"]):
             run({}, rev(server.local, "main"), "refs/heads/main", **dict.fromkeys(given, value))

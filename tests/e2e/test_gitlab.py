@@ -41,7 +41,7 @@ def run(server: Server, rules: str, tmp_path: Path) -> Run:
         refs += [] if depth else ["+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"]
         git(place, "fetch", "-q", *([f"--depth={depth}"] if depth else []), server.bare.as_uri(), *refs)
         git(place, "checkout", "-q", "--detach", head)
-        given = {"CI_DEFAULT_BRANCH": "main", "GOSSIP_MIN_CONFIDENCE": "0", "PYTHONPATH": str(ROOT), **variables}
+        given = {"CI_DEFAULT_BRANCH": "main", "PYTHONPATH": str(ROOT), **variables}
         given["GOSSIP_ARGUMENTS"] = f"--rules {rules} {arguments}"
         script = "\n".join([f'export PATH="{tmp_path}/bin:$PATH"', *job["script"]])
         done = run_script(script, place, shell="sh", **given)
@@ -74,6 +74,21 @@ def test_pipelines_without_a_request(run: Run, server: Server) -> None:
     assert run(main, **PUSH, CI_COMMIT_TAG="v1") == (0, [], "")
     bad = server.add("mine", "bad.py", secret(4))
     assert run(bad, **PUSH, CI_COMMIT_BRANCH="mine") == (1, ["bad.py"], "")
+
+
+def test_a_change_cannot_choose_its_settings(run: Run, server: Server) -> None:
+    """Those of the target branch apply; in a fork, those of the common commit; without a base, none."""
+    request = REQUEST | {"CI_MERGE_REQUEST_IID": "1", "CI_MERGE_REQUEST_PROJECT_ID": "1"}
+    based = request | {"CI_MERGE_REQUEST_TARGET_BRANCH_NAME": "main"}
+    based["CI_MERGE_REQUEST_DIFF_BASE_SHA"] = rev(server.local, "main")
+    server.add("main", ".gossip.toml", 'exclude = ["sample.py"]\n')
+    server.add("mine", ".gossip.toml", 'exclude = ["*.py"]\n')
+    server.add("mine", "sample.py", secret(3))
+    head = server.add("mine", "bad.py", secret(4))
+    assert run(head, **based, CI_PROJECT_ID="1")[:2] == (1, ["bad.py"])
+    assert run(head, **PUSH, CI_COMMIT_BRANCH="mine")[:2] == (1, ["bad.py"])
+    assert run(head, **based, CI_PROJECT_ID="2")[:2] == (1, ["bad.py", "sample.py"])
+    assert run(head, **request)[:2] == (1, ["bad.py", "old.py", "sample.py", "theirs.py"])
 
 
 def test_a_shallow_clone(run: Run, server: Server) -> None:

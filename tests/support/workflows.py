@@ -103,6 +103,7 @@ def run_action(
     output = temporary / "output"
     output.unlink(missing_ok=True)
     more = {"RUNNER_TEMP": str(temporary), "GITHUB_OUTPUT": str(output), "PYTHONPATH": str(ROOT), **variables}
+    more["GITHUB_STEP_SUMMARY"] = str(temporary / "summary")
     return run_script(step["run"], checkout, **given | more)
 
 

@@ -57,6 +57,11 @@ def test_the_action_is_one() -> None:
     [
         ({"RULES": "my rules.toml", "FAIL": "false"}, ["--rules", "my rules.toml", "--exit-zero"], 0),
         ({"ARGUMENTS": "--decode off\n--no-archives\n"}, ["--decode", "off", "--no-archives"], 0),
+        ({"MIN_CONFIDENCE": "4", "FAIL_ON": "high"}, ["--min-confidence", "4", "--fail-on", "high"], 0),
+        ({"FAIL_ON": "high", "FAIL": "false"}, ["--exit-zero"], 0),
+        ({"FAIL_ON": "high", "ARGUMENTS": "--exit-zero\n"}, ["--exit-zero"], 0),
+        ({"PULL_BASE": "a" * 40, "BASE": "all"}, ["--no-settings"], 0),
+        ({"PULL_BASE": "a" * 40, "ARGUMENTS": "--settings-from=v1"}, ["--settings-from=v1"], 0),
         ({"TARGET": "a$(touch hit)b"}, [], 0),
         ({"GOSSIP_ANSWERS": "3"}, [], 3),
     ],
@@ -77,7 +82,9 @@ def test_the_script_of_the_action(given: dict[str, str], options: list[str], cod
     done = run_script(step["run"], tmp_path, **variables)
     assert (done.returncode, done.stderr) == (code, "")
     (words,) = recorded(record)
-    fixed = ["scan", "--format", "text", "--output", "out.sarif", "--min-confidence", "0", "--no-progress"]
+    (folder,) = tmp_path.glob("temp/report.*")
+    reports = ["--output", f"{folder}/gossip.annotations", "--output", f"{folder}/gossip.md"]
+    fixed = ["scan", "--format", "text", "--output", "out.sarif", *reports, "--no-progress"]
     assert words == [*fixed, *options, variables["TARGET"]]
     assert (tmp_path / "out").read_text() == f"exit-code={code}\nscope=changes\n"  # a folder has no history
     assert not (tmp_path / "hit").exists()
@@ -95,6 +102,7 @@ def test_the_template_of_gitlab(base: str, tmp_path: Path) -> None:
     path = recorder(tmp_path / "bin")
     variables = {
         "GOSSIP_MIN_CONFIDENCE": "0",
+        "GOSSIP_FAIL_ON": "high",
         "GOSSIP_ARGUMENTS": "--decode off",
         "CI_MERGE_REQUEST_DIFF_BASE_SHA": base,
     }
@@ -103,9 +111,10 @@ def test_the_template_of_gitlab(base: str, tmp_path: Path) -> None:
     assert (done.returncode, done.stderr) == (0, "")
     (words,) = recorded(record)
     files = ["gossip.sarif", "gossip.xml", "gl-secret-detection-report.json"]
-    since = ["--since", base] if base else []
+    since = ["--no-settings", "--since", base] if base else []
     assert words == [
-        *("scan", "--format", "text", "--min-confidence", "0", "--no-progress", "--decode", "off", *since),
+        *("scan", "--fail-on", "high", "--min-confidence", "0"),
+        *("--format", "text", "--no-progress", "--decode", "off", *since),
         *(word for file in files for word in ("--output", file)),
         ".",
     ]
