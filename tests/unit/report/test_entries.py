@@ -53,8 +53,10 @@ def test_a_secret_that_moved() -> None:
     """It has one entry, at today's path and line, with the commit that added it."""
     today = Today("files", (NEW._replace(path="new.py"),))
     assert lines("github", [NEW, OLD], today) == [
-        "::error file=new.py,line=9,title=Token (high)::Token ...(20) at new.py:9, in files.%0A"
-        f"Added in commit aaaaaaaaaaaa by Ada.%0A{LINK}%0A{ADVICE}",
+        (
+            "::error file=new.py,line=9,title=Token (high)::Token ...(20) at new.py:9, in files.%0A"
+            f"Added in commit aaaaaaaaaaaa by Ada.%0A{LINK}%0A{ADVICE}"
+        ),
         "Gossip found 1 secret: 1 high.",
     ]
     assert lines("markdown", [NEW, OLD], today) == [

@@ -80,8 +80,10 @@ def test_format_of_stdout(monkeypatch: pytest.MonkeyPatch, stream: io.BytesIO, p
         (
             "ya\nml",
             None,
-            r"unknown output format 'ya\nml'; choose one of csv, github, gitlab, html, json, jsonl, junit, "
-            "markdown, parquet, sarif, text",
+            (
+                r"unknown output format 'ya\nml'; choose one of csv, github, gitlab, html, json, jsonl, junit, "
+                "markdown, parquet, sarif, text"
+            ),
         ),
         (None, "out.\x1bx", rf"cannot tell the output format of 'out.\x1bx' from its extension '.\x1bx'; {CHOICE}"),
         (None, "out", f"cannot tell the output format of 'out' from its extension ''; {CHOICE}"),
