@@ -106,8 +106,7 @@ def open_reporter(  # noqa: PLR0913 - one keyword for each of `Options`
     changes: bool = False,
     verified: bool = False,
     today: Callable[[Sequence[Finding], Summary], Mapping[str, Today]] | None = None,
-    lines: Callable[[], SourceLines] | None = None,
-    repositories: frozenset[str] = frozenset(),
+    lines: Callable[[Sequence[Finding], Summary], SourceLines] | None = None,
 ) -> Reporter:
     """Open the output and return the reporter that writes to it; no path, or `-`, is standard output. See `Options`.
 
@@ -118,13 +117,6 @@ def open_reporter(  # noqa: PLR0913 - one keyword for each of `Options`
     module, _, attribute = row.reporter.partition(":")
     factory = cast("Callable[[Output, Options], Reporter]", getattr(importlib.import_module(module), attribute))
     options = Options(
-        color=color,
-        debug=debug,
-        rules=rules,
-        changes=changes,
-        verified=verified,
-        today=today,
-        lines=lines,
-        repositories=repositories,
+        color=color, debug=debug, rules=rules, changes=changes, verified=verified, today=today, lines=lines
     )
     return factory(Output(path, streamed=row.streamed), options)
