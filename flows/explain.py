@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from gossip.connectors.disk.reading import open_file
+from gossip.connectors.files.spellings import excludes_file
 from gossip.connectors.report.display import json_utf8, visible
 from gossip.engine.decode.content import Gap, Policy, Text, contents
 from gossip.engine.detect.explain import Explainer, Explanation
@@ -20,6 +21,7 @@ from gossip.flows.run.detector import detector_maker
 from gossip.flows.settings.advice import settings_lines
 from gossip.flows.settings.choosing import root_for, with_settings
 from gossip.flows.settings.options import Configurable
+from gossip.operators.selection import selection_of
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.protocols import Document, Skip
@@ -76,7 +78,8 @@ def run_explain(places: tuple[str, ...], options: Configurable, fmt: str) -> Non
 
 
 def _explain_places(places: tuple[str, ...], detection: Detection, fmt: str) -> None:
-    make = detector_maker(scan_config([os.curdir], **detection.detection(segment_bytes=2 * TEXT_BYTES_MAX)))
+    config = scan_config([os.curdir], **detection.detection(segment_bytes=2 * TEXT_BYTES_MAX))
+    make, selection = detector_maker(config), selection_of(config)
     explainer = Explainer(lambda witness: make(witness=witness))
     detector, rule_set = explainer.detector, explainer.detector.rule_set
     for place in places:
@@ -92,6 +95,8 @@ def _explain_places(places: tuple[str, ...], detection: Detection, fmt: str) -> 
         if not met:
             raise MisuseError(f"{visible(file)}: has no text {visible(inside)}")
         raw = os.fsencode(file)
+        if excludes_file(selection, raw) or selection.oversized(os.path.getsize(raw)):
+            click.echo(f"{visible(file)}: scans skip this file, because of the settings for paths or size", err=True)
         for number, pending in detector.path_findings(raw):
             if detector.place_rejects(number, pending, raw, ""):
                 continue

@@ -176,7 +176,7 @@ class Finding(NamedTuple):
 
 
 _NO_COLUMNS = (
-    "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", "link"
+    "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK
 )  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""

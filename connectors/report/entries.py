@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -11,7 +11,7 @@ from gossip.connectors.report.kinds import kind_of
 from gossip.connectors.report.live import rank_of, verdict_told
 from gossip.connectors.report.notes import losses_told
 from gossip.connectors.report.places import Layout
-from gossip.connectors.report.today import PRESENCE, Today, earliest
+from gossip.connectors.report.today import PRESENCE, Today, by_file, by_secret
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.git_messages import is_message
 
@@ -70,9 +70,7 @@ def entries_of(findings: list[Finding], summary: Summary, options: Options) -> l
     """Return the entries, with the most urgent first: by verdict, then by level, then those in current files."""
     layout = Layout({*summary.targets, *(finding.target for finding in findings)})
     states = options.states(findings, summary)
-    secrets: dict[str, list[Finding]] = defaultdict(list)
-    for finding in findings:
-        secrets[finding.finding_id].append(finding)
+    secrets = by_secret(findings)
     entries = (one for key, found in secrets.items() for one in _by_file(found, states[key], layout))
     return sorted(entries, key=_urgency)
 
@@ -83,23 +81,15 @@ def _urgency(entry: Entry) -> tuple[int, int, bool, int, str, int]:
 
 
 def _by_file(occurrences: list[Finding], today: Today, layout: Layout) -> Iterator[Entry]:
-    """Yield the entries of one secret. A renamed file has one entry, under its current path."""
-    current: dict[str, Finding] = {}
-    for place in today.places or filter(_is_uncommitted, occurrences):
-        current.setdefault(layout.path(place), place)
-    paths = {place.occurrence_id: layout.path(place) for place in today.places}
-    renamed = {layout.path(one): paths[one.occurrence_id] for one in occurrences if one.occurrence_id in paths}
-    files: dict[str, list[Finding]] = defaultdict(list)
-    for one in occurrences:
-        path = layout.path(one)
-        files[path if path in current else renamed.get(path, path)].append(one)
-    for path, place in current.items():
-        first = earliest(files.pop(path, occurrences))
-        yield Entry(place, first, path, current=True, state=PRESENCE["files"] if today.presence else "")
-    for path, past in files.items():
-        first = earliest(past)
-        state = "in another file today" if today.presence == "files" else PRESENCE[today.presence]
-        yield Entry(first, first, path, current=False, state=state)
+    """Yield the entries of one secret."""
+    for place, first in by_file(occurrences, today.places or list(filter(_is_uncommitted, occurrences))):
+        if place is not None:
+            yield Entry(
+                place, first, layout.path(place), current=True, state=PRESENCE["files"] if today.presence else ""
+            )
+        else:
+            state = "in another file today" if today.presence == "files" else PRESENCE[today.presence]
+            yield Entry(first, first, layout.path(first), current=False, state=state)
 
 
 def _is_uncommitted(finding: Finding) -> bool:

@@ -85,7 +85,7 @@ def listed(rows: Sequence[Row], style: Style, *, brief: bool = False) -> tuple[s
 
 def _target(place: SecretPlace) -> tuple[str, str]:
     """Return the name and the id of the target to which a path is relative. Both are empty for a single file."""
-    alone = not place.object_id and file_of(place.target, place.path or place.target, ()) == place.target
+    alone = file_of(place.target, place.path, ()) == place.target if place.path else not place.object_id
     return ("", "") if alone else (place.target, place.target_id)
 
 

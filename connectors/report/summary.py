@@ -30,6 +30,8 @@ class Shown:
     """Number of secrets by `listing.Presence`."""
     remembered: bool = False
     """Whether the scan was incremental and so reported only new secrets."""
+    still_open: str = ""
+    """A line on the open findings of earlier scans."""
     brief: bool = False
     debug: bool = False
     """Add what each gate rejected, and why blobs were scanned whole."""
@@ -61,11 +63,13 @@ def _found(summary: Summary, shown: Shown) -> str:
 
 
 def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
+    if shown.still_open:
+        yield shown.still_open
     gone = (("only in history", shown.presence.get("history")), ("unreachable", shown.presence.get("no ref")))
     if past := "".join(f"; {words}: {count:,}" for words, count in gone if count):
         yield f"Still in the files: {shown.presence.get('files', 0):,}{past}"
     if summary.unreachable:
-        yield f"In objects that no ref leads to: {counted(summary.unreachable, 'place')}"
+        yield f"In unreachable Git objects: {counted(summary.unreachable, 'place')}"
     if summary.skipped:
         yield f"Skipped: {_counters(summary.skipped)}"
         yield from _left_out(summary, shown)

@@ -6,7 +6,6 @@ author reaches the terminal.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
@@ -16,7 +15,7 @@ from gossip.connectors.report.live import told
 from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS, FORMS, expiry, git_show
 from gossip.connectors.report.places import location
 from gossip.connectors.report.terminal import styled, use_color, wrapped
-from gossip.connectors.report.today import PRESENCE, UNCOMMITTED, Today, commit_time, earliest
+from gossip.connectors.report.today import PRESENCE, UNCOMMITTED, Today, by_file, by_secret, commit_time
 from gossip.schemas.finding import EXPIRES
 
 if TYPE_CHECKING:
@@ -126,9 +125,7 @@ class TextReporter:
 
     def _write_waiting(self, states: Mapping[str, Today], lines: SourceLines) -> None:
         """Write the blocks by target and file, and those of a history oldest first."""
-        secrets: defaultdict[str, list[Finding]] = defaultdict(list)
-        for finding in self._waiting:
-            secrets[finding.finding_id].append(finding)
+        secrets = by_secret(self._waiting)
         files = [file for name, places in secrets.items() for file in _files(places, states[name])]
         files.sort(key=lambda file: (file[0].target, file[0].path, file[0].object_id, file[0].sort_key()))
         blocks = [(one, lines(one.secret_place()), state) for one, state in files]
@@ -146,16 +143,10 @@ class TextReporter:
 
 def _files(places: list[Finding], today: Today) -> Iterator[tuple[Finding, list[Labelled]]]:
     """Yield the place and the state of a secret in each of its files, with the commit that first had it there."""
-    current = {place.shown_path: place for place in reversed(today.places)}
-    paths = {place.occurrence_id: place.shown_path for place in today.places}
-    renamed = {place.shown_path: paths[place.occurrence_id] for place in places if place.occurrence_id in paths}
-    by_file: defaultdict[str, list[Finding]] = defaultdict(list)
-    for place in places:
-        by_file[paths.get(place.occurrence_id) or renamed.get(place.shown_path, place.shown_path)].append(place)
-    for path, versions in by_file.items():
-        first, state = earliest(versions), PRESENCE[today.presence]
-        if path in current:
-            added = current[path]._replace(commit=first.commit, author=first.author, email=first.email, date=first.date)
+    for place, first in by_file(places, today.places):
+        state = PRESENCE[today.presence]
+        if place is not None:
+            added = place._replace(commit=first.commit, author=first.author, email=first.email, date=first.date)
             yield added, [("state", state)]
         else:
             state += f", but now at {location(today.places[0])}" if today.places else ""

@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator, Sequence
 
     from gossip.schemas.finding import Finding
 
@@ -44,3 +44,30 @@ def commit_time(text: str | None) -> datetime | None:
 def earliest(places: Iterable[Finding]) -> Finding:
     """Return the occurrence that was committed first."""
     return min(places, key=lambda place: (commit_time(place.date) or UNCOMMITTED, place.path, place.start))
+
+
+def by_secret(findings: Iterable[Finding]) -> dict[str, list[Finding]]:
+    """Group occurrences by their finding id."""
+    secrets: dict[str, list[Finding]] = {}
+    for finding in findings:
+        secrets.setdefault(finding.finding_id, []).append(finding)
+    return secrets
+
+
+def by_file(occurrences: Sequence[Finding], current: Sequence[Finding]) -> Iterator[tuple[Finding | None, Finding]]:
+    """For each file of one secret, yield its place there today, if any, and the occurrence that added it to the file.
+
+    `current` are the places of `Today`. A renamed file counts once.
+    """
+    today = {(place.target, place.shown_path): place for place in reversed(current)}
+    paths = {(place.target, place.occurrence_id): place.shown_path for place in current}
+    renamed = {
+        (one.target, one.shown_path): path
+        for one in occurrences
+        if (path := paths.get((one.target, one.occurrence_id)))
+    }
+    files: dict[tuple[str, str], list[Finding]] = {file: [] for file in today}
+    for one in occurrences:
+        file = one.target, one.shown_path
+        files.setdefault(file if file in today else (one.target, renamed.get(file, one.shown_path)), []).append(one)
+    return ((today.get(file), earliest(versions or occurrences)) for file, versions in files.items())

@@ -63,6 +63,11 @@ def install_hook(
         raise MisuseError("--append, --force and --remove exclude each other")
     options = HookOptions(typed=typed_options(), **values)
     installer = Installer(repository)
+    root = None if set(kinds) == {"pre-receive"} or options.no_settings else installer.root
+    if not remove:
+        from gossip.flows.hooks.run import warm_up
+
+        warm_up(options, root)  # first, so that a hook with a wrong option is not installed
     for kind in dict.fromkeys(kinds or ("pre-commit",)):
         if remove:
             messages = installer.remove(kind)
@@ -71,11 +76,7 @@ def install_hook(
             messages = installer.install(kind, words, append=append, force=force)
         for line in messages:
             click.echo(line)
-    if not remove:
-        from gossip.flows.hooks.run import warm_up
+    if not remove and root is not None and options.baseline is None:
         from gossip.flows.settings.advice import unused_baseline
 
-        root = None if set(kinds) == {"pre-receive"} or options.no_settings else installer.root
-        warm_up(options, root)
-        if root is not None and options.baseline is None:
-            click.echo(unused_baseline(root), nl=False)
+        click.echo(unused_baseline(root), nl=False)

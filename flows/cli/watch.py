@@ -6,9 +6,10 @@ import sys
 
 import click
 
-from gossip.flows.cli.options import logged, permit_options, service_options, state_option
+from gossip.flows.cli.options import declared, logged, permit_options, service_options, state_option
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.watch.options import WatchOptions
+from gossip.schemas.detection import DETECTION_OPTIONS
 from gossip.schemas.permits import refuse_idle_permits
 
 
@@ -23,6 +24,7 @@ from gossip.schemas.permits import refuse_idle_permits
 @click.option("--tenant-key-file", metavar="FILE", help="Key of the secret hashes: 32 bytes, or 64 hex digits.")
 @click.option("--verify", is_flag=True, help="Send new secrets to their providers to check if they work.")
 @click.option("--verify-every", metavar="TIME", help="How often to look for expired results; default: 10m.")
+@declared({name: DETECTION_OPTIONS[name] for name in ("exclude", "include", "exclude_paths", "max_file_size")})
 @permit_options
 @service_options
 @click.option("-q", "--quiet", is_flag=True, help="Print only problems on stderr.")

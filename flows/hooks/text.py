@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.report.display import shell_line, visible
 from gossip.schemas.git_messages import is_message
+from gossip.schemas.selection import OVERSIZED
 
 if TYPE_CHECKING:
     from gossip.flows.hooks.options import HookOptions
@@ -167,9 +168,9 @@ class HookReporter:
 
 def _oversized(summary: Summary) -> list[str]:
     """Name the files that `--max-file-size` has left out."""
-    named = summary.named("oversized")[:LOSSES_SHOWN_MAX]
+    named = summary.named(OVERSIZED)[:LOSSES_SHOWN_MAX]
     lines = [f"gossip: {visible(one.where)} was not scanned, because it exceeds max-file-size" for one in named]
-    more = summary.skipped["oversized"] - len(named)
+    more = summary.skipped[OVERSIZED] - len(named)
     return [*lines, f"  and {more:,} more"] if more > 0 else lines
 
 

@@ -111,6 +111,7 @@ class RunReport:
 
     def _report(self, findings: list[Finding]) -> None:
         kept = [finding for finding in findings if self._count(finding)]
+        self._withhold(findings, kept)
         if self._held is None:
             self._write_out(kept)
         else:
@@ -163,7 +164,15 @@ class RunReport:
             held = {finding.finding_id for finding in found} - ids
             if held:
                 self.summary.notes["held"] += len(held)
+            self._withhold(found, new)
             self._report(new)
+
+    def _withhold(self, found: list[Finding], reported: list[Finding]) -> None:
+        if len(reported) < len(found):
+            hashes = {finding.secret_hash for finding in reported}
+            self.summary.withheld.update(
+                (one.secret_hash, one.preview) for one in found if one.secret_hash not in hashes
+            )
 
     def _count(self, finding: Finding) -> bool:
         """Count a finding, as reported or as suppressed, and return whether it is reported."""

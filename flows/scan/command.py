@@ -38,6 +38,10 @@ def run_scan(options: ScanOptions) -> int:
     """Run a scan and return its exit code. Raises MisuseError before anything is scanned, and the errors of outputs."""
     _check_packages(options)
     named = config_of_scan(options)
+    if options.state is not None:
+        from gossip.flows.scan.state_names import with_distinct_names
+
+        named = with_distinct_names(named, options.state)
     use_stores(named, options)
     sources = OpenedSources(target for target in named.targets if not is_waiting(target))
     check_outputs(named, options)
@@ -62,7 +66,9 @@ def run_scan(options: ScanOptions) -> int:
         if stopped != EXIT_CLEAN and not options.quiet:
             from gossip.flows.scan.summary import say_summary
 
-            say_summary(report, config, options, known, outputs.listing, verdicts=verifying.said if verifying else "")
+            verdicts = verifying.said if verifying else ""
+            still_open = "" if stopped or report.summary.findings else _still_open(scan)
+            say_summary(report, config, options, known, outputs.listing, verdicts=verdicts, still_open=still_open)
         passes = options.exit_zero or not options.fails(report.levels)
         return report.summary.exit_code(exit_zero=passes) if stopped is None else stopped
 
@@ -193,6 +199,22 @@ def _end(
         if verifying is not None:
             report.release(verifying.verified)
             report.summary.unverified = verifying.unverified
+
+
+def _still_open(scan: Scan) -> str:
+    """Return a line on the open findings in the state, so that nobody takes "no new secrets" for "no secrets"."""
+    if scan.session is None:
+        return ""
+    from gossip.connectors.lake.status import open_findings
+
+    try:
+        counts = open_findings(scan.session.state.lake)
+        total = sum(counts.values())
+        own = counts.get(scan.worker.tools.item(0).hex(), 0) if len(scan.config.targets) == 1 else total
+    except (GossipError, OSError) as err:
+        return f"The open findings of earlier scans could not be counted: {visible(str(err))}"
+    others = f" in this target, and {total - own:,} in others" if own < total else ""
+    return f"Still open from earlier scans: {counted(own, 'finding')}{others}" if total else ""
 
 
 def _after(session: Session, report: RunReport, *, quiet: bool) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
@@ -10,7 +9,7 @@ from gossip.connectors.report.base import CollectingReporter, Options, Output
 from gossip.connectors.report.display import utf8
 from gossip.connectors.report.listing import ROWS_MAX, Style, listed
 from gossip.connectors.report.rows import Row, urgency, with_lines
-from gossip.connectors.report.today import Today, commit_time, earliest
+from gossip.connectors.report.today import Today, by_secret, commit_time, earliest
 from gossip.schemas.live import RANKS
 
 if TYPE_CHECKING:
@@ -35,9 +34,7 @@ class ListReporter(CollectingReporter):
         """Yield the list, and an empty line before the summary."""
         if not findings:
             return
-        secrets: defaultdict[str, list[Finding]] = defaultdict(list)
-        for finding in findings:
-            secrets[finding.finding_id].append(finding)
+        secrets = by_secret(findings)
         states, lines, out = self._options.states(findings, summary), self._options.lines, self._output
         self.rows = sorted((_row(places, states[name]) for name, places in secrets.items()), key=urgency)
         rows = self.rows if self._everything else self.rows[:ROWS_MAX]

@@ -19,10 +19,10 @@ class ScanOptions(Permits, Configurable):
     fmt: str | None = option(
         None,
         "-f --format",
-        "Format of stdout: text, jsonl, json, sarif, gitlab, csv, junit, html, parquet. Default: a list on a "
-        "terminal, else jsonl.",
+        "Format of stdout: text, jsonl, json, sarif, github, gitlab, markdown, csv, junit, html, parquet. "
+        "Default: a list on a terminal, else jsonl.",
     )
-    everything: bool = option(False, "--all", "List all secrets, not just the first 20, even into a pipe.")
+    everything: bool = option(False, "--all", "List all secrets, not only those that fit a screen, even into a pipe.")
     outputs: tuple[str, ...] = option((), "-o --output", "Write to FILE, format by extension.", metavar="FILE")
     to: str | None = option(
         None, "--to", "Send findings to this topic, kafka://host/topic, instead of to stdout.", metavar="URL"

@@ -18,7 +18,7 @@ from gossip.connectors.report.display import counted, shell_line, visible
 from gossip.connectors.report.formats import FORMATS, format_of
 from gossip.connectors.report.places import from_here
 from gossip.connectors.report.summary import Shown, summary_lines
-from gossip.connectors.report.terminal import ROWS_SHOWN, columns_of, use_color
+from gossip.connectors.report.terminal import columns_of, use_color
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import is_pipe, is_terminal, say, tell
 from gossip.flows.run.lake_names import VARIABLE, lake_words, usual_state
@@ -199,10 +199,12 @@ def say_summary(  # noqa: PLR0913
     next_steps: list[str] | None = None,
     *,
     verdicts: str = "",
+    still_open: str = "",
 ) -> None:
     """Print what was scanned, found, skipped and lost, and on a terminal the next step.
 
-    `next_steps` replaces that step, and is printed with or without a terminal. `verdicts` is the verification summary.
+    `next_steps` replaces that step, and is printed with or without a terminal. `verdicts` is the verification summary,
+    and `still_open` the line on the findings of earlier scans.
     """
     summary, rows = report.summary, listing.rows if listing is not None else []
     brief = listing is not None and not options.everything
@@ -210,6 +212,7 @@ def say_summary(  # noqa: PLR0913
         levels=report.secrets,
         presence=Counter(row.presence for row in rows),
         remembered=options.state is not None,
+        still_open=still_open,
         brief=brief,
         debug=options.debug,
         columns=columns_of(sys.stderr),
@@ -229,7 +232,7 @@ def say_summary(  # noqa: PLR0913
     if next_steps is not None:
         lines += next_steps
     elif is_terminal(sys.stdout):
-        lines += advice.next_step(summary, cut=brief and len(rows) > ROWS_SHOWN)
+        lines += advice.next_step(summary, cut=listing is not None and listing.shown < len(rows))
     tell("".join(f"{line}\n" for line in lines))
 
 

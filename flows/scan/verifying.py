@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
-from gossip.flows.verify.candidates import place_of
 from gossip.flows.verify.reading import Targets
 from gossip.flows.verify.run import Verifier
 from gossip.flows.verify.session import verify_now
@@ -42,7 +41,7 @@ class Verifying:
 
     def verified(self, findings: list[Finding]) -> list[Finding]:
         """Return `findings` with the liveness of those that have a check. Raises lake and Kafka errors."""
-        candidates, left_out = self._verifier.candidates(map(place_of, findings))
+        candidates, left_out = self._verifier.candidates(finding.secret_place() for finding in findings)
         run, self.stop = verify_now(self._verifier, candidates, self._state, self._to, quiet=self._quiet)
         self.unverified = sum(outcome.said.failed for outcome in run.outcomes.values())
         self.said = stderr_text(

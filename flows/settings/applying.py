@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.report.display import visible
 from gossip.engine.usertext import read_text
-from gossip.flows.settings import FILE_FIELDS, SETTINGS_NAME
+from gossip.flows.settings import FILE_FIELDS, PATH_FIELDS, SETTINGS_NAME
 from gossip.flows.settings.files import Applied
 from gossip.flows.settings.keys import KEYS, parse_settings
 from gossip.schemas.errors import MisuseError
@@ -32,6 +32,8 @@ def merged(options: Options, files: DiskFiles | CommitFiles) -> Options:
         elif name not in options.typed:
             changes[name] = _file(files, name, value, shown) if name in FILE_FIELDS else value
     keys = ", ".join(sorted(KEYS[name] for name in changes)) or "no effect"
+    if changes.keys() & set(PATH_FIELDS):
+        changes["paths_from_root"] = True
     replaced = {name: getattr(options, name) for name in changes}
     applied = Applied(files, shown, text, values, replaced, f"Settings: {visible(shown)} ({keys})")
     return replace(options, settings=applied, **changes)

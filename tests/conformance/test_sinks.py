@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
 
-WHOLE = sorted(name for name, row in FORMATS.items() if not row.streamed)
+WHOLE = sorted(name for name, row in FORMATS.items() if not row.streamed and name != "github")
+"""The formats that are written at once and hold every finding. GitHub takes only a few annotations."""
 NAME = re.compile(r"item-(\d+)-\.txt")
 
 

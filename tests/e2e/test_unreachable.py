@@ -85,7 +85,7 @@ def test_text_says_it(tmp_path: Path, rules: str) -> None:
     text = ran.out.decode()
     assert text.count("unreachable: no ref leads to this object") == 3
     assert f"repo/<blob {blob(3)[:8]}>:3:8" in text
-    assert "In objects that no ref leads to: 3 places" in ran.err.decode()
+    assert "In unreachable Git objects: 3 places" in ran.err.decode()
 
 
 def test_allowlists_apply_where_there_is_a_path(tmp_path: Path) -> None:
