@@ -16,7 +16,7 @@ from gossip.flows.targets.urls import is_elsewhere
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.report.today import Today
@@ -114,7 +114,7 @@ def _reporters(
     """Open the reporters. An incremental scan has none for the topic, because its shards send the events themselves."""
     from gossip.connectors.report import open_reporter
 
-    open_one = partial(open_reporter, **shown._asdict())
+    open_one: Callable[..., Reporter] = partial(open_reporter, **shown._asdict())
     reporters: list[Reporter] = [open_one(None, path) for path in options.outputs]
     elsewhere = options.outputs or to is not None
     if listing is not None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import cached_property, lru_cache
+from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING
 
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from gossip.schemas.live import SecretPlace
     from gossip.schemas.protocols import RereadSource
     from gossip.schemas.summary import Summary
-
-_DOCUMENTS_HELD = 2
 
 
 def lines_of_scan(
@@ -57,15 +55,22 @@ class LineReader:
         self._hashes = Hashes(TenantKey(config.tenant_key))
         for secret_hash, preview in secrets:
             self._hashes.add(secret_hash, secret_bytes(preview) or 0)
-        self._document = lru_cache(_DOCUMENTS_HELD)(self._read)
+        self._document: tuple[str, ...] = ()
+        self._readings: dict[int, DocumentLines | None] = {}
+        """The last document, in each way in which it has been opened."""
 
     def __call__(self, place: SecretPlace) -> Excerpt | None:
         """Return the masked line of an occurrence."""
         if not place.preview:  # the rule has matched the file's name
             return None
-        for name, source, path in product(file_names(place), self._targets.sources(place), raw_paths(place.path)):
-            document = self._document(source, path, place.object_id, name)
-            if excerpt := document and document.line(place):
+        document = place.target, place.target_id, place.path, place.object_id
+        if document != self._document:
+            self._document, self._readings = document, {}
+        ways = product(file_names(place), self._targets.sources(place), raw_paths(place.path))
+        for way, (name, source, path) in enumerate(ways):
+            if way not in self._readings:
+                self._readings[way] = self._read(source, path, place.object_id, name)
+            if (lines := self._readings[way]) and (excerpt := lines.line(place)):
                 return excerpt
         return None
 
