@@ -95,7 +95,7 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column("decode_path", "strings", "Transforms from the outermost to the innermost."),
     Column("container_path", "strings", "Members of archives from the outermost to the innermost."),
     Column("validation", "string", "`valid`, `invalid`, `indeterminate` or `none`."),
-    Column("facts", "strings", "Values from the validator, and the `location` in a document, each `name=value`."),
+    Column("facts", "strings", "Values from the validator, `location` in a document and `link`, each `name=value`."),
     Column("parts", "strings", "Components of a multi-part rule, each `rule_id@line:column=secret_hash`."),
     Column("tags", "strings", "Tags of the rule."),
     Column(  # new columns go last, because readers may select columns by position

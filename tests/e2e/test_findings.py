@@ -143,7 +143,7 @@ def test_verdicts(state: Path) -> None:
     assert "accepted since" in findings(state, "show", here).out.decode()
     assert (
         gossip("findings", "fix", here, gone, here, "--state", str(state)).error_lines[-1]
-        == "gossip: 2 findings are fixed now"
+        == "gossip: marked 2 findings as fixed"
     )
     assert findings(state).code == 0
     assert findings(state, "false", gone, "--reason", "an example").code == 0

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import json
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -118,14 +119,15 @@ def test_filters(folder: Path, options: str, code: int, verdicts: list[str | Non
 def test_on_a_terminal(folder: Path) -> None:
     """What works is first, and counted; an empty list says where verdicts come from."""
     ids = [digest("finding", number)[:12] for number in range(6)]
-    assert on_terminal("gossip findings --lake lake", folder, NO_COLOR="1").lines[:-1] == [
-        "id                  verdict  since       by   rule     where",
-        f"{ids[1]}  LOW   live     2025-01-02  Ann  generic  repo/src/file1.py:2",
-        f"{ids[2]}  HIGH  limited  2025-01-03  Ann  token    repo/src/file2.py:3",
-        f"{ids[4]}  HIGH           2025-01-05  Ann  token    repo/src/file4.py:5",
-        f"{ids[3]}  HIGH  unclear  2025-01-04  Ann  token    repo/src/file3.py:4",
-        f"{ids[5]}  HIGH  revoked  2025-01-06  Ann  token    repo/src/file5.py:6",
-        "",
+    seen = on_terminal("gossip findings --lake lake", folder, NO_COLOR="1")
+    assert re.findall(r"(?m)^(\w+) .*  (?:(\w+), )?added .* ago by Ann\n +(\S+) .* id (\w+)$", seen.text) == [
+        ("LOW", "live", "src/file1.py:2", ids[1]),
+        ("HIGH", "limited", "src/file2.py:3", ids[2]),
+        ("HIGH", "", "src/file4.py:5", ids[4]),
+        ("HIGH", "unclear", "src/file3.py:4", ids[3]),
+        ("HIGH", "revoked", "src/file5.py:6", ids[5]),
+    ]
+    assert seen.lines[-4:-1] == [
         "5 secrets: 4 high, 1 low",
         "Providers say: 1 live, 1 limited, 1 unclear, 1 revoked; 1 not asked",
         "Next: look at the first, and how to revoke it:",
@@ -165,6 +167,7 @@ def test_show_what_is_unclear_or_revoked(folder: Path) -> None:
     assert between(text, "to do", "then") == [
         "  to do      make sure that it is revoked for good, and not only suspended; a refusal does not close the finding, you do",
         f"    {PAGE}",
+        "  references",
         "    https://example.com/rotate",
     ]
     assert f" findings fix {digest('finding', 5)[:12]} " in text.splitlines()[-1]
@@ -217,9 +220,9 @@ def test_the_page_says_what_to_do(page: Chrome) -> None:
         "Live the provider accepts it",
         "Asked 2026-01-02 03:04 UTC",
         f"login={SHOWN}; scopes=a=b",
-        "A later asking was unclear: no whole answer came in time.",
+        "A later verification was unclear: no whole answer came in time.",
         "Revoke it where it was issued and replace it. Taking it out of the files is not enough.",
         HOW,
-        "example.com/keys",
+        "Revoke it at example.com/keys",
     ]
     assert page.find_elements("css selector", "img, aside bdi *, [onerror]") == []

@@ -91,10 +91,8 @@ def test_a_baseline(target: str, tmp_path: Path) -> None:
 def test_reports(tmp_path: Path) -> None:
     """The list at 80 columns, and SARIF."""
     write(tmp_path, FILES)
-    assert on_terminal("gossip scan .", tmp_path).lines[:4] == [
-        "        rule            where",
-        *(f"MEDIUM  {RULE}  {place}:1" for place in FOUND),
-    ]
+    blocks = on_terminal("gossip scan .", tmp_path).text.split("\n\n")[:-1]
+    assert [" ".join(block.split()) for block in blocks] == [f"MEDIUM Key store {place}:1 {RULE}" for place in FOUND]
     results = json.loads(gossip("scan", "-q", "-f", "sarif", ".", cwd=tmp_path).out)["runs"][0]["results"]
     located = [result["locations"][0]["physicalLocation"] for result in results]
     assert [(one["artifactLocation"]["uri"], one["region"]) for one in located] == [

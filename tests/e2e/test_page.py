@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -10,6 +11,7 @@ from tests.support.browser import asked_for, chromium, complaints, opened
 from tests.support.cli import gossip
 from tests.support.lake import digest
 from tests.support.pages import SHOWN, fill, page_of
+from tests.support.realgit import git
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -69,9 +71,7 @@ def shown(page: Chrome) -> list[int]:
 def test_numbers(page: Chrome) -> None:
     """Headline, figures and the rows of what is open: the highest level first, then the newest."""
     assert one(page, "h1").text == "4 open secrets"
-    assert one(page, ".lead").text == (
-        "In 2 targets, 1 still in the current files, 2 only in history, which every clone has."
-    )
+    assert one(page, ".lead").text == ("In 2 targets, 1 still in the current files, 2 only in history.")
     assert dict(zip(texts(page, "dt"), texts(page, "dd"), strict=True)) == {
         "High": "2", "Medium": "1", "Low": "1", "Places": "8", "Longest": "3 months", "Median exposure": "7 weeks",
         "Fixed": "1", "Accepted": "1", "No secret": "1",
@@ -98,7 +98,7 @@ def test_filters(page: Chrome) -> None:
     assert shown(page) == [1]
     page.refresh()
     page.implicitly_wait(10)
-    assert texts(page, "tbody .row .path") == ["src/\napp.py:2"]
+    assert texts(page, "tbody .row .path") == ["src/\napp.py\n:2"]
     assert one(page, "#q").get_attribute("value") == "BOB old.py"
     one(page, "#clear").click()
     assert shown(page) == [7, 1, 2, 6]
@@ -189,5 +189,41 @@ def test_a_report_of_a_scan(browser: Chrome, tmp_path: Path) -> None:
     assert ran.code == 1, ran.err
     opened(browser, (tmp_path / "r.html").as_uri())
     assert (one(browser, "h1").text, texts(browser, "dt")) == ("1 secret", ["High", "Medium", "Low", "Places"])
-    assert texts(browser, "tbody .row .path") == ["a.txt:1"]
+    assert texts(browser, "tbody .row .path") == ["a.txt\n:1"]
     assert complaints(browser) == []
+
+
+def test_all_outputs_name_the_same_place(browser: Chrome, tmp_path: Path) -> None:
+    """Of secrets that were moved and renamed, removed, and amended away. The first has a link."""
+    app, (kept, removed, amended) = tmp_path / "app", (f"t = glpat-{'Zt5mB7cWx2KqJ9vLs'}00{n}\n" for n in range(3))
+    git(tmp_path, "init", "-q", "app")
+    git(app, "remote", "add", "origin", "git@github.com:acme/app.git")
+    for text, more in ((kept + removed, ()), (f"\n\n{amended}", ()), ("\n" * 40 + kept, ("--amend",))):
+        (app / "a.ini").write_text(text)
+        git(app, "add", ".")
+        git(app, "commit", "-qm", "Edit", *more)
+    link = f"https://github.com/acme/app/blob/{git(app, 'rev-parse', 'HEAD').decode().strip()}/a.ini#L41"
+    git(app, "mv", "a.ini", "z.ini")
+    git(app, "commit", "-qm", "Rename")
+    wanted = [("in files", "z.ini:41"), ("only in history", "a.ini:2"), ("unreachable", "a.ini:3")]
+    for line in ("scan app --all -o a.txt -o a.html", "scan app --all --state st", "findings -f table --state st"):
+        assert (
+            re.findall(r"  (\w[\w ]+), added .*\n +(\S+)", gossip(*line.split(), cwd=tmp_path).out.decode()) == wanted
+        )
+    blocks = re.findall(r"(?s)  at +app/(\S+):5.*?  state +([^\n]+)", (tmp_path / "a.txt").read_text())
+    assert sorted(block[::-1] for block in blocks) == wanted
+    gossip("report", "--state", "st", "-o", "b.html", cwd=tmp_path)
+    for name in ("a.html", "b.html"):
+        opened(browser, (tmp_path / name).as_uri() + "#sort=state")
+        assert [text.replace("\n", "") for text in texts(browser, ".row .path")] == [place for _, place in wanted]
+        assert texts(browser, ".row .state") == ["In files", "In history", "Unreachable"]
+        assert (
+            one(browser, ".lead").text
+            == "1 still in the current files, 1 only in history, 1 only in unreachable Git objects."
+        )
+        one(browser, "tbody button").click()
+        assert browser.find_element("link text", "z.ini:41:5").get_attribute("href") == link
+        assert complaints(browser) == []
+    record = gossip("findings", "--state", "st", "--status", "present", cwd=tmp_path).records[0]
+    for places in (record["occurrences"], gossip("scan", "app", cwd=tmp_path).findings):
+        assert [place["link"] for place in places if place["line"] == 41] == [link]

@@ -10,13 +10,23 @@ from pathlib import Path
 import pytest
 
 from tests.support.cli import ROOT, gossip, scan
+from tests.support.console import steady
 from tests.support.terminal import on_terminal
 
 LIST = [
-    "      in       since       by   rule               where",
-    "HIGH  files    2026-06-20  Ada  gitlab-pat         ci.yaml:3",
-    "HIGH  files    2026-04-12  Bob  aws-access-key-id  upload.py:3",
-    "HIGH  history  2026-03-01  Ada  gitlab-pat         app.ini:2",
+    "HIGH GitLab access token in files, added ~ by Ada Example",
+    "ci.yaml:3 gitlab-pat",
+    "ci: ********",
+    "base64-encoded",
+    "",
+    "HIGH AWS access key id in files, added ~ by Bob Example",
+    "upload.py:3 aws-access-key-id",
+    'KEY_ID = "AKIA****************"',
+    "",
+    "HIGH GitLab access token only in history, added ~ by Ada Example",
+    "app.ini:2 gitlab-pat",
+    "token = glpa**********************",
+    "git show ~:app.ini",
 ]
 GIT = "git -c user.name=Eve -c user.email=eve@example.com"
 
@@ -26,6 +36,11 @@ def token(number: int) -> str:
     return f"token = glpat-{'Zt5mB7cWx2KqJ9vLs'}{number:03}\n"
 
 
+def plain(lines: list[str]) -> list[str]:
+    """The lines without padding, ages and hashes."""
+    return [" ".join(steady(line).split()) for line in lines]
+
+
 @pytest.fixture
 def demo(tmp_path: Path) -> Path:
     """The repository of README."""
@@ -33,21 +48,22 @@ def demo(tmp_path: Path) -> Path:
     return tmp_path / "demo"
 
 
-def test_a_line_a_secret(demo: Path) -> None:
+def test_the_list(demo: Path) -> None:
     """Newest first, with whether the files hold it; the last line shows all detail. Nothing is written."""
     before = sorted(demo.parent.rglob("*"))
-    seen = on_terminal("gossip scan .", demo, 70)
-    assert (seen.code, seen.lines) == (
+    seen = on_terminal("gossip scan .", demo, 90)
+    assert (seen.code, plain(seen.lines)) == (
         1,
         [
             *LIST,
             "",
             "Found 3 secrets: 3 high",
             "Still in the files: 2; only in history: 1",
-            "Next: revoke those that are real. Their commits, and what each is for:",
-            "  gossip scan . -v",
+            "Next: revoke the real secrets. To see the details of each one, run:",
+            "gossip scan . -v",
         ],
     )
+    assert on_terminal(seen.lines[len(LIST) - 1], demo, GIT_PAGER="cat").lines[0] == "server = git.example.org"
     detail = on_terminal(seen.lines[-1], demo)
     assert (detail.text.count("  commit   "), [line for line in detail.lines if len(line) > 80]) == (3, [])
     assert sorted(demo.parent.rglob("*")) == before
@@ -58,8 +74,8 @@ def test_the_place_is_todays(demo: Path) -> None:
     later = f"(echo; cat upload.py) >a && mv a upload.py && {GIT} commit -qam a --date 2026-07-01T10:00Z"
     on_terminal(f"{later} && git mv upload.py z.py && {GIT} commit -qm z --date 2026-07-02T10:00Z", demo)
     for line in ("gossip scan . --state ../state", "gossip findings --state ../state"):
-        row = on_terminal(line, demo, 120).lines[2]
-        assert row.endswith("in files         2026-04-12  Bob Example  aws-access-key-id  AKIA...(20)  z.py:4")
+        title, place, source = plain(on_terminal(line, demo, 120).text.split("\n\n")[1].splitlines())
+        assert (title, place.split()[0], source) == (LIST[5], "z.py:4", LIST[7])
 
 
 def test_what_was_not_looked_at_is_not_called_gone(demo: Path) -> None:
@@ -67,18 +83,18 @@ def test_what_was_not_looked_at_is_not_called_gone(demo: Path) -> None:
     on_terminal("gossip scan . --state ../state", demo)
     on_terminal(f"git switch -qc side && echo >>upload.py && {GIT} commit -qam a && git switch -q -", demo)
     assert "only in history" not in on_terminal("gossip scan . --branch side", demo, 120).text
-    (row,) = [line for line in on_terminal("gossip scan . --state ../state", demo, 120).lines if "aws-" in line]
+    (row,) = [line for line in on_terminal("gossip scan . --state ../state", demo, 120).lines if "AWS" in line]
     assert "in files" in row
 
 
 @pytest.mark.parametrize("name", ["it's $(my) app", "two\nlines\x1b[2J"])
 def test_many_secrets(tmp_path: Path, name: str) -> None:
-    """Twenty are shown. The last line makes a page of all under the same options, and replaces no file."""
+    """A screen of them is shown. The last line makes a page of all under the same options, and replaces no file."""
     (tmp_path / name).mkdir()
     (tmp_path / name / "a").write_text("".join(map(token, range(25))))
     (tmp_path / "report.html").write_text("mine")
     seen = on_terminal('gossip scan "$NAME" --exit-zero', tmp_path, NAME=name)
-    assert (seen.text.count("HIGH"), seen.lines[21], "\x1b[2J" in seen.raw) == (20, "and 5 more", False)
+    assert (seen.text.count("HIGH"), seen.lines[44], "\x1b[2J" in seen.raw) == (11, "and 14 more", False)
     pasted = on_terminal(seen.lines[-1], tmp_path)
     assert (pasted.code, pasted.lines[-1]) == (0, "Next: open report-2.html in a browser")
     assert "<title>25 secrets" in (tmp_path / "report-2.html").read_text()
@@ -110,14 +126,19 @@ def test_the_state_of_the_environment(demo: Path) -> None:
     seen = on_terminal("gossip scan .", demo, 300, **home)
     assert f"State: {demo.parent}/state, from GOSSIP_STATE; --no-state scans without it" in seen.lines
     listed = on_terminal(seen.lines[-1], demo.parent, **home)
-    assert (listed.lines[1].split()[-1], listed.lines[-3]) == ("demo/ci.yaml:3", "3 secrets: 3 high")
+    assert (listed.lines[0], listed.lines[2].split()[0], listed.lines[-3]) == ("demo", "ci.yaml:3", "3 secrets: 3 high")
     shown = on_terminal(listed.lines[-1], demo, **home)
-    assert on_terminal(shown.lines[-1].removeprefix("  then"), demo, **home).lines == ["gossip: 1 finding is fixed now"]
+    assert on_terminal(shown.lines[-1].removeprefix("  then"), demo, **home).lines == [
+        "gossip: marked 1 finding as fixed"
+    ]
     asked = on_terminal("gossip query \"SELECT count(*) n FROM findings WHERE status = 'open'\" | cat", demo, **home)
     assert json.loads(asked.text) == {"n": 2}
     assert on_terminal("gossip report -o ../a.html && gossip status && gossip lake verify", demo, **home).code == 0
     assert "<title>2 open secrets" in (demo.parent / "a.html").read_text()
-    assert on_terminal("gossip scan .", demo, **home).lines[0] == "Found no new secrets"
+    assert on_terminal("gossip scan .", demo, **home).lines[:2] == [
+        "Found no new secrets",
+        "Still open from earlier scans: 2 findings",
+    ]
     wide = on_terminal("gossip query 'SELECT rule_id, finding_id FROM findings ORDER BY 1'", demo, **home)
     assert wide.lines[0] == "rule_id     aws-access-key-id"
 
@@ -131,6 +152,23 @@ def test_scans_that_remember_nothing(demo: Path, words: str, code: int) -> None:
     assert (on_terminal(f"gossip scan {words}", demo, GOSSIP_STATE=str(state)).code, state.exists()) == (code, False)
 
 
+def test_targets_of_a_state_have_distinct_names(tmp_path: Path) -> None:
+    """A dot never stays, and a relative name only for the first folder that had it."""
+    state = str(tmp_path / "state")
+    scans = [("a/app", "."), ("b/app", "./"), ("c", "app"), ("d", "app"), ("c", "app")]
+    for number, (folder, name) in enumerate(scans):
+        (tmp_path / folder / name).mkdir(parents=True, exist_ok=True)
+        (tmp_path / folder / name / str(number)).write_text(token(number))
+        scan(name, "--state", state, cwd=tmp_path / folder)
+    names = [record["target"] for record in gossip("findings", "--state", state).records]
+    assert names == [f"{tmp_path}/a/app", f"{tmp_path}/b/app", "app", f"{tmp_path}/d/app", "app"]
+    again = gossip("scan", ".", "--state", state, cwd=tmp_path / "c/app")
+    assert (again.code, again.error_lines[2]) == (
+        0,
+        "Still open from earlier scans: 2 findings in this target, and 3 in others",
+    )
+
+
 def test_files_of_a_repository_silence_nothing(demo: Path) -> None:
     """Each is named with the command that uses it, and that works from another folder."""
     (demo / ".gitleaks.toml").write_text("[[rules]]\nid = 'none'\nregex = 'NO[0-9]{9}'\n")
@@ -140,7 +178,7 @@ def test_files_of_a_repository_silence_nothing(demo: Path) -> None:
     assert seen.lines[-6:-2] == [
         "Not used: .gitleaks.toml. If you trust it, scan with its rules:",
         "  gossip scan demo --rules demo/.gitleaks.toml",
-        "Not used: .gitleaksignore. If you trust it, make a baseline of it:",
+        "Not used: .gitleaksignore. If you trust it, convert it to a baseline:",
         "  gossip baseline import demo/.gitleaksignore demo -b demo/.gossip-baseline",
     ]
     assert [on_terminal(seen.lines[at], demo.parent).code for at in (-5, -3)] == [0, 0]

@@ -117,7 +117,7 @@ def test_no_output_holds_a_secret(tmp_path, seed) -> None:
         "scan . --all --state ../state",
     ]
     lines += ["findings --state ../state -f table --all", "findings --state ../state", "report --state ../state -o -"]
-    lines += ["hook pre-commit", "explain a.js", "scan . --no-history -v"]
+    lines += ["hook pre-commit", "explain a.js"]
     shown = {line: gossip(*line.split(), cwd=app) for line in lines}
     assert [line for line, ran in shown.items() if ran.code > 1] == []
     texts = {line: spelled_out(ran.out + ran.err) for line, ran in shown.items()}

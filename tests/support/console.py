@@ -20,12 +20,13 @@ _BLOCK = re.compile(r"(?<=^```console\n).*?(?=^```$)", re.MULTILINE | re.DOTALL)
 _COMMAND = re.compile(r"^\$ (?P<line>.*\n(?:> .*\n)*)(?P<said>(?:(?!\$ ).*\n)*)", re.MULTILINE)
 _HASH = re.compile(r"\b(?=[a-f]*\d)[0-9a-f]{8,64}\b")
 _VOLATILE = re.compile(rf"{_HASH.pattern}|\d+\.\d (?:s|KiB)\b|\b\d+ rules\b|\b\d{{4}}-\d\d-\d\d[T ][\d:.+]+Z?")
+_AGE = re.compile(r"  +([a-z][a-z ]+, added) \d+ \w+ ago")
 _END = "\x1e"
 
 
 def steady(text: str) -> str:
-    """A document without what differs from run to run: hashes, seconds, sizes, times of day, how many rules there are."""
-    return _VOLATILE.sub("~", text)
+    """A document without what differs from run to run: hashes, seconds, sizes, times, ages, the number of rules."""
+    return _VOLATILE.sub("~", _AGE.sub(r" \1 ~", text))
 
 
 def run_document(text: str, folder: Path) -> str:

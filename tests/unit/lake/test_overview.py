@@ -39,7 +39,7 @@ def test_numbers(lake: Path) -> None:
     assert days == [50.13, 114.13, 10]
     assert totals == {
         "findings": 7, "open": 4, "high": 2, "medium": 1, "low": 1, "at_head": 1, "head_unknown": 1,
-        "accepted": 1, "fixed": 1, "false": 1, "places": 8, "dated": 7,
+        "accepted": 1, "fixed": 1, "false": 1, "places": 8, "dated": 7, "unreachable": 0,
     }  # fmt: skip
     assert [tuple(row.values()) for row in found.rules] == [
         ("token", 2, 1, 0, 1),
