@@ -1,6 +1,7 @@
 """The pictures of the manual: `python -m tests.bench.captures` runs commands on a terminal, and opens the page.
 
-Needs Git and Chromium. All secrets and people are made up.
+Needs Git and Chromium. All secrets and people are made up. With the arguments `FOLDER REPOSITORY...`, it captures scans of
+these repositories into that folder instead.
 """
 
 from __future__ import annotations
@@ -8,9 +9,11 @@ from __future__ import annotations
 import io
 import re
 import subprocess
+import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from random import Random
+from shutil import which
 from tempfile import TemporaryDirectory
 
 from rich.console import Console
@@ -25,6 +28,11 @@ from tests.support.terminal import on_terminal
 PICTURES = ROOT / "docs" / "pictures"
 THEMES = {"dark": SVG_EXPORT_THEME, "light": DEFAULT_TERMINAL_THEME}
 SECRETS = 300
+_SCANS = (
+    "gossip scan .",
+    "betterleaks git -v --redact --no-banner .",
+    "kingfisher scan . -n --redact --no-update-check",
+)
 _PEOPLE = ("Ada Example", "Bob Sample", "Chidi Muster", "Dana Test")
 _FOLDERS = ("api", "billing", "ci", "deploy/prod", "deploy/staging", "jobs/export", "scripts", "services/search", "web")
 _FILES = (".env", "config.py", "deploy.sh", "main.tf", "settings.ini")
@@ -53,15 +61,18 @@ def make_shop(folder: Path) -> None:
         subprocess.run([*git, "commit", "-qm", "Settings", "--date", date.isoformat(timespec="seconds")], check=True)
 
 
-def capture(name: str, line: str, folder: Path) -> None:
+def capture(name: str, line: str, folder: Path, into: Path = PICTURES) -> None:
     """Pictures of what a command leaves on terminals of two widths, in both themes."""
     for columns in (80, 120):
         console = Console(file=io.StringIO(), record=True, width=columns)
-        console.print(Text.from_ansi(f"$ {line}\n{on_terminal(line, folder, columns, NO_COLOR='').text}".rstrip()))
+        text = Text.from_ansi(f"$ {line}\n{on_terminal(line, folder, columns, NO_COLOR='').text}".rstrip())
+        console.print(text)
+        widths = [row.cell_len for row in text.split()]
+        print(f"{name} at {columns} columns: {len(widths)} lines, {sum(width > columns for width in widths)} too wide")
         for shade, theme in THEMES.items():
             picture = console.export_svg(title="", theme=theme, clear=False, unique_id="t")
             # A picture fetches no font.
-            (PICTURES / f"{name}-{columns}-{shade}.svg").write_text(re.sub(r"@font-face \{[^}]*\}", "", picture))
+            (into / f"{name}-{columns}-{shade}.svg").write_text(re.sub(r"@font-face \{[^}]*\}", "", picture))
 
 
 def main() -> None:
@@ -70,7 +81,7 @@ def main() -> None:
     with TemporaryDirectory() as name:
         folder = Path(name)
         subprocess.run(["sh", ROOT / "docs/start/demo.sh", folder / "demo"], check=True)
-        capture("first", "gossip scan demo --exit-zero", folder)
+        capture("first", "gossip scan .", folder / "demo")
         make_shop(folder / "shop")
         capture("scan", "gossip scan .", folder / "shop")
         on_terminal("gossip scan . --state ../state", folder / "shop")
@@ -84,5 +95,17 @@ def main() -> None:
                 browser.save_screenshot(PICTURES / f"page-{shade}.png")
 
 
+def compare(into: Path, *repositories: Path) -> None:
+    """Capture the scans of some repositories by Gossip, and by each of its peers that is installed."""
+    into.mkdir(exist_ok=True)
+    for repository in repositories:
+        for line in _SCANS:
+            if which(scanner := line.split()[0]):
+                capture(f"{repository.name}-{scanner}", line, repository, into)
+
+
 if __name__ == "__main__":
-    main()
+    if sys.argv[1:]:
+        compare(*map(Path, sys.argv[1:]))
+    else:
+        main()

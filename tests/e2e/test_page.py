@@ -82,7 +82,7 @@ def test_numbers(page: Chrome) -> None:
     assert one(page, "#count").text == "1 to 4 of 4"
     assert shown(page) == [7, 1, 2, 6]
     assert texts(page, "tbody .row:nth-child(3) td") == [
-        "Medium", "other", "GSPT...(20)", "repo", "b.ini:3", "1", "2025-12-01", "Ann", "In history",
+        "Medium", "other", "GSPT...(20)", "repo", "b.ini\n:3", "1", "2025-12-01", "Ann", "In history",
     ]  # fmt: skip
 
 
@@ -208,7 +208,8 @@ def test_all_outputs_name_the_same_place(browser: Chrome, tmp_path: Path) -> Non
     wanted = [("in files", "z.ini:41"), ("only in history", "a.ini:2"), ("unreachable", "a.ini:3")]
     for line in ("scan app --all -o a.txt -o a.html", "scan app --all --state st", "findings -f table --state st"):
         assert (
-            re.findall(r"  (\w[\w ]+), added .*\n +(\S+)", gossip(*line.split(), cwd=tmp_path).out.decode()) == wanted
+            re.findall(r"  (\w+(?: \w+)*), added .*\n +(\S+)", gossip(*line.split(), cwd=tmp_path).out.decode())
+            == wanted
         )
     blocks = re.findall(r"(?s)  at +app/(\S+):5.*?  state +([^\n]+)", (tmp_path / "a.txt").read_text())
     assert sorted(block[::-1] for block in blocks) == wanted

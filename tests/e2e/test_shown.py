@@ -35,7 +35,7 @@ def test_what_commands_say(name: str) -> None:
 
 def test_the_scan_of_the_readme(tmp_path: Path) -> None:
     """What follows the installation ends well, also when it is run again."""
-    (line,) = re.findall(r"pip install \. && (.*)", (ROOT / "README.md").read_text())
+    (line,) = re.findall(r"pip install \.\n(.*)", (ROOT / "README.md").read_text())
     (tmp_path / "docs").symlink_to(ROOT / "docs")
     for _ in range(2):
         seen = on_terminal(line.replace(".venv/bin/", ""), tmp_path)
