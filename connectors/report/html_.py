@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -37,5 +38,6 @@ class HtmlReporter(CollectingReporter):
             connection.close()
         rules = self._options.rules
         notes = tuple(text for _, text in sentences(summary.notes))
-        about = About(", ".join(summary.targets), now, summary.version, kept=False, notes=notes)
+        names = (os.path.basename(os.getcwd()) if name == os.curdir else name for name in summary.targets)
+        about = About(", ".join(names), now, summary.version, kept=False, notes=notes)
         yield build_page(found, about, *advice(Path(rules) if rules else None, partial(cached_builtin, None)))

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.report.notes import sentences
 from gossip.connectors.report.terminal import styled, wrapped
+from gossip.schemas import lazy
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.selection import ALL_EXCLUDED, EXCLUDED, OVERSIZED
 from gossip.schemas.summary import LOSSES_NAMED_MAX, MEDIA, UNNAMED_COLUMNS
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 
 _LOSSES_BRIEF: Final = 2
 """Losses of each kind that are named below a short list; more would push the list off the screen."""
+_BLOB_ID: Final = lazy.regex(r" \([0-9a-f]{40,64}\)\Z")
 
 
 @dataclass(repr=False, eq=False)
@@ -45,8 +47,18 @@ def summary_lines(summary: Summary, shown: Shown) -> Iterator[str]:
     amount = f"{counted(summary.documents, 'file')}, {size_of(summary.bytes)}"
     yield f"Scanned {amount}, in {summary.seconds:.1f} s{rules}"
     yield _found(summary, shown)
-    yield from (wrapped(line, shown.columns, 2) for line in _remarks(summary, shown))
+    yield from (_fitted(line, shown.columns, 2) for line in _remarks(summary, shown))
     yield from _losses(summary, shown)
+
+
+def _fitted(line: str, columns: int | None, indent: int) -> str:
+    """Wrap a line between words, and within a path that is wider than the terminal."""
+    text = wrapped(line, columns, indent)
+    if columns is None or (text.isascii() and max(map(len, text.split("\n"))) <= columns):
+        return text
+    from gossip.connectors.report.cells import ROOM_MIN, folded
+
+    return f"\n{' ' * indent}".join(folded(line, max(columns - indent, ROOM_MIN)))
 
 
 def _found(summary: Summary, shown: Shown) -> str:
@@ -68,7 +80,7 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
     gone = (("only in history", shown.presence.get("history")), ("unreachable", shown.presence.get("no ref")))
     if past := "".join(f"; {words}: {count:,}" for words, count in gone if count):
         yield f"Still in the files: {shown.presence.get('files', 0):,}{past}"
-    if summary.unreachable:
+    if summary.unreachable and not shown.brief:
         yield f"In unreachable Git objects: {counted(summary.unreachable, 'place')}"
     if summary.skipped:
         yield f"Skipped: {_counters(summary.skipped)}"
@@ -89,6 +101,8 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
 def _left_out(summary: Summary, shown: Shown) -> Iterator[str]:
     """Yield the names of the left-out files that may hold secrets. The JSON summary also names the others."""
     files = [one for reason in (UNNAMED_COLUMNS, "binary") for one in summary.named(reason) if one.detail != MEDIA]
+    if shown.brief:  # the versions of a file are named once
+        files = list(dict.fromkeys(one._replace(where=_BLOB_ID.sub("", one.where)) for one in files))
     named = files[: _LOSSES_BRIEF if shown.brief else LOSSES_NAMED_MAX]
     yield from (f"  {visible(one.where)}{f' ({one.detail})' if one.detail else ''}" for one in named)
     if len(files) > len(named):
@@ -120,7 +134,7 @@ def _losses(summary: Summary, shown: Shown) -> Iterator[str]:
         named = known[:_LOSSES_BRIEF] if shown.brief else known
         for loss in named:
             detail = f": {loss['detail']}" if loss["detail"] else ""
-            yield wrapped(f"    {visible(loss['where'] + detail)}", shown.columns, 6)
+            yield _fitted(f"    {visible(loss['where'] + detail)}", shown.columns, 6)
         if total > len(named):
             yield f"    and {total - len(named):,} more{' (--all)' if len(named) < len(known) else ''}"
     if stopped:

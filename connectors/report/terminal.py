@@ -12,7 +12,7 @@ _COLUMNS_USUAL: Final = 80
 _WORD: Final = lazy.regex(r"( *)((?:`[^`]*`|[^ ])+)")
 """A word and the spaces before it. A command in backticks counts as one word, so that it can be copied."""
 _STYLES: Final = MappingProxyType(
-    {"high": "1;31", "medium": "33", "low": "36", "bold": "1", "dim": "2", "path": "35", "heading": "1;4"}
+    {"high": "1;31", "medium": "33", "low": "36", "bold": "1", "dim": "2", "path": "36", "heading": "1;4"}
     | {"live": "1;7;31", "limited": "1;31", "revoked": "32"}
 )
 """Escape codes by style. They use only the eight basic colours, which every theme adapts (ECMA-48, 8.3.117)."""

@@ -100,5 +100,13 @@ def make_page(
         found = overview(connection, targets, now, CurrentPaths())
     finally:
         connection.close()
-    about = About(place.shown, now, gossip.__version__, state=state, lake_options=shell_line("--lake", place.shown))
+    # The table has a column for the target only if there are several.
+    names = found.findings["target"].unique().to_pylist()
+    about = About(
+        names[0] if len(names) == 1 else place.shown,
+        now,
+        gossip.__version__,
+        state=state,
+        lake_options=shell_line("--lake", place.shown),
+    )
     return build_page(found, about, references, revocations)

@@ -102,6 +102,20 @@ def test_many_secrets(tmp_path: Path, name: str) -> None:
     assert gossip("scan", name, "--all", cwd=tmp_path).out.count(b"HIGH") == 25
 
 
+def test_long_paths_fit_the_terminal(demo: Path) -> None:
+    """In the list and in the summary, which names the versions of a skipped file once."""
+    folder = demo.joinpath(*["a-long-name-of-a-folder"] * 5)
+    folder.mkdir(parents=True)
+    (folder / "a.ini").write_text(token(1))
+    for version in (b"\0\1\2\3" * 99, b"\0\3\2\1" * 99):
+        (folder / "b.bin").write_bytes(version)
+        on_terminal(f"git add . && {GIT} commit -qm more", demo)
+    seen = on_terminal("gossip scan", demo)
+    joined = "".join(seen.text.split())
+    assert [joined.count(f"{folder.relative_to(demo)}/{name}") for name in ("a.ini:1", "b.bin")] == [1, 1]
+    assert max(map(len, seen.lines)) == 80
+
+
 def test_a_page_without_the_extra(demo: Path) -> None:
     """It has the findings, and says how to get charts."""
     code = "import sys; sys.modules['vl_convert'] = None; from gossip.flows.cli.main import main; main()"
