@@ -48,7 +48,7 @@ def create(options: BaselineOptions) -> int:
     from gossip.flows.run.baseline import entries_of, write_baseline
 
     if os.path.exists(options.file):
-        raise MisuseError(f"{options.file}: is there already; `gossip baseline update` adds to it")
+        raise MisuseError(f"{options.file}: already exists; `gossip baseline update` adds to it")
     baseline = _empty(options)
     findings, summary = _scanned(options)
     _add(baseline, entries_of(findings, options.reason))
@@ -67,7 +67,7 @@ def update(options: BaselineOptions, *, prune: bool) -> int:
     gone: list[Entry] = []
     unseen = _match_filtered(options, known, summary) if prune else ""
     if unseen:
-        say(f"gossip: nothing is removed: {unseen} may hold it\n")
+        say(f"gossip: no entries were removed: their secrets may be in {unseen}\n")
     elif prune:
         gone = list(known.unmet())
     for one in gone:
@@ -88,10 +88,10 @@ def check(options: BaselineOptions) -> int:
     unmet = list(known.unmet())
     for one in unmet:
         click.echo(visible(f"matches nothing: {one.shown}"))
-    message = f"known secrets: {len(baseline)}, of which match nothing: {len(unmet)}; not known: {len(fresh)}"
+    message = f"known secrets: {len(baseline)}; no longer found: {len(unmet)}; new secrets: {len(fresh)}"
     code = _finish(options, summary, message)
     if unmet and unseen:
-        say(f"gossip: keep such entries: {unseen} may hold it\n")
+        say(f"gossip: keep these entries: their secrets may be in {unseen}\n")
     return code or (EXIT_FINDINGS if unmet else EXIT_CLEAN)
 
 
@@ -117,7 +117,9 @@ def import_(options: BaselineOptions, source: str, kind: str, hmac_key_file: str
     for one in missed:
         click.echo(visible(f"matches nothing: {one.claim.shown}: {one.problem}"))
     count = len(met) - len(missed)
-    code = _finish(options, summary, f"taken over: {count} of {len(met)}; added secrets: {len(baseline) - before}")
+    code = _finish(
+        options, summary, f"imported entries: {count} of {len(met)}; added secrets: {len(baseline) - before}"
+    )
     return code or (EXIT_FINDINGS if missed else EXIT_CLEAN)
 
 
@@ -127,7 +129,7 @@ def _match_filtered(options: BaselineOptions, known: KnownSecrets, summary: Summ
         try:
             findings, summary = _scanned(replace(options, quiet=True, **lifted))
         except MisuseError:  # a rule may be disabled because it cannot be compiled
-            return "what the disabled rules would find"
+            return "text that only the disabled rules match"
         for finding in findings:
             known.covers(finding)
     return known.unseen(options.targets, summary)

@@ -130,10 +130,12 @@ def guarded(doing: str, where: str) -> Iterator[None]:
     except TableNotFoundError as err:
         if _DENIED.search(_message(err)):
             raise classed(err, doing, where) from err
-        raise LakeMissingError(f"{where}: no lake there; `gossip scan --state DIR` makes one") from err
+        raise LakeMissingError(
+            f"{where}: no lake (database of findings) there; `gossip scan --state DIR` creates one"
+        ) from err
     except DeltaProtocolError as err:
         raise NewerFormatError(f"{where}: its Delta format is not supported ({reason(err)}); upgrade Gossip") from err
     except (DeltaError, OSError, pa.ArrowException) as err:
         if NO_BUCKET.search(_message(err)):
-            raise LakeMissingError(f"{where}: no lake there, and no such bucket; check the name") from err
+            raise LakeMissingError(f"{where}: no such bucket; check the name") from err
         raise classed(err, doing, where) from err

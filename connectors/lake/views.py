@@ -350,7 +350,9 @@ def open_tables(place: Location) -> dict[str, LakeTable]:
         except LakeMissingError as err:
             missing = missing or err
     if not found and missing is not None:
-        raise LakeMissingError(f"{place.shown}: no lake there; `gossip scan --state DIR` makes one") from missing
+        raise LakeMissingError(
+            f"{place.shown}: no lake (database of findings) there; `gossip scan --state DIR` creates one"
+        ) from missing
     return found
 
 

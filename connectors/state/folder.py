@@ -77,8 +77,8 @@ def open_state(
         place = str(found.get("lake") or "")
         if lake is not None and _shown(lake) != without_credentials(place):
             raise MisuseError(
-                f"{folder}: its lake is {place or os.path.join(folder, LAKE_FOLDER)}, not the one that --lake names; "
-                "leave --lake out, or begin with another state folder"
+                f"{folder}: stores its findings in {place or os.path.join(folder, LAKE_FOLDER)}, but --lake names "
+                "another location; omit --lake, or use a new state folder"
             )
         unparked = _read_json(folder, _UNPARKED) or {}
     return State(folder, _lake(folder, lake or place, options), int(found["lanes"]), tenant_key, unparked)
@@ -211,8 +211,8 @@ def _tenant_key(folder: str, given: bytes | None, found: dict[str, Any]) -> byte
     key = given if given is not None else _key_in(folder)
     if tenant_key_id(key).hex() != found.get("tenant_key_id"):
         raise MisuseError(
-            f"{folder}: made with another tenant key; give that one (--tenant-key-file, GOSSIP_TENANT_KEY), or begin "
-            "with another state folder"
+            f"{folder}: was made with another tenant key (the key that secrets are hashed with); give that key "
+            "with --tenant-key-file or GOSSIP_TENANT_KEY, or use a new state folder"
         )
     return key
 
@@ -223,8 +223,8 @@ def _key_in(folder: str) -> bytes:
         return parsed_key(path.read_bytes(), str(path))
     except FileNotFoundError as err:
         raise MisuseError(
-            f"{path}: not there; give the tenant key that the state was made with (--tenant-key-file, "
-            "GOSSIP_TENANT_KEY)"
+            f"{path}: no such file; this state needs its tenant key (the key that secrets are hashed with): "
+            "give it with --tenant-key-file or GOSSIP_TENANT_KEY"
         ) from err
 
 

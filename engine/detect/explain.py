@@ -53,8 +53,15 @@ class Explanation:
 class Explainer:
     """Records every candidate of a detector. Texts must be passed whole: see `explain`."""
 
-    def __init__(self, build: Callable[[Witness], Detector]) -> None:
-        """`build` creates the detector, given the witness callback to install."""
+    def __init__(
+        self,
+        build: Callable[[Witness], Detector],
+        describe: Callable[[Gate, Candidate, Gate | None], str] | None = None,
+    ) -> None:
+        """`build` creates the detector, given the witness callback to install. `describe` replaces `Gate.measured`,
+        and also gets the gate that rejected the candidate, if any.
+        """
+        self._describe = describe
         self.detector = build(self._see)
         self._rules = self.detector.rule_set.rules
         self._seen: list[Explanation] = []
@@ -112,7 +119,9 @@ class Explainer:
         if one.entry is not None:
             candidate.scored = reasons(one.instruments.scorer, one.entry)
         for gate in gates_of(rule):
-            candidate.gates.append(Measurement(gate.name, passed=gate is not rejecting, measured=gate.measured(one)))
-            if gate is rejecting:
+            passed = gate is not rejecting
+            text = self._describe(gate, one, rejecting) if self._describe else gate.measured(one)
+            candidate.gates.append(Measurement(gate.name, passed, text))
+            if not passed:
                 break
         self._seen.append(candidate)

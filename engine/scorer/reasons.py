@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.scorer.features import facts_of
@@ -64,6 +65,36 @@ _WORDS = {
     "p": "word right before",
     "f": "word of the line after",
 }
+"""The names of facts in JSON output, where they must not change."""
+_TOPICS = {
+    "the name that the value is assigned to": "k w",
+    "how well the value fits that name": "km ks kc kw ky wm named",
+    "how random the value looks": "make share r mr cr ru e t up eq digits",
+    "the length, format and characters of the value": "c s cs m hex prefix encoded sh ~ ^ $",
+    "the words in the value": "v words wy",
+    "a word that is typical of examples or technical terms": "stock sy sw",
+    "how the value is assigned and quoted": "g gk gm",
+    "the rest of the line": "again comment a b l p f",
+}
+"""The kinds of facts that text output adds up under each topic."""
+_TOPIC_OF = {kind: topic for topic, kinds in _TOPICS.items() for kind in kinds.split()}
+_LOOKS_LIKE = {
+    "public": "a public value, an encrypted value or a hash",
+    "about": "information about a secret, such as its path",
+    "reference": "a reference to a variable, or a template",
+    "code": "source code",
+    "pattern": "a regular expression",
+    "escaped": "text with escape sequences",
+    "binary": "binary data",
+    "cut": "a shortened or masked value",
+    "repeated": "a repeating or counting sequence",
+    "sample": "a well-known example",
+    "address": "an address or a path",
+    "time": "a date or a duration",
+    "encrypted": "an encrypted value",
+    "symbol": "an identifier",
+}
+"""The kinds of look-alikes whose names do not explain themselves."""
 
 
 class Reasons(NamedTuple):
@@ -94,6 +125,23 @@ def reasons(scorer: Scorer, entry: Entry) -> Reasons:
     total = scorer.bias + value + sum(weight for _, weight in told)
     told.sort(key=lambda row: (-abs(row[1]), row[0]))
     return Reasons(total, scorer.steps[-1][0], value, tuple(told[:REASONS_MAX]))
+
+
+def objection(entry: Entry) -> str:
+    """Say why an entry is not a secret, whatever its score. Returns an empty string if the score decides."""
+    kind = ruled_out(entry)
+    return kind and f"looks like {_LOOKS_LIKE.get(kind, f'a {kind}')}"
+
+
+def points_by_topic(scorer: Scorer, entry: Entry) -> list[tuple[str, int]]:
+    """Split the score of an entry into parts that add up to it: the largest first, and the bias last."""
+    outline, details = facts_of(entry, scorer.lexicon)
+    points: Counter[str] = Counter()
+    for fact in (*outline, *details):
+        kind = fact.partition(":")[0] if fact[0].isalpha() else fact[0]
+        points[_TOPIC_OF.get(kind, "other properties")] += scorer.weights.get(fact, 0)
+    ranked = sorted(points.items(), key=lambda row: (-abs(row[1]), row[0]))
+    return [row for row in (*ranked, ("the score that every value starts with", scorer.bias)) if row[1]]
 
 
 def _in_words(fact: str) -> str:

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from datetime import UTC, datetime
 from typing import Any
 
 from gossip.connectors.lake.status import last_run, target_rows
-from gossip.connectors.report.display import visible
+from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.state.folder import lake_of, unparked_of
 from gossip.flows.findings.query import plain
 from gossip.flows.run.lake_names import storage_options
 from gossip.flows.service.metrics import label_of
+from gossip.schemas.ledger import ATTEMPTS_MAX
 
 
 def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
@@ -22,21 +24,34 @@ def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
 
 def status_lines(status: dict[str, Any]) -> Iterable[str]:
     """Yield the lines of the text form of `status`."""
-    yield f"Lake: {visible(status['lake'])}"
+    yield f"Findings are stored in {visible(status['lake'])}"
     for target in status["targets"]:
-        place = f"{target['lane']}, label {target['label']}, last written {target['recorded_at']}"
-        yield f"{visible(target['target'])} ({place})"
-        yield (
-            f"  {target['done']:,} units done, {target['failed']} to be tried again, {len(target['parked'])} parked, "
-            f"{target['failed_permanent']} failed for good; {target['documents']:,} documents, "
-            f"{target['bytes']:,} bytes{'; history covered' if target['covered'] else ''}"
-        )
-        yield from (f"  parked: {unit}" for unit in target["parked"])
+        yield from _target_lines(target)
     run = status["last_run"]
     if run is None:
-        yield "No run has come to its end yet"
+        yield "No run has finished yet"
     else:
-        yield (
-            f"Last run: {run['status']}, {run['started_at']} to {run['finished_at']}, {run['documents']:,} documents, "
-            f"{run['findings']:,} findings, {run['losses']} losses"
-        )
+        yield f"Last run: {run['status']}, {_time(run['started_at'])} to {_time(run['finished_at'])}"
+        lost = f"; {counted(run['losses'], 'item')} could not be scanned" if run["losses"] else ""
+        yield f"  {counted(run['documents'], 'file')} scanned, {counted(run['findings'], 'finding')}{lost}"
+
+
+def _target_lines(target: dict[str, Any]) -> Iterable[str]:
+    yield visible(target["target"])
+    history = ", including Git history" if target["covered"] else ""
+    yield f"  Scanned {counted(target['documents'], 'file')}, {size_of(target['bytes'])}{history}"
+    failures = {
+        "failed and will be retried": target["failed"],
+        "failed permanently": target["failed_permanent"],
+        "parked": len(target["parked"]),
+    }
+    failed = "".join(f", {count:,} {words}" for words, count in failures.items() if count)
+    yield f"  Units (batches of files): {target['done']:,} done{failed}"
+    if target["parked"]:
+        yield f"  Parked units failed {ATTEMPTS_MAX} times, and are skipped until you run `gossip unpark`:"
+        yield from (f"    {unit}" for unit in target["parked"])
+    yield f"  Last updated {_time(target['recorded_at'])}; label in metrics: {target['label']}"
+
+
+def _time(iso: str) -> str:
+    return f"{datetime.fromisoformat(iso).astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"

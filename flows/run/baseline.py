@@ -44,10 +44,11 @@ class KnownSecrets:
         """Raise MisuseError if the baseline was made with another tenant key: no hash would match."""
         self.note_key(tenant_key)
         if self.has_other_key:
-            instead = f"; this scan has the state {state}, and --no-state in its place scans without" if state else ""
+            instead = f"; this scan uses the state {state}; to scan without it, use --no-state instead" if state else ""
             raise MisuseError(
-                f"{self._where}: was made with another tenant key than this scan uses; give that one, or recreate "
-                f"the baseline with this one (--tenant-key-file; the key of a state is DIR/tenant.key){instead}"
+                f"{self._where}: was made with another tenant key (the key that secrets are hashed with); give that "
+                "key with --tenant-key-file, or recreate the baseline with the key of this scan (a state keeps its "
+                f"key in DIR/tenant.key){instead}"
             )
 
     def covers(self, finding: Finding) -> bool:
@@ -67,12 +68,12 @@ class KnownSecrets:
     def unseen(self, targets: Sequence[str], summary: Summary) -> str:
         """Describe what the scan did not see, where unmatched secrets may still be; empty if it saw everything."""
         if summary.losses:
-            return "what could not be scanned"
+            return "files that could not be scanned"
         places = [os.path.realpath(target) for target in targets or (".",)]
         # A baseline inside the scanned folder may cover just that folder; one further up covers more.
         own = any(os.path.realpath(self._where).startswith(os.path.join(place, "")) for place in places)
         if any(map(os.path.isfile, places)) or (summary.notes["folder"] and not own):
-            return "what is not in these targets"
+            return "files outside these targets"
         return "history that this shallow clone lacks" if summary.notes["shallow"] else ""
 
     def said(self, check: str, *, complete: bool) -> str:
@@ -114,7 +115,7 @@ def _advice(path: str) -> str:
     """Return advice for a missing baseline. In a subfolder, the user may mean the project's."""
     for folder in Path.cwd().parents if os.path.basename(path) == path else ():
         if (folder / path).is_file():
-            return f"is {os.path.relpath(folder / path)} meant?"
+            return f"did you mean {os.path.relpath(folder / path)}?"
     return "`gossip baseline create` makes one"
 
 

@@ -15,7 +15,9 @@ def checked_key(given: bytes | None) -> bytes:
     """Return `given`, or the public default key for None. Raises MisuseError if its length is wrong."""
     key = open_tenant_key() if given is None else given
     if len(key) != HASH_BYTES:
-        raise MisuseError(f"tenant key of {len(key)} bytes: it must have {HASH_BYTES}")
+        raise MisuseError(
+            f"the tenant key (the key that secrets are hashed with) must have {HASH_BYTES} bytes, not {len(key)}"
+        )
     return key
 
 
@@ -30,7 +32,9 @@ def tenant_key_of(path: str | None) -> bytes | None:
     try:
         raw = Path(path).read_bytes()
     except OSError as err:
-        raise MisuseError(f"tenant key file {path}: {err.strerror or err}") from err
+        raise MisuseError(
+            f"tenant key file {path}: {err.strerror or err}; it should hold the key that secrets are hashed with"
+        ) from err
     where = f"tenant key file {path}"
     return parsed_key(raw if len(raw) == HASH_BYTES else text_of(raw, where).encode(), where)
 

@@ -27,25 +27,32 @@ if TYPE_CHECKING:
 _NAMED_MAX = 3
 _LEFT_OUT = MappingProxyType(
     {
-        NO_CHECK: "whose rule has no check",
-        BELOW_LEVEL: "below --level",
-        NOT_VALID: "invalid or expired on its face",
+        NO_CHECK: "of a kind that Gossip cannot verify",
+        BELOW_LEVEL: "with a confidence below --level",
+        NOT_VALID: "found to be malformed or expired by an offline check",
     }
 )
 _ADVICE = MappingProxyType(
     {
-        "unreadable": "scan again what has changed",
-        "incomplete": "for one whose server you know: `--finding {id} --endpoint {name}=URL`",
+        "unreadable": "scan the changed files again",
+        "incomplete": "if you know its server, use `--finding {id} --endpoint {name}=URL`",
         "host not allowed": "`--host {host}` allows it",
-        "effect not allowed": "`--effect {effects}` allows it",
-        "private address": "`--host {host}` allows a private one, `--endpoint {name}=URL` any",
+        "effect not allowed": "to accept this side effect, add `--effect {effects}`",
+        "private address": "`--host {host}` allows a private address, and `--endpoint {name}=URL` allows any",
         "not reached": "run it again later",
-        "offline": "if it takes a proxy, set https_proxy",
-        "certificate": "`--ca FILE` names its authority",
+        "offline": "if you need a proxy, set https_proxy",
+        "certificate": "to trust its certificate authority, add `--ca FILE`",
         "other server": "`--endpoint {name}=URL` names the servers to use",
     }
 )
 """Advice for each `unclear` reason that the user can fix."""
+_EFFECTS = MappingProxyType(
+    {
+        "issues": "the request creates a short-lived token, which is discarded",
+        "prolongs": "the request extends the secret's lifetime",
+        "counts": "the request counts as a use or a failed login",
+    }
+)
 
 
 def outcome_pieces(
@@ -114,9 +121,9 @@ def summary_lines(
     counts = ", ".join(f"{verdicts[status]:,} {status}" for status in LIVE_STATUSES if verdicts[status])
     asked = sum(one.asked for one in outcomes)
     earlier = sum(not one.asked and one.said.reason not in UNSENT for one in outcomes)
-    yield f"Providers on {counted(len(outcomes), 'secret')}: {counts}" if outcomes else "No secret to verify"
+    yield f"Verification of {counted(len(outcomes), 'secret')}: {counts}" if outcomes else "No secret to verify"
     if earlier:
-        yield f"{asked:,} verified now, {earlier:,} known from before; --again verifies those too"
+        yield f"{asked:,} verified now, {earlier:,} answered in an earlier run; --again verifies those too"
     yield from reason_lines([(one.candidate, one.said.reason, one.endpoint) for one in outcomes if one.said.reason])
     yield from pause_lines(paused_until)
     yield from left_out_lines(left_out)
@@ -149,7 +156,7 @@ def _advice(reason: str, unclear: Sequence[tuple[Candidate, str]], host: str) ->
 def pause_lines(paused_until: Mapping[str, datetime]) -> Iterator[str]:
     """Yield a line for each paused endpoint."""
     for name, until in sorted(paused_until.items()):
-        yield f"{visible(name)} is not contacted until {until.astimezone(UTC):%Y-%m-%d %H:%M} UTC, unless with --again"
+        yield f"{visible(name)} is skipped until {until.astimezone(UTC):%Y-%m-%d %H:%M} UTC, unless you add --again"
 
 
 def stderr_text(lines: Iterable[str]) -> str:
@@ -170,7 +177,7 @@ def next_step(outcomes: Sequence[Outcome], state: str) -> Iterator[str]:
     """Yield the command that shows how to revoke the first working secret, if there is one."""
     first = min(outcomes, key=_urgency, default=None)
     if first is not None and first.liveness.live in WORKING:
-        yield "Next: revoke what works. This says how, for the first:"
+        yield "Next: revoke the secrets that still work. To see how to revoke the first one, run:"
         yield f"  {command('findings', 'show', first.candidate.places[0].finding_id[:12], *lake_words(state))}"
 
 
@@ -213,12 +220,12 @@ def plan_pieces(run: Run, fmt: str, columns: int | None) -> Iterator[bytes]:
             record = {"type": "endpoint", **destination._asdict(), "secrets": count, "instead": detour and detour.name}
             yield json_utf8(record) + b"\n"
             continue
-        first, *others = destination.hosts or ("a host near the secret",)
+        first, *others = destination.hosts or ("the host named next to the secret",)
         notes = [
-            f"endpoint {destination.endpoint}" if destination.endpoint != first else "",
-            f"if refused: {', '.join(others)}" if others else "",
-            f"effect: {destination.effect}" if destination.effect != "none" else "",
-            "a made-up secret first" if destination.control else "",
+            f"name for --endpoint: {destination.endpoint}" if destination.endpoint != first else "",
+            f"if rejected there, also sent to {', '.join(others)}" if others else "",
+            _EFFECTS.get(destination.effect, ""),
+            "a made-up secret is sent first, to test the server" if destination.control else "",
         ]
         line = f"{first} ({'; '.join(filter(None, notes))})" if any(notes) else first
         yield utf8(f"{count:>7,}  {wrapped(visible(line), columns, 11, 9)}\n")
@@ -228,14 +235,14 @@ def plan_lines(run: Run, left_out: Mapping[str, int]) -> Iterator[str]:
     """Yield the `--dry-run` summary for stderr: the totals, and what would not be sent."""
     unsent = [plan for plan in run.request_plans if _destination(run, plan) is None]
     detour = run.verifier.routes.detour
-    whom = f"{visible(detour.name)}, in the place of these hosts," if detour else "these hosts"
+    whom = f"{visible(detour.name)} instead of the listed hosts" if detour else "the listed hosts"
     sent = len(run.request_plans) - len(unsent)
-    would = f"{whom} would get {counted(sent, 'secret')}" if sent else "nothing would be sent either"
-    yield f"Nothing was sent; without --dry-run {would}"
+    would = f"A real run would send {counted(sent, 'secret')} to {whom}" if sent else "There are no secrets to send"
+    yield f"Dry run: nothing was sent. {would}."
     if run.outcomes:
-        yield f"The last answer still holds for {counted(len(run.outcomes), 'secret')}; --again ignores it"
+        yield f"Skipped {counted(len(run.outcomes), 'secret')} with a recent result; add --again to verify again"
     if unsent:
-        yield f"{counted(len(unsent), 'secret')} would stay unclear:"
+        yield f"{counted(len(unsent), 'secret')} would not be sent:"
     yield from reason_lines(
         [(one.candidate, "not reached" if one.attempts else one.held_back, one.endpoint) for one in unsent]
     )

@@ -182,7 +182,7 @@ def test_entries_that_match_nothing(desk: Desk) -> None:
     assert checked.code == 1
     (line,) = checked.out.decode().splitlines()
     assert re.fullmatch(r"matches nothing: [0-9a-f]{12} token conf/db.ini: from before", line)
-    assert "known secrets: 2, of which match nothing: 1; not known: 1" in checked.error_lines[-1]
+    assert "known secrets: 2; no longer found: 1; new secrets: 1" in checked.error_lines[-1]
     assert desk.baseline("update", "--reason", "new").code == 0
     assert sorted(entry[2:] for entry in desk.entries) == [
         ["conf/db.ini", "from before"],
@@ -213,10 +213,10 @@ def test_nothing_is_removed_in_a_shallow_clone(desk: Desk) -> None:
     desk.writer.forget(desk.first)
     ran = desk.baseline("update", "--prune")
     assert (ran.code, len(desk.entries)) == (0, 2)
-    why = "history that this shallow clone lacks may hold it"
-    assert f"gossip: nothing is removed: {why}" in ran.error_lines
+    why = "their secrets may be in history that this shallow clone lacks"
+    assert f"gossip: no entries were removed: {why}" in ran.error_lines
     checked = desk.baseline("check")
-    assert (checked.code, checked.error_lines[-1]) == (1, f"gossip: keep such entries: {why}")
+    assert (checked.code, checked.error_lines[-1]) == (1, f"gossip: keep these entries: {why}")
 
 
 def test_nothing_is_removed_after_a_look_at_a_part(tmp_path: Path, rules: str) -> None:
@@ -230,7 +230,7 @@ def test_nothing_is_removed_after_a_look_at_a_part(tmp_path: Path, rules: str) -
     for part in ("src", "src/app.py"):
         ran = gossip("baseline", "update", "--prune", "--rules", rules, part, cwd=work)
         assert (ran.code, (work / ".gossip-baseline").read_bytes()) == (0, before)
-        assert "gossip: nothing is removed: what is not in these targets may hold it" in ran.error_lines
+        assert "gossip: no entries were removed: their secrets may be in files outside these targets" in ran.error_lines
     (work / "src" / ".gossip-baseline").write_bytes(before)
     assert gossip("baseline", "update", "--prune", "--rules", rules, cwd=work / "src").code == 0
     assert len((work / "src" / ".gossip-baseline").read_text().splitlines()) == 2
@@ -244,7 +244,9 @@ def test_a_baseline_that_is_not_there(tmp_path: Path) -> None:
         assert ran.code == 2
         assert ran.error_lines[-1].endswith("No such file; `gossip baseline create` makes one")
     assert gossip("baseline", "create", cwd=tmp_path).code == 0
-    assert gossip("baseline", "update", cwd=tmp_path / "sub").error_lines[-1].endswith("is ../.gossip-baseline meant?")
+    assert (
+        gossip("baseline", "update", cwd=tmp_path / "sub").error_lines[-1].endswith("did you mean ../.gossip-baseline?")
+    )
 
 
 def test_two_branches_add_to_it(desk: Desk, tmp_path: Path) -> None:
@@ -321,7 +323,7 @@ def test_import_from_detect_secrets(desk: Desk) -> None:
     ran = imported(desk, json.dumps({"version": "1.5.0", "results": {"x.ini": results}}))
     assert ran.code == 1
     assert ran.out.decode().splitlines() == ["matches nothing: x.ini:40 Keyword: nothing found matches it"]
-    assert ran.error_lines[-1].endswith("taken over: 1 of 2; added secrets: 1")
+    assert ran.error_lines[-1].endswith("imported entries: 1 of 2; added secrets: 1")
     assert [entry[2:] for entry in desk.entries] == [["conf/db.ini", "left out for detect-secrets"]]
 
 

@@ -102,7 +102,7 @@ def test_decisions_become_a_baseline(tmp_path: Path) -> None:
     gossip("findings", "--state", state, "--status", "false", "--status", "accepted", "-o", str(report))
     for key in ((), ("--tenant-key-file", str(tmp_path / "state" / "tenant.key"))):
         ran = gossip("baseline", "import", str(report), *given, *key, "-b", str(known))
-        assert (ran.code, ran.error_lines) == (1, [f"gossip: {known}: taken over: 1 of 2; added secrets: 1"])
+        assert (ran.code, ran.error_lines) == (1, [f"gossip: {known}: imported entries: 1 of 2; added secrets: 1"])
         assert ran.out.decode().endswith("2.txt:2 token: it was accepted until a date, and a baseline has no end\n")
         assert [line.split("\t")[1:] for line in known.read_text().splitlines()[1:]] == [["token", "1.txt", "a test"]]
         assert {found["path"] for found in scan(*given, *key, "--baseline", str(known)).findings} == {"2.txt"}
@@ -116,7 +116,7 @@ def test_a_report_becomes_a_baseline(form: str, tmp_path: Path) -> None:
     given, report, known = (str(work.repository), "--rules", str(work.rules)), tmp_path / form, tmp_path / "known"
     report.write_bytes(gossip("scan", *given, "-f", form).out)
     ran = gossip("baseline", "import", str(report), *given, "-b", str(known))
-    assert (ran.code, ran.error_lines) == (0, [f"gossip: {known}: taken over: 2 of 2; added secrets: 2"])
+    assert (ran.code, ran.error_lines) == (0, [f"gossip: {known}: imported entries: 2 of 2; added secrets: 2"])
     assert scan(*given, "--baseline", str(known)).findings == []
 
 

@@ -147,6 +147,11 @@ def test_a_unit_that_fails_is_tried_three_times_and_parked(tmp_path: Path, rules
     assert rows == [("failed_retryable", "unreadable", n) for n in (1, 2, 3)]
     (target,) = json.loads(gossip("status", "--state", str(state), "-f", "json").out)["targets"]
     assert (target["done"], target["failed"], len(target["parked"])) == (0, 0, 1)
+    assert gossip("status", "--state", str(state)).out.decode().splitlines()[3:6] == [
+        "  Units (batches of files): 0 done, 1 parked",
+        "  Parked units failed 3 times, and are skipped until you run `gossip unpark`:",
+        f"    {target['parked'][0]}",
+    ]
     assert gossip("unpark", "--state", str(state), "nonsense").code == 2
     assert gossip("unpark", "--state", str(state), *target["parked"]).out == b"1 units will be tried again\n"
     assert attempt() == (3, {"unreadable": 1})
@@ -218,7 +223,7 @@ def test_misuse(tmp_path: Path, rules: str, state: Path) -> None:
         assert said in ran.err
     assert tables(state / "lake") == before
     moved = run(state, rules, [target], 1, "--lake", str(tmp_path / "elsewhere"))
-    assert (moved.code, b"not the one that --lake names" in moved.err) == (2, True)
+    assert (moved.code, b"but --lake names another location" in moved.err) == (2, True)
 
 
 def test_a_bare_folder_without_config_is_bare(tmp_path: Path, rules: str, state: Path) -> None:

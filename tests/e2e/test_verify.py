@@ -67,9 +67,9 @@ def test_verdicts_are_reported_kept_and_not_asked_for_twice(desk: Desk, provider
     rest = {"reasons": {"forbidden": 1}, "left_out": {"no-check": 1}}
     assert ran.summary == {"type": "summary", "status": "complete", **counts, **rest}
     assert ran.error_lines == [
-        "Providers on 4 secrets: 1 live, 1 limited, 1 unclear, 1 revoked",
+        "Verification of 4 secrets: 1 live, 1 limited, 1 unclear, 1 revoked",
         "- 1 forbidden (api.github.com): the provider answers 403, which may be about this address or a right",
-        "Not verified: 1 whose rule has no check",
+        "Not verified: 1 of a kind that Gossip cannot verify",
     ]
     again = desk.verify(*provider.all, "--exit-zero")
     assert (again.code, len(provider.heard)) == (0, 4)
@@ -99,13 +99,13 @@ def test_nothing_else_asks_and_a_dry_run_opens_no_socket(desk: Desk) -> None:
         ("api.snyk.io", True, 1),
     ]
     assert ran.error_lines == [
-        "Nothing was sent; without --dry-run these hosts would get 3 secrets",
-        "1 secret would stay unclear:",
+        "Dry run: nothing was sent. A real run would send 3 secrets to the listed hosts.",
+        "1 secret would not be sent:",
         "- 1 host not allowed (vault.corp:8200): the host comes from scanned content or a rule file; `--host vault.corp:8200` allows it",
     ]
     assert (
         desk.verify("--dry-run", "-f", "table", "--rule", "github-*").out
-        == b"secrets  host\n      2  api.github.com (endpoint github)\n"
+        == b"secrets  host\n      2  api.github.com (name for --endpoint: github)\n"
     )
 
 
@@ -243,7 +243,7 @@ def test_a_row_of_refusals_then_403_rests_the_endpoint(desk: Desk, provider: Pro
     assert (ran.code, ran.summary["revoked"], ran.summary["reasons"]) == (3, 6, {"barred": 1, "not reached": 13})
     assert (desk.verify(*provider.all).code, len(provider.heard)) == (3, 7)
     planned = desk.verify(*provider.all, "--dry-run")
-    assert (planned.out, planned.error_lines[-1].startswith("api.github.com is not contacted until 20")) == (b"", True)
+    assert (planned.out, planned.error_lines[-1].startswith("api.github.com is skipped until 20")) == (b"", True)
     assert desk.rows("SELECT count(*), count(rests_until) FROM liveness") == [(7, 1)]
 
 
@@ -269,7 +269,7 @@ def test_offline_leaves_the_lake_as_it_is(desk: Desk) -> None:
     ran = desk.verify(*gone.all, "--again")
     assert (ran.code, verdicts(ran), desk.rows("SELECT count(*) FROM liveness")) == (3, ["live: offline"] * 3, [(3,)])
     assert ran.error_lines[1:] == [
-        "- 3 offline (api.github.com): the host cannot be looked up or connected to; if it takes a proxy, set https_proxy"
+        "- 3 offline (api.github.com): the host cannot be looked up or connected to; if you need a proxy, set https_proxy"
     ]
 
 
@@ -343,7 +343,7 @@ def test_a_scan_that_verifies(desk: Desk, provider: Provider, jobs: str) -> None
     assert sorted(bare, key=str) == sorted(plain.findings, key=str)
     results = json.loads((desk.root / "out.sarif").read_text())["runs"][0]["results"]
     assert [one["properties"]["live"] for one in results] == ["live", "live", "revoked"]
-    assert "Providers on 2 secrets: 1 live, 1 revoked" in ran.error_lines
+    assert "Verification of 2 secrets: 1 live, 1 revoked" in ran.error_lines
     assert ran.summary.keys() == plain.summary.keys()
 
 

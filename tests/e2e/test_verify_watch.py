@@ -37,7 +37,7 @@ def test_a_watch_asks_about_what_is_new_and_again_in_time(desk: Desk, provider: 
     options = ("--verify", "--verify-every", "1s", *provider.all, "--metrics", "127.0.0.1:0")
     with _watching(desk, *options, **clock.environment) as watch:
         url = address(watch)
-        watch.until(lambda w: w.heard("Providers on 1 secret: 1 revoked"))
+        watch.until(lambda w: w.heard("Verification of 1 secret: 1 revoked"))
         (desk.tree / "b").write_text(lines_of([second]))
         watch.until(lambda _: samples(url).get(("gossip_secrets", "live")) == 1)
         assert (samples(url)["gossip_secrets", "revoked"], provider.tokens) == (1, {first: 1, second: 1})
@@ -71,7 +71,7 @@ def test_answers_are_events(desk: Desk, provider: Provider, kafka: Kafka) -> Non
     with _watching(
         desk, "--verify", "--verify-every", "1s", *options, settings=f"rules: rules.toml\nto: {kafka.url(topic)}"
     ) as watch:
-        watch.until(lambda w: w.heard("Providers on 1 secret"))
+        watch.until(lambda w: w.heard("Verification of 1 secret"))
         assert watch.stop() == 0
     provider.reply = lambda _heard: REVOKED
     desk.environment["GOSSIP_TENANT_KEY"] = KEY

@@ -58,7 +58,9 @@ def test_a_gate(extended: Path) -> None:
     ran = python(extended, *SCAN, "a.txt")
     assert ([found["line"] for found in ran.findings], ran.summary["suppressed"]) == ([2], {"counting": 1})
     explained = python(extended, "-m", "gossip", "explain", "--rules", "rules.toml", "a.txt:1")
-    assert explained.out.endswith(b"  rejected  counting: the secret must not count\n  no finding: counting\n\n")
+    assert explained.out.endswith(
+        b"  rejected  counting: the secret must not count\n  not a finding: rejected by the counting check\n\n"
+    )
 
 
 def test_an_option(extended: Path) -> None:

@@ -35,10 +35,10 @@ confidence = 5
 """
 TOKEN = github(Random(5)).decode()
 TAIL = """
-  passed    safelist: the match must not be documentation or noise
-  passed    safelist-secret: the secret must not be a placeholder
-  passed    uuid: the secret must not be a UUID
-  passed    allowlist: no allowlist of the rule, and no global one, may name it
+  passed    safelist: not a known example or dummy value
+  passed    safelist-secret: not a placeholder
+  passed    uuid: not a UUID
+  passed    allowlist: not on an allowlist
 """[1:]
 
 
@@ -63,11 +63,12 @@ def test_a_finding_gate_by_gate(tmp_path: Path, rules: str) -> None:
     file.write_text(f"first\nkey = {TOKEN}\n")
     assert explained(f"{file}:2", rules) == (
         f"{file}:2:7  pat  ghp_...(40)\n"
-        "  passed    keyword: 'ghp_' in the match\n"
-        "  passed    entropy: 4.73 bits a byte, at least 3\n" + TAIL + "  passed    inline-allow: no allow comment may "
-        "be on its line\n"
-        "  passed    validator: github: valid\n"
-        "  passed    confidence: 10 of 10, at least 0\n"
+        "  passed    keyword: found 'ghp_' in the match\n"
+        "  passed    entropy: 4.73 bits per byte; the rule requires 3\n"
+        + TAIL
+        + "  passed    inline-allow: no comment such as gossip:allow applies\n"
+        "  passed    validator: well-formed, which does not mean that it works\n"
+        "  passed    confidence: 10 of 10\n"
         "  a finding, confidence 10 of 10\n\n"
     )
     assert explained(f"{file}:1", rules) == f"{file}:1  no rule's pattern matches here\n\n"
@@ -90,12 +91,21 @@ def test_what_is_rejected_says_by_which_gate(tmp_path: Path, rules: str) -> None
         for number in range(1, 7)
     }
     assert last == {
-        1: ["  rejected  validator: github: checksum or structure is wrong", "  no finding: validator"],
-        2: ["  rejected  inline-allow: no allow comment may be on its line", "  no finding: inline-allow"],
-        3: ["  rejected  entropy: 0.67 bits a byte, at least 3", "  no finding: entropy"],
-        4: ["  rejected  safelist: the match must not be documentation or noise", "  no finding: safelist"],
-        5: ["  rejected  uuid: the secret must not be a UUID", "  no finding: uuid"],
-        6: [f"{file}:6  no rule's pattern matches here", "  keyword 'word' of word: looked at, no match"],
+        1: [
+            "  rejected  validator: malformed: wrong checksum or structure",
+            "  not a finding: rejected by the validator check",
+        ],
+        2: [
+            "  rejected  inline-allow: a comment such as gossip:allow applies",
+            "  not a finding: rejected by the inline-allow check",
+        ],
+        3: [
+            "  rejected  entropy: 0.67 bits per byte; the rule requires 3",
+            "  not a finding: rejected by the entropy check",
+        ],
+        4: ["  rejected  safelist: a known example or dummy value", "  not a finding: rejected by the safelist check"],
+        5: ["  rejected  uuid: a UUID, which this rule does not report", "  not a finding: rejected by the uuid check"],
+        6: [f"{file}:6  no rule's pattern matches here", "  rules tried because of the keyword 'word': word"],
     }
 
 
@@ -105,7 +115,7 @@ def test_what_is_wrapped(tmp_path: Path, rules: str) -> None:
     file.write_text(f"x = {base64.b64encode(TOKEN.encode()).decode()}\n")
     assert explained(f"{file}:1", rules).splitlines()[:2] == [
         f"{file}:1:5  pat  ghp_...(40)",
-        "  decoded       base64",
+        "  decoded   base64",
     ]
     packed = tmp_path / "b.txt.gz"
     packed.write_bytes(gzip.compress(TOKEN.encode()))
@@ -119,6 +129,19 @@ def records(file: Path, *options: str) -> list[dict[str, Any]]:
     ran = gossip("explain", str(file), "--format", "jsonl", *options)
     assert ran.code == 0, ran.err
     return [json.loads(line) for line in ran.out.splitlines()]
+
+
+def test_the_parts_of_a_score_add_up(tmp_path: Path) -> None:
+    """Their sum is the total of the JSON form, which has its own wording. A look-alike gets a reason and no score."""
+    file = tmp_path / "a.ini"
+    file.write_text(f'password = "{chars(Random(3), 14)}"\nsecret_path = "/etc/a/b.pem"\n')
+    record = records(file)[0]
+    total = record["scored"]["total"]
+    assert record["gates"][0] == {"name": "scorer", "passed": True, "measured": f"{total} of at least 0"}
+    lines = gossip("explain", str(file)).out.decode().splitlines()
+    assert lines[1] == f"  passed    scorer: looks like a secret (score {total}; a secret scores 0 or more)"
+    assert sum(int(line.split()[0]) for line in lines if line.startswith("    ")) == total
+    assert lines[-3] == "  rejected  scorer: looks like information about a secret, such as its path"
 
 
 def test_the_verdicts_are_those_of_a_scan_and_no_secret_is_shown(tmp_path: Path) -> None:

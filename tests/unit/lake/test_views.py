@@ -200,5 +200,5 @@ def test_parameters_are_no_sql(tmp_path: Path) -> None:
 
 def test_missing_lake(tmp_path: Path) -> None:
     """A place without a lake is a mistake of the caller, and the message names it."""
-    with pytest.raises(LakeMissingError, match=rf"^{tmp_path}/none: no lake there"):
+    with pytest.raises(LakeMissingError, match=rf"^{tmp_path}/none: no lake \(database of findings\) there"):
         query(location(str(tmp_path / "none")), "SELECT 1")
