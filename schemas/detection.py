@@ -51,7 +51,7 @@ class Detection:
     decode: DecodeMode = option(
         "anchors",
         "--decode",
-        "Encoded text: leave alone, decode where a rule's literal shows in it, or decode all.",
+        "Decode base64 and other encodings never, where they hold a known prefix or keyword, or everywhere.",
         choices=get_args(DecodeMode),
         also="baseline explain library stream watch",
     )
@@ -65,7 +65,7 @@ class Detection:
     archives: bool = option(
         True,
         "--archives/--no-archives",
-        "Look into archives and structured documents.",
+        "Look into archives and files such as PDF, Office and SQLite.",
         also="baseline library stream watch",
     )
     scan_binary: bool = option(
@@ -77,11 +77,11 @@ class Detection:
     messages: bool = option(
         True,
         "--messages/--no-messages",
-        "Git: scan the messages and authors of commits and tags.",
+        "Scan the messages and authors of Git commits and tags.",
         also="baseline hook library watch",
     )
     reachable_only: bool = option(
-        False, "--reachable-only", "Git: leave out findings in objects that no ref leads to.", also=""
+        False, "--reachable-only", "Leave out Git objects that no branch, tag or other ref leads to.", also=""
     )
 
     # `ScanConfig` adds the path options to the policy, with the order of the patterns and the content of the file.

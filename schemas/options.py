@@ -11,6 +11,16 @@ from typing import Any, NamedTuple, TypeVar, cast
 X = TypeVar("X")
 Function = TypeVar("Function", bound=Callable[..., Any])
 
+KAFKA_HELP = (
+    "A setting of the Kafka connection, such as security=tls. The other keys are mechanism, username, password-file, "
+    "ca-file, cert-file, key-file, check-hostname and compression. Repeatable."
+)
+KEY_HELP = (
+    "Hash secrets with the private key in FILE (32 bytes or 64 hex digits), so that others cannot test guesses "
+    "against the hashes. A state folder keeps its key in tenant.key."
+)
+LAKE_HELP = "Save the tables of findings (the lake) in this folder or bucket instead of the state folder."
+
 
 class Option(NamedTuple):
     """One setting. The default gives its kind: a bool is a switch, and a tuple is a repeatable option."""

@@ -14,16 +14,26 @@ class Permits:
     """The verification options as the user gave them; `engine.live.routes` validates them."""
 
     level: Level = option(
-        "high", "--level", "Verify findings of this level and above.", choices=("low", "medium", "high")
+        "high",
+        "--level",
+        "Send only secrets of this level and above to their providers.",
+        choices=("low", "medium", "high"),
     )
     hosts: tuple[str, ...] = option(
         (), "--host", "Also contact these hosts if scanned content or a rule file names them.", metavar="GLOB"
     )
     effects: tuple[str, ...] = option(
-        (), "--effect", "Allow requests that prolong a secret's life or count.", metavar="prolongs,counts"
+        (),
+        "--effect",
+        "Also send requests with this side effect: `prolongs` may renew the secret, and `counts` may count as a use "
+        "or a failed login. Repeatable.",
+        metavar="EFFECT",
     )
     endpoints: tuple[str, ...] = option(
-        (), "--endpoint", "Use this server instead of the provider's; *=URL: instead of all.", metavar="NAME=URL"
+        (),
+        "--endpoint",
+        "Ask this server instead of the provider NAME. The name * means all providers.",
+        metavar="NAME=URL",
     )
     ca: str | None = option(None, "--ca", "Also trust these certificate authorities.", metavar="FILE")
     rate: str | None = option(None, "--rate", "Requests a second to each host; default: 1.", metavar="NUMBER")

@@ -11,11 +11,13 @@ import click
 
 from gossip.flows import baseline as commands
 from gossip.flows.baseline import BaselineOptions
+from gossip.flows.cli.command import Group
 from gossip.flows.cli.options import detection_options, typed_options
 from gossip.flows.process.stdio import say
 from gossip.flows.settings import BASELINE_NAME
 from gossip.flows.settings.advice import settings_lines, unused_baseline
 from gossip.flows.settings.choosing import root_for, with_settings
+from gossip.schemas.options import KEY_HELP
 
 KINDS = ("auto", "betterleaks", "detect-secrets", "gitleaks", "gossip", "kingfisher", "sarif", "trufflehog")
 
@@ -24,13 +26,13 @@ def _scan_options(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add the options that decide what a scan finds. They should match those of the scan that uses the baseline."""
     for option in (
         click.option("-q", "--quiet", is_flag=True, help="Print only errors on stderr."),
-        click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Number of worker processes."),
-        click.option(
-            "--tenant-key-file", metavar="FILE", help="Key of the secret hashes; a state's is DIR/tenant.key."
-        ),
+        click.option("-j", "--jobs", type=click.IntRange(1, 256), metavar="N", help="Number of worker processes."),
+        click.option("--tenant-key-file", metavar="FILE", help=KEY_HELP),
         detection_options("baseline"),
         click.option("--history/--no-history", default=True, help="Git: scan every commit, or only files on disk."),
-        click.option("-b", "--baseline", default=BASELINE_NAME, show_default=True, help="The baseline file."),
+        click.option(
+            "-b", "--baseline", metavar="FILE", default=BASELINE_NAME, show_default=True, help="The baseline file."
+        ),
         click.argument("targets", nargs=-1, metavar="[TARGET...]"),
     ):
         command = option(command)
@@ -46,7 +48,7 @@ def _options(values: dict[str, Any]) -> BaselineOptions:
     return options
 
 
-@click.group()
+@click.group(cls=Group)
 def baseline() -> None:
     """Record known secrets in a file, so that `gossip scan --baseline FILE` does not report them.
 
@@ -90,9 +92,16 @@ def check(**values: Any) -> None:
 @baseline.command("import")
 @click.argument("source", metavar="SOURCE")
 @_scan_options
-@click.option("--kind", type=click.Choice(KINDS), default="auto", show_default=True, help="The format of SOURCE.")
+@click.option(
+    "--kind",
+    type=click.Choice(KINDS),
+    metavar="KIND",
+    default="auto",
+    show_default=True,
+    help=f"The format of SOURCE: {', '.join(KINDS)}.",
+)
 @click.option("--reason", default="", help="Reason to record in the entries; default: their source.")
-@click.option("--hmac-key-file", metavar="FILE", help="betterleaks: the key of its HMAC digests.")
+@click.option("--hmac-key-file", metavar="FILE", help="The key of the HMAC digests in a file of Betterleaks.")
 def import_(source: str, kind: str, hmac_key_file: str | None, **values: Any) -> None:
     """Import another scanner's ignore list, baseline or report.
 

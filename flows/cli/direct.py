@@ -40,7 +40,12 @@ def _hook(args: Sequence[str]) -> Callable[[], int] | None:
         return None
     from gossip.flows.hooks.run import run_hook
 
-    return partial(run_hook, words[0], words[1:], HookOptions(typed=frozenset(values), **values), dict(os.environ))
+    options = HookOptions(typed=frozenset(values), **values)
+    if values:
+        from gossip.flows.cli.idle import say_idle
+
+        say_idle("hook", {name: HOOK_OPTIONS[name].flags for name in values}, vars(options) | {"kind": words[0]})
+    return partial(run_hook, words[0], words[1:], options, dict(os.environ))
 
 
 def _scan(args: Sequence[str]) -> Callable[[], int] | None:

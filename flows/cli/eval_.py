@@ -6,12 +6,13 @@ import sys
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.evaluation import EvalOptions
 
 KINDS = ("creddata", "manifest", "counts")
 
 
-@click.command("eval")
+@click.command("eval", cls=Command)
 @click.argument("corpus", metavar="LABELS")
 @click.option(
     "--kind",
@@ -26,7 +27,11 @@ KINDS = ("creddata", "manifest", "counts")
 @click.option("--rules", metavar="FILE", help="Rules for --scan; default: built in.")
 @click.option("--min-level", type=click.Choice(["low", "medium", "high"]), default="low", help="Ignore lower levels.")
 @click.option(
-    "--view", type=click.Choice(["core", "all"]), default="core", show_default=True, help="Categories to count."
+    "--view",
+    type=click.Choice(["core", "all"]),
+    default="core",
+    show_default=True,
+    help="Count only real credentials, or all labels.",
 )
 @click.option("--baseline", metavar="FILE", help="An earlier JSON report; exit with 1 if accuracy fell by 2 points.")
 @click.option(
@@ -35,7 +40,13 @@ KINDS = ("creddata", "manifest", "counts")
     help="Pass if the earlier figure is within the confidence interval.",
 )
 @click.option(
-    "--bootstrap", "rounds", type=click.IntRange(0, 100_000), default=1000, show_default=True, help="Bootstrap rounds."
+    "--bootstrap",
+    "rounds",
+    type=click.IntRange(0, 100_000),
+    metavar="N",
+    default=1000,
+    show_default=True,
+    help="Samples to draw for the confidence interval.",
 )
 @click.option(
     "-f", "--format", "fmt", type=click.Choice(["json", "table", "html"]), help="Default: table; json with -o."

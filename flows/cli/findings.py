@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from gossip.flows.cli.command import Group
 from gossip.flows.cli.options import lake_options, storage_option, text_or_json_option
 from gossip.schemas.errors import MisuseError
 
@@ -20,6 +21,11 @@ STATUSES = ("open", "accepted", "fixed", "false", "unknown", "present", "removed
 LIVENESS = ("live", "limited", "revoked", "unclear", "unasked")
 
 _LAKE = ("state", "uri", "options")
+_STATUS_HELP = (
+    "Only findings with this decision (open, accepted, fixed, false) or this state in today's files (present, removed, "
+    "reappeared, unknown). Findings that the current rules and paths no longer cover are hidden, unless you give "
+    "retracted or all. If you give decisions and states, one of each must match. Default: open."
+)
 
 
 def _lake_and_storage_options(command: Callable[..., Any]) -> Callable[..., Any]:
@@ -27,31 +33,37 @@ def _lake_and_storage_options(command: Callable[..., Any]) -> Callable[..., Any]
     return lake_options(storage_option(command))
 
 
-@click.group(invoke_without_command=True)
+@click.group(invoke_without_command=True, cls=Group)
 @_lake_and_storage_options
 @click.option("--rule", "rules", multiple=True, metavar="GLOB", help="Only findings of these rules.")
 @click.option("--level", "levels", multiple=True, type=click.Choice(["low", "medium", "high"]), help="Only this level.")
 @click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only findings in these targets.")
 @click.option("--path", "paths", multiple=True, metavar="GLOB", help="Only findings under this glob, file or folder.")
 @click.option("--author", "authors", multiple=True, metavar="TEXT", help="Only findings by this author name or email.")
-@click.option("--since", metavar="DATE", help="Only findings introduced on or after DATE.")
-@click.option("--until", metavar="DATE", help="Only findings introduced on or before DATE.")
-@click.option("--status", "statuses", multiple=True, type=click.Choice(STATUSES), help="Default: open. See below.")
+@click.option(
+    "--since",
+    metavar="DATE",
+    help="Only findings added on or after this date, such as 2026-01-31. Unlike in scan, it is not a Git revision.",
+)
+@click.option("--until", metavar="DATE", help="Only findings added on or before this date.")
+@click.option("--status", "statuses", multiple=True, type=click.Choice(STATUSES), metavar="STATUS", help=_STATUS_HELP)
 @click.option("--live", is_flag=True, help="Only working secrets: --liveness live --liveness limited.")
 @click.option("--liveness", multiple=True, type=click.Choice(LIVENESS), help="Only this result of gossip verify.")
-@click.option("--limit", type=click.IntRange(0), help="Maximum rows; 0: all. Tables show 20 on a terminal, else 100.")
+@click.option(
+    "--limit",
+    type=click.IntRange(0),
+    metavar="N",
+    help="List at most N rows; 0 means all. A table has as many as fit a screen, or 100 in a pipe or file.",
+)
 @click.option("--all", "everything", is_flag=True, help="List all rows, as --limit 0 does.")
 @click.option("-f", "--format", "fmt", type=click.Choice(FORMATS), help="Default: table on a terminal, else jsonl.")
-@click.option("-o", "--output", metavar="FILE", help="Write to FILE, format by extension.")
+@click.option("-o", "--output", metavar="FILE", help="Write to FILE, in the format of its extension.")
 @click.option("--exit-zero", is_flag=True, help="Exit with 0, not 1, when there are findings.")
 @click.pass_context
 def findings(ctx: click.Context, /, **values: Any) -> None:
-    """List the findings of a lake, one row per secret.
+    """List the findings that scans with --state have saved, one row per secret.
 
-    Tables are sorted by liveness, then level, then newest first. Other formats list the oldest first.
-
-    --status takes triage decisions (open, accepted, fixed, false) and states in the head (present, removed, reappeared,
-    retracted, unknown). A finding must match one of the given values of each kind. Default: open and not retracted.
+    Tables list working secrets first, then sort by level and newest first. Other formats list the oldest first.
 
     Exit codes: 0 no findings; 1 findings, regardless of --limit; 2 bad usage.
     """
@@ -75,11 +87,13 @@ def _refuse_filters(ctx: click.Context) -> None:
 @findings.command()
 @click.argument("finding", metavar="ID")
 @_lake_and_storage_options
-@click.option("--rules", "rules_file", metavar="FILE", help="Rules with rotation advice; default: built in.")
+@click.option(
+    "--rules", "rules_file", metavar="FILE", help="Rule file that says how to revoke secrets; default: built in."
+)
 @text_or_json_option
 @click.pass_context
 def show(ctx: click.Context, /, finding: str, **values: Any) -> None:
-    """Show one finding: occurrences, commits, authors, presence in the head, liveness, and how to rotate the secret.
+    """Show one finding: where the secret is, who added it, whether it works, and how to revoke it.
 
     ID is a finding's id, or at least its first 8 digits.
     """

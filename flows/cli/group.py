@@ -23,22 +23,22 @@ COMMANDS = MappingProxyType(
     {
         "baseline": ("gossip.flows.cli.baseline:baseline", "Record known secrets, so that scans ignore them."),
         "completion": ("gossip.flows.cli.shell:completion", "Print a shell completion script."),
-        "eval": ("gossip.flows.cli.eval_:evaluate", "Measure findings against labels."),
+        "eval": ("gossip.flows.cli.eval_:evaluate", "Measure accuracy on labelled files."),
         "explain": ("gossip.flows.cli.explain:explain", "Explain why a line is or is not a finding."),
         "findings": ("gossip.flows.cli.findings:findings", "List, show and triage findings."),
         "hook": ("gossip.flows.cli.hook:hook", "Scan a commit or a push; Git runs it."),
         "init": ("gossip.flows.cli.init:init", "Set up a repository: settings file, baseline and hook."),
         "install-hook": ("gossip.flows.cli.hook:install_hook", "Install a hook that scans commits or pushes."),
-        "lake": ("gossip.flows.cli.lake:lake", "Compact, vacuum and verify the lake."),
+        "lake": ("gossip.flows.cli.lake:lake", "Maintain the tables of saved findings (the lake)."),
         "man": ("gossip.flows.cli.shell:man", "Print the manual page."),
-        "query": ("gossip.flows.cli.query:query", "Query the lake with SQL."),
-        "report": ("gossip.flows.cli.report:report", "Write the findings of a lake to one HTML file."),
+        "query": ("gossip.flows.cli.query:query", "Query the findings with SQL."),
+        "report": ("gossip.flows.cli.report:report", "Write the findings to one HTML file."),
         "rules": ("gossip.flows.cli.rules:rules", "List, show and check rules."),
         "scan": ("gossip.flows.cli.scan:scan", "Scan files, Git repositories or standard input, once."),
-        "serve": ("gossip.flows.cli.serve:serve", "Show the findings of a lake in a browser, live."),
+        "serve": ("gossip.flows.cli.serve:serve", "Show the findings in a browser, kept up to date."),
         "status": ("gossip.flows.cli.state:status", "Show the targets and progress recorded in a state folder."),
         "stream": ("gossip.flows.cli.stream:stream", "Scan the messages of a Kafka topic, until stopped."),
-        "unpark": ("gossip.flows.cli.state:unpark", "Retry units that were parked after repeated failures."),
+        "unpark": ("gossip.flows.cli.state:unpark", "Retry content that scans gave up on after failures."),
         "verify": ("gossip.flows.cli.verify:verify", "Check with the providers which secrets still work."),
         "watch": ("gossip.flows.cli.watch:watch", "Follow targets for new commits and files, until stopped."),
     }
@@ -95,15 +95,27 @@ class LazyGroup(click.Group):
         with reader_may_leave(), _no_login_in_usage_errors():
             return super().invoke(ctx)
 
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the commands and the examples before the options."""
+        from gossip.flows.cli.examples import write_examples
+
+        self.format_commands(ctx, formatter)
+        write_examples("", formatter)
+        click.Command.format_options(self, ctx, formatter)
+
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the command list from `COMMANDS`, without importing any command."""
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, help_line) for name, (_, help_line) in COMMANDS.items()])
+        """Write the commands by task, without importing any of them."""
+        from gossip.flows.cli.headings import TASKS
+
+        width = max(map(len, COMMANDS))
+        for task, names in TASKS.items():
+            with formatter.section(task):
+                formatter.write_dl([(name.ljust(width), COMMANDS[name][1]) for name in names.split()])
 
 
 @click.group(
     cls=LazyGroup,
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 80},
     epilog="Exit codes: 0 clean, 1 findings, 2 bad usage, 3 something could not be scanned, 4 internal failure.",
 )
 @click.version_option(gossip.__version__, prog_name="gossip")

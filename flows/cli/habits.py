@@ -63,7 +63,7 @@ _REFUSED = _per_word(
         "`gossip findings --live` lists that alone",
         "--baseline-path -b --gitleaks-ignore-path": "take the file over with `gossip baseline import FILE`, then scan "
         "with --baseline .gossip-baseline",
-        "--exclude-lines --exclude-secrets": "that is an allowlist in a file for --rules: docs/rules/reference.md",
+        "--exclude-lines --exclude-secrets": "put the expression into an allowlist in a file for --rules",
         "--exclude-files": "use --exclude GLOB, or put the regular expression into a file for --exclude-paths",
         "--include-paths": "use --include GLOB for each pattern, written as in .gitignore",
         "--include-detectors --exclude-detectors --disable-plugin": "use --enable-rule or --disable-rule, with names "

@@ -8,12 +8,13 @@ from typing import Any
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import declared, typed_options
 from gossip.flows.hooks.options import HOOK_OPTIONS, HOOK_TYPES, HookOptions
 from gossip.flows.process.tuning import settle_heap
 
 
-class _Hook(click.Command):
+class _Hook(Command):
     """A command whose options may be followed by untrusted file names."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -42,7 +43,7 @@ def hook(kind: str, arguments: tuple[str, ...], **values: Any) -> None:
     sys.exit(run_hook(kind, arguments, HookOptions(typed=typed_options(), **values), dict(os.environ)))
 
 
-@click.command("install-hook")
+@click.command("install-hook", cls=Command)
 @click.argument("repository", default=".", metavar="[REPO]")
 @click.option("--type", "kinds", multiple=True, type=click.Choice(HOOK_TYPES), help="Default: pre-commit. Repeatable.")
 @click.option("--append", is_flag=True, help="If another hook exists, run it before Gossip's.")

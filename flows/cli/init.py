@@ -7,6 +7,7 @@ import sys
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import is_terminal
 from gossip.flows.settings import BASELINE_NAME, SETTINGS_NAME
@@ -33,7 +34,7 @@ TEMPLATE = """\
 _QUESTION = "Record the secrets that are here today in a baseline, so that only new ones are reported?"
 
 
-@click.command()
+@click.command(cls=Command)
 @click.option("--baseline/--no-baseline", default=None, help="Record today's secrets. Default: ask on a terminal.")
 @click.option("--hook/--no-hook", default=True, help="Install the pre-commit hook, which is the default.")
 def init(*, baseline: bool | None, hook: bool) -> None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from gossip.flows.cli.command import Group
 from gossip.flows.cli.options import lake_argument, storage_option
 from gossip.flows.run.lake_names import find_lake
 from gossip.schemas.detection import Detection
@@ -16,9 +17,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 
-@click.group()
+@click.group(cls=Group)
 def lake() -> None:
-    """Maintain the lake in a state folder or at a URI; default: $GOSSIP_STATE."""
+    """Maintain the lake, which is the set of Delta tables in which scans save their findings.
+
+    Each command takes a state folder or the URI of the tables; default: $GOSSIP_STATE.
+    """
 
 
 @lake.command()
@@ -35,7 +39,14 @@ def compact(place: str, *, if_needed: bool, options: tuple[str, ...]) -> None:
 
 @lake.command()
 @lake_argument
-@click.option("--retention-hours", type=click.IntRange(0), default=168, show_default=True, help="Keep younger files.")
+@click.option(
+    "--retention-hours",
+    type=click.IntRange(0),
+    metavar="N",
+    default=168,
+    show_default=True,
+    help="Keep files for this many hours.",
+)
 @click.option("--dry-run", is_flag=True, help="Count the files; remove nothing.")
 @click.option("--force", is_flag=True, help="Allow less than 168 hours. No scan or query may be running.")
 @storage_option
@@ -54,6 +65,8 @@ def vacuum(place: str, *, retention_hours: int, dry_run: bool, force: bool, opti
 @storage_option
 def verify(place: str, rules: str | None, options: tuple[str, ...]) -> None:
     """Check that the tables are consistent and contain no secret.
+
+    No provider is contacted. To learn whether secrets still work, use `gossip verify`.
 
     Exit codes: 0 all checks pass; 1 some fail, and are printed with the ids of the affected rows.
     """

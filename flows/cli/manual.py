@@ -9,7 +9,10 @@ from inspect import cleandoc
 import click
 
 import gossip
-from gossip.flows.cli.group import cli
+from gossip.flows.cli.command import name_of
+from gossip.flows.cli.examples import example_lines
+from gossip.flows.cli.group import COMMANDS, cli
+from gossip.flows.cli.headings import TASKS, sections
 
 EXIT_CODES = (
     ("0", "Complete and clean, or standard output was closed by its reader."),
@@ -37,14 +40,18 @@ def page() -> str:
         ".SH SYNOPSIS",
         ".B gossip",
         "[\\fIOPTION\\fR]... \\fICOMMAND\\fR [\\fIARGUMENT\\fR]...",
-        ".SH COMMANDS",
+        ".SH DESCRIPTION",
+        *_prose(cli.help or ""),
     ]
+    for task, names in TASKS.items():
+        lines += _section(task, _table([(name, COMMANDS[name][1]) for name in names.split()]))
+    lines += [*_examples(""), ".SH COMMANDS"]
 
     def visit(name: str, context: click.Context) -> None:
         lines.extend(_command(name, context))
 
     root = click.Context(cli, info_name="gossip")
-    for inner in cli.list_commands(root):
+    for inner in " ".join(TASKS.values()).split():
         found = cli.get_command(root, inner)
         if found is not None:
             walk(found, f"gossip {inner}", root, visit)
@@ -56,11 +63,21 @@ def _command(name: str, context: click.Context) -> list[str]:
     command = context.command
     lines = [f'.SS "{escaped(name)}"', f".B {escaped(name)}", escaped(" ".join(command.collect_usage_pieces(context)))]
     lines += _prose(command.help or "")
-    for param in command.params:
-        record = None if getattr(param, "hidden", False) else param.get_help_record(context)
-        if record is not None and record[1]:  # arguments are described in the text above
-            lines += _table([record])
+    lines += _examples(name_of(context))
+    for heading, rows in sections(name_of(context), context).items():
+        if own := [row for row in rows if row[0] != "--help"]:
+            lines += _section(heading, _table(own))
     return lines
+
+
+def _examples(name: str) -> list[str]:
+    # Roff would print a plain apostrophe or tilde as a character that a shell does not understand.
+    lines = (escaped(line).replace("'", "\\(aq").replace("~", "\\(ti") for line in example_lines(name))
+    return _section("Examples", [".nf", *lines, ".fi"])
+
+
+def _section(heading: str, lines: list[str]) -> list[str]:
+    return [".PP", f"\\fI{escaped(heading)}\\fR", ".RS 2", *lines, ".RE"]
 
 
 def _prose(text: str) -> list[str]:

@@ -14,7 +14,7 @@ from gossip.flows.settings.options import Configurable
 from gossip.schemas.options import Function, Option, options_of
 from gossip.schemas.permits import Permits
 
-STATE_HELP = f"State folder; default: ${VARIABLE}."
+STATE_HELP = f"The folder in which scans save their findings and progress; default: ${VARIABLE}."
 
 
 def _expanded(_context: click.Context, _parameter: click.Parameter, given: str | None) -> str | None:
@@ -40,7 +40,8 @@ text_or_json_option = click.option(
 
 def lake_options(command: Function) -> Function:
     """Add `--state` and `--lake`, either of which names the lake to read."""
-    command = click.option("--lake", "uri", metavar="URI", help="Lake: a folder or s3://, gs://, abfs://.")(command)
+    text = "Instead of --state: the folder or bucket (s3://, gs://, abfs://) with the tables of findings."
+    command = click.option("--lake", "uri", metavar="URI", help=text)(command)
     return click.option("--state", metavar="DIR", help=STATE_HELP)(command)
 
 
@@ -49,7 +50,7 @@ def declared(options: Mapping[str, Option]) -> Callable[[Function], Function]:
 
     def decorate(command: Function) -> Function:
         for name, one in reversed(tuple(options.items())):
-            shown = {"help": one.help, "metavar": one.metavar, "hidden": one.hidden}
+            shown = {"help": one.help, "metavar": "N" if one.bounds else one.metavar, "hidden": one.hidden}
             command = click.option(*one.flags.split(), name, **shown | _kind(one))(command)
         return command
 

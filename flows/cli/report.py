@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import lake_options, storage_option
 
 
-@click.command()
+@click.command(cls=Command)
 @lake_options
 @click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only findings in these targets.")
-@click.option("--rules", "rules_file", metavar="FILE", help="Rules with rotation advice; default: built in.")
+@click.option(
+    "--rules", "rules_file", metavar="FILE", help="Rule file that says how to revoke secrets; default: built in."
+)
 @click.option(
     "-o", "--output", metavar="FILE", default="gossip-report.html", show_default=True, help="File, or - for stdout."
 )
 @storage_option
 def report(**values: object) -> None:
-    """Write the findings of a lake to one self-contained HTML file.
+    """Write the saved findings to one self-contained HTML file.
 
     It has totals, charts, what was not scanned, and a table of all findings to search, filter and sort. At most the
     first four characters of a secret are shown. Charts need the `report` extra.

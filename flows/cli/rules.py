@@ -9,13 +9,15 @@ from typing import TYPE_CHECKING
 
 import click
 
+from gossip.flows.cli.command import Group
+
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Rule, RuleSet
 
 _FILE = click.option("--rules", "path", metavar="FILE", help="A rule file; default: built in.")
 
 
-@click.group()
+@click.group(cls=Group)
 def rules() -> None:
     """List, show, test and check rules."""
 
@@ -70,7 +72,7 @@ def show(rule_id: str, path: str | None) -> None:
 @click.argument("file", metavar="[FILE|-]", default="-")
 @_FILE
 def test(file: str, path: str | None) -> None:
-    """Try the rules on a text. Prints line, rule, confidence, and `found` or the rejecting gate; never the text."""
+    """Try the rules on a text. Prints line, rule, confidence, and `found` or the filter that rejected the match."""
     from pathlib import Path
 
     from gossip.connectors.report.display import visible
@@ -95,7 +97,7 @@ def test(file: str, path: str | None) -> None:
 @rules.command()
 @click.argument("path", metavar="[FILE]", required=False)
 def check(path: str | None) -> None:
-    """Load and compile every rule, run its examples and those of its check, and list all problems."""
+    """Load and compile every rule, run its examples, and list all problems."""
     from pathlib import Path
 
     from gossip.connectors.report.display import visible

@@ -7,12 +7,13 @@ from typing import Any
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import declared, typed_options
 from gossip.flows.cli.scanning import SCAN_OPTIONS, scan_with
 from gossip.flows.process.tuning import settle_heap
 
 
-@click.command()
+@click.command(cls=Command)
 @click.argument("targets", nargs=-1, metavar="[TARGET...]")
 @declared(SCAN_OPTIONS)
 def scan(**values: Any) -> None:
@@ -28,7 +29,9 @@ def scan(**values: Any) -> None:
     With --state, a scan that was stopped or killed resumes when it is run again. It reports only what this run found;
     `gossip findings --state DIR` shows the findings of all runs.
 
-    With --share, any number of machines run the same command and write to one lake. Each exits when all work is done.
+    With --share, any number of machines run the same command and save their findings in one place.
+
+    Exit codes: 0 clean, 1 findings, 2 bad usage, 3 something could not be scanned, 4 internal failure.
     """
     settle_heap()  # before modules and rules are loaded, which make many objects and no garbage
     sys.exit(scan_with(typed=typed_options(), **values))

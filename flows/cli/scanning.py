@@ -30,7 +30,7 @@ SCAN_OPTIONS = MappingProxyType(
         **_SHARED,
     }
 )
-"""All options of `gossip scan`, in the order of its help."""
+"""All options of `gossip scan`."""
 
 
 def scan_with(*, lists: tuple[str, ...] = (), verbose: bool = False, as_json: bool = False, **values: Any) -> int:
@@ -46,6 +46,10 @@ def scan_with(*, lists: tuple[str, ...] = (), verbose: bool = False, as_json: bo
     if not targets and not of_git and stat.S_ISFIFO(os.fstat(0).st_mode):
         say("gossip: scanning the current folder; `gossip scan -` reads standard input\n")
     with with_settings(_with_state(options), _settings_root(options), options.settings_from or options.since) as merged:
+        if merged.typed:
+            from gossip.flows.cli.idle import say_idle
+
+            say_idle("scan", {name: SCAN_OPTIONS[name].flags for name in sorted(merged.typed)}, vars(merged))
         return _run(merged)
 
 

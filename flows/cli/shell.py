@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import click
 
+from gossip.flows.cli.command import Command
+
 SHELLS = ("bash", "fish", "zsh")
 
 
-@click.command()
+@click.command(cls=Command)
 @click.argument("shell", type=click.Choice(SHELLS), metavar="SHELL")
 def completion(shell: str) -> None:
     """Print the script that completes gossip's commands, options and files in SHELL (bash, zsh or fish).
 
     \b
-    bash:  eval "$(gossip completion bash)"                   in ~/.bashrc
-    zsh:   eval "$(gossip completion zsh)"                    in ~/.zshrc, after compinit
-    fish:  gossip completion fish >~/.config/fish/completions/gossip.fish
+    bash:  eval "$(gossip completion bash)"  in ~/.bashrc
+    zsh:   eval "$(gossip completion zsh)"   in ~/.zshrc, after compinit
     """
     click.echo(script(shell))
 
@@ -31,7 +32,7 @@ def script(shell: str) -> str:
     return made(cli, {}, "gossip", VARIABLE).source()
 
 
-@click.command()
+@click.command(cls=Command)
 @click.option("-o", "--output", metavar="FILE", help="Write to FILE, such as share/man/man1/gossip.1.")
 def man(output: str | None) -> None:
     """Print the manual page in roff format; view it with `man -l -`."""

@@ -6,6 +6,7 @@ import sys
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import STATE_HELP, storage_option, text_or_json_option
 from gossip.flows.run.lake_names import lake_named, lake_words, storage_options, usual_state
 from gossip.schemas.errors import MisuseError
@@ -16,7 +17,9 @@ def _state_options(command: Function) -> Function:
     for option in (
         storage_option,
         click.option("--share", metavar="NAME", help="Name of a shared scan or watch."),
-        click.option("--lake", "uri", metavar="URI", help="With --share: its lake."),
+        click.option(
+            "--lake", "uri", metavar="URI", help="With --share: the folder or bucket that holds its findings."
+        ),
         click.option("--state", metavar="DIR", help=STATE_HELP),
     ):
         command = option(command)
@@ -33,13 +36,16 @@ def _state(state: str | None, uri: str | None) -> str:
     return found
 
 
-@click.command()
+@click.command(cls=Command)
 @_state_options
 @text_or_json_option
 def status(state: str | None, uri: str | None, share: str | None, fmt: str, options: tuple[str, ...]) -> None:
-    """Show what a state records: targets, shards, units (done, failed and parked), and the last run.
+    """Show the targets of a state folder, their progress, and the last run.
 
-    With --share: the machines and their rates, the shards (free, held and done), and what is parked.
+    Progress is counted in units, which are batches of files or Git objects. A unit that has failed three times is
+    parked: scans skip it until you run `gossip unpark`.
+
+    With --share, it also shows each machine, its speed, and the groups of targets (shards) that it works on.
     """
     from gossip.connectors.report.display import json_utf8
     from gossip.connectors.report.terminal import columns_of, wrapped
@@ -61,16 +67,16 @@ def status(state: str | None, uri: str | None, share: str | None, fmt: str, opti
         click.echo(line if line.startswith("  gossip ") else wrapped(line, columns_of(sys.stdout), 4))
 
 
-@click.command()
+@click.command(cls=Command)
 @click.argument("units", nargs=-1, metavar="[UNIT...]")
 @_state_options
 def unpark(
     units: tuple[str, ...], state: str | None, uri: str | None, share: str | None, options: tuple[str, ...]
 ) -> None:
-    """Make the next scan, or a running watch, retry parked units: the named ones, or all.
+    """Make the next scan, or a running watch, retry content that kept failing.
 
-    A unit is parked after three failures to scan it in full. `gossip status` lists parked units. With --share, whole
-    targets can be parked too, and are named in the same way.
+    Scans work in units, which are batches of files or Git objects. A unit that has failed three times is parked: scans
+    skip it, and `gossip status` lists it. Without UNIT, all are retried. With --share, UNIT can also name a target.
     """
     from gossip.connectors.lake.status import parked_units
     from gossip.connectors.state import folder

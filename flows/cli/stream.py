@@ -6,12 +6,14 @@ import sys
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import detection_options, logged, service_options
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.stream.options import StreamOptions
+from gossip.schemas.options import KAFKA_HELP, KEY_HELP, LAKE_HELP
 
 
-@click.command()
+@click.command(cls=Command)
 @click.option(
     "--from", "source", metavar="URL", required=True, help="Topic to read: kafka://host[:port][,host2]/topic."
 )
@@ -27,19 +29,25 @@ from gossip.flows.stream.options import StreamOptions
     show_default=True,
     help="Where to start if the group has no stored offset.",
 )
-@click.option("--window", default="60s", show_default=True, help="Longest gap between paired messages of one key.")
-@click.option("--once", is_flag=True, help="Stop at the offsets where the topic ended at startup.")
 @click.option(
-    "--kafka-option", "kafka_options", multiple=True, metavar="KEY=VALUE", help="TLS, login: docs/use/stream.md."
+    "--window",
+    default="60s",
+    show_default=True,
+    metavar="TIME",
+    help="Pair the parts of a credential in messages of one key that are at most this far apart.",
 )
-@click.option("--state", metavar="DIR", help="Keep findings in DIR/lake too, exactly once.")
-@click.option("--lake", metavar="URI", help="With --state: where findings are kept; default: DIR/lake.")
+@click.option("--once", is_flag=True, help="Stop at the offsets where the topic ended at startup.")
+@click.option("--kafka-option", "kafka_options", multiple=True, metavar="KEY=VALUE", help=KAFKA_HELP)
+@click.option("--state", metavar="DIR", help="Also save the findings in DIR, exactly once.")
+@click.option("--lake", metavar="URI", help=f"{LAKE_HELP} Needs --state.")
 @click.option("--storage-option", "storage_options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
-@click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes; default: one per CPU or partition.")
+@click.option(
+    "-j", "--jobs", type=click.IntRange(1, 256), metavar="N", help="Processes; default: one per CPU or partition."
+)
 @click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), help="Format of stdout.")
 @click.option("-o", "--output", "outputs", multiple=True, metavar="FILE", help="Write to FILE (.jsonl, .txt) too.")
 @detection_options("stream")
-@click.option("--tenant-key-file", metavar="FILE", help="Key of the secret hashes: 32 bytes, or 64 hex digits.")
+@click.option("--tenant-key-file", metavar="FILE", help=KEY_HELP)
 @service_options
 @click.option("--exit-zero", is_flag=True, help="With --once: exit with 0, not 1, when there are findings.")
 @click.option("-q", "--quiet", is_flag=True, help="Print only problems on stderr.")

@@ -6,12 +6,13 @@ import sys
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import declared, state_option
 from gossip.flows.verify.options import VerifyOptions
 from gossip.schemas.options import options_of
 
 
-@click.command()
+@click.command(cls=Command)
 @state_option
 @declared(options_of(VerifyOptions))
 def verify(**values: object) -> None:

@@ -6,24 +6,28 @@ import sys
 
 import click
 
+from gossip.flows.cli.command import Command
 from gossip.flows.cli.options import declared, logged, permit_options, service_options, state_option
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.watch.options import WatchOptions
 from gossip.schemas.detection import DETECTION_OPTIONS
+from gossip.schemas.options import KEY_HELP, LAKE_HELP
 from gossip.schemas.permits import refuse_idle_permits
 
 
-@click.command()
+@click.command(cls=Command)
 @click.argument("config", metavar="CONFIG")
 @state_option
-@click.option("--lake", metavar="URI", help="Where findings are kept; default: DIR/lake.")
+@click.option("--lake", metavar="URI", help=LAKE_HELP)
 @click.option("--storage-option", "storage_options", multiple=True, metavar="KEY=VALUE", help=STORAGE_HELP)
-@click.option("-j", "--jobs", type=click.IntRange(1, 256), help="Processes; default: one per CPU.")
+@click.option("-j", "--jobs", type=click.IntRange(1, 256), metavar="N", help="Processes; default: one per CPU.")
 @click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), help="Format of stdout.")
 @click.option("-o", "--output", "outputs", multiple=True, metavar="FILE", help="Write to FILE (.jsonl, .txt) too.")
-@click.option("--tenant-key-file", metavar="FILE", help="Key of the secret hashes: 32 bytes, or 64 hex digits.")
+@click.option("--tenant-key-file", metavar="FILE", help=KEY_HELP)
 @click.option("--verify", is_flag=True, help="Send new secrets to their providers to check if they work.")
-@click.option("--verify-every", metavar="TIME", help="How often to look for expired results; default: 10m.")
+@click.option(
+    "--verify-every", metavar="TIME", help="How often to look for secrets that are due for another check; default: 10m."
+)
 @declared({name: DETECTION_OPTIONS[name] for name in ("exclude", "include", "exclude_paths", "max_file_size")})
 @permit_options
 @service_options
@@ -32,7 +36,9 @@ from gossip.schemas.permits import refuse_idle_permits
 def watch(**values: object) -> None:
     """Follow the targets listed in the file CONFIG, until stopped.
 
-    New commits and changed files are scanned as they appear; findings go to stdout once they are in the lake. CONFIG
+    CONFIG is a YAML file, such as `targets: [/srv/git/*.git, /srv/uploads]`.
+
+    New commits and changed files are scanned as they appear; findings go to stdout once they are saved. CONFIG
     and its rules are reloaded when they change. SIGTERM and Ctrl-C stop the watch after the work in progress is
     committed. If it is killed, it resumes where it left off.
     """

@@ -7,7 +7,7 @@ from types import MappingProxyType
 
 from gossip.flows.settings.options import Configurable
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.options import option, options_of
+from gossip.schemas.options import KEY_HELP, option, options_of
 
 HOOK_TYPES = ("pre-commit", "pre-push", "pre-receive")
 
@@ -16,9 +16,7 @@ HOOK_TYPES = ("pre-commit", "pre-push", "pre-receive")
 class HookOptions(Configurable):
     """One field per option; see `gossip hook --help`."""
 
-    tenant_key_file: str | None = option(
-        None, "--tenant-key-file", "The key of the secret hashes, as in `gossip scan`.", metavar="FILE"
-    )
+    tenant_key_file: str | None = option(None, "--tenant-key-file", KEY_HELP, metavar="FILE")
     max_objects: int | None = option(
         None, "--max-objects", "Most new files to scan in a push; default: 50,000.", bounds=(1, None)
     )
