@@ -130,6 +130,13 @@ def test_hook(run: Run, staged: Path, rules: str) -> None:
 
 
 @needs_git
+def test_init(run: Run, staged: Path) -> None:
+    """The settings file and the hook are written."""
+    assert run(cwd=staged).code == 0
+    assert [(staged / name).is_file() for name in (".gossip.toml", ".git/hooks/pre-commit")] == [True, True]
+
+
+@needs_git
 def test_install_hook(run: Run, staged: Path, rules: str) -> None:
     """Git runs the installed hook, which refuses the commit."""
     assert run(str(staged), "--rules", rules).code == 0
