@@ -63,6 +63,7 @@ HEADINGS = MappingProxyType(
         **{f"findings {name}": _DECISION for name in ("accept", "false", "fix", "reopen")},
         "hook": _HOOK,
         "install-hook": (("Installation", "--type --append --force --remove"), *_HOOK),
+        "query": (("Output", "--format --output"), _SAVED),
         "report": _PAGE,
         "scan": (
             (_EVERYDAY, "--verbose --all --format --output --exclude --baseline --fail-on --quiet"),

@@ -65,7 +65,7 @@ def _command(name: str, context: click.Context) -> list[str]:
     lines += _prose(command.help or "")
     lines += _examples(name_of(context))
     for heading, rows in sections(name_of(context), context).items():
-        if own := [row for row in rows if row[0] != "--help"]:
+        if own := [row for row in rows if not row[0].endswith("--help")]:
             lines += _section(heading, _table(own))
     return lines
 

@@ -196,7 +196,7 @@ class Runner:
     def topic(self) -> str:
         """A topic of: 0 plain, 1 weak, 2 encoded, 3 zipped, 4 JSON, and 5 and 6 a key pair that is 30 seconds apart."""
         rng, start = Random(1), int(time.time() - 60) * 1000
-        pair = (aws_access_key(rng), f"aws_secret_access_key = {chars(rng, 40)}".encode())
+        pair = (aws_access_key(rng), chars(rng, 40).encode())
         fields = json.dumps({"a": "nothing", "b": secret(5)}).encode()
         values = (secret(1).encode(), WEAK.encode(), ENCODED, ZIPPED, fields, *pair)
         messages = [{"key": b"k", "value": one, "timestamp_ms": start + 30_000 * (one == pair[1])} for one in values]

@@ -85,7 +85,7 @@ def holds(option: str, sign: str, pattern: str, without: str, given: str) -> boo
 
 
 @needs_git
-@pytest.mark.parametrize("line", CASES)
+@pytest.mark.parametrize("line", [pytest.param(line, id=re.sub(r"\W+", "-", line)) for line in CASES])
 def test_options(line: str, runner: Runner) -> None:
     """The command runs once without any of the options, and once with each."""
     without = runner.observe(line.replace("@", ""))
