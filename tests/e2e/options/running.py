@@ -16,7 +16,6 @@ import uuid
 from contextlib import ExitStack, suppress
 from functools import cached_property
 from pathlib import Path
-from random import Random
 from threading import Thread
 
 import pytest
@@ -30,7 +29,6 @@ from tests.support.hooks import secret
 from tests.support.packages import skip_if_refused
 from tests.support.pages import data_of
 from tests.support.provider import LIVE, Heard, Provider
-from tests.support.tokens import aws_access_key, chars
 from tests.support.warm import PARENT
 
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -195,8 +193,8 @@ class Runner:
     @cached_property
     def topic(self) -> str:
         """A topic of: 0 plain, 1 weak, 2 encoded, 3 zipped, 4 JSON, and 5 and 6 a key pair that is 30 seconds apart."""
-        rng, start = Random(1), int(time.time() - 60) * 1000
-        pair = (aws_access_key(rng), chars(rng, 40).encode())
+        start = int(time.time() - 60) * 1000
+        pair = (b"PID000001Q", b"PSEC000001Q")
         fields = json.dumps({"a": "nothing", "b": secret(5)}).encode()
         values = (secret(1).encode(), WEAK.encode(), ENCODED, ZIPPED, fields, *pair)
         messages = [{"key": b"k", "value": one, "timestamp_ms": start + 30_000 * (one == pair[1])} for one in values]

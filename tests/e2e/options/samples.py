@@ -26,6 +26,16 @@ regex = 'WEAKTOKEN[0-9]{{6}}'
 confidence = 5
 tags = ["guess"]
 """
+_PAIR = """
+[[rules]]
+id = "pair"
+regex = 'PSEC[0-9]{6}Q'
+components = [{ id = "id", withinLines = 2 }]
+[[rules]]
+id = "id"
+regex = 'PID[0-9]{6}Q'
+skipReport = true
+"""
 _SUCCESS = 'success = { json = { id = "*" } }'
 _CHECKS = {"sure": (_SUCCESS, 8), "unsure": (_SUCCESS, 5), "counted": (f'{_SUCCESS}\neffect = "counts"', 8)}
 _LABELS = "path,line_start,line_end,value_start,value_end,ground_truth,category\n"
@@ -48,6 +58,7 @@ def make_samples(root: Path) -> None:
         "rules.toml": _RULES,
         "other.toml": "[[rules]]\nid = 'another'\nregex = 'GSPTOKEN[0-9]{6}Q|GSP[.]{3}'\nconfidence = 8\n",
         "live.toml": "".join(own_rule(name, *rest).replace("acme_", rf"\b{name}_") for name, rest in _CHECKS.items()),
+        "pair.toml": _PAIR,
         "watch.yaml": "rules: rules.toml\ntargets: [folder]\n",
         "live.yaml": "rules: live.toml\ntargets: [live]\n",
         "key": "5a" * 32,
