@@ -132,6 +132,8 @@ class Summary(Totals):
     version: str = ""
     unverified: int = field(default=0, kw_only=True)
     """Secrets that should have been verified and could not be. This is not a loss: no finding is missing."""
+    settings: str = field(default="", kw_only=True)
+    """The name of the settings file that was read, if any."""
     withheld: set[tuple[str, str]] = field(default_factory=set, kw_only=True, repr=False, compare=False)
     """The hash and the preview of each secret that was found and not reported. Source lines mask these too."""
     _lost: set[tuple[int, str, str]] = field(default_factory=set, repr=False)
@@ -187,4 +189,5 @@ class Summary(Totals):
             "seconds": round(self.seconds, 3),
             "version": self.version,
             **({"unverified": self.unverified} if self.unverified else {}),
+            **({"settings": self.settings} if self.settings else {}),
         }

@@ -120,7 +120,7 @@ class LazyGroup(click.Group):
 )
 @click.version_option(gossip.__version__, prog_name="gossip")
 def cli() -> None:
-    """Find leaked secrets in things that keep changing.
+    """Find leaked keys, tokens and passwords in Git history, files, buckets and Kafka topics.
 
     Start with `gossip scan .` in a repository. The command lines of gitleaks and trufflehog are accepted too.
     """

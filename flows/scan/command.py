@@ -59,6 +59,7 @@ def run_scan(options: ScanOptions) -> int:
         verifying = _verifying(config, options, session, to) if options.verify else None
         outputs = open_outputs(config, options, session, to)
         report = scan.report(outputs.reporters, known, outputs.bar)
+        report.summary.settings = options.settings.name if options.settings else ""
         _say_repeated(config, options)
         stopped = _run_and_close(scan, options, report, outputs.bar, profiles, verifying)
         if session is not None and stopped is None:

@@ -28,7 +28,7 @@ def app(tmp_path: Path) -> Path:
 
 def run(app: Path, line: str) -> Ran:
     """Scan with the rule of the tests."""
-    return scan(RULES, *line.split(), cwd=app, stdin=secret(9).encode() if line.startswith("- ") else b"")
+    return scan(RULES, *line.split(), cwd=app)
 
 
 def found(ran: Ran) -> list[str]:
@@ -59,13 +59,18 @@ def test_a_repository(app: Path, mode: str, *, packed: bool) -> None:
         ("tests/a.ini --exclude tests/", [], ["all-excluded"]),
         ("tests/a.ini --include tests/", ["a.ini"], []),
         (". --include *.py", [], ["all-excluded"]),
-        ("- --include *.py --max-file-size 1B", ["-"], ["no-paths", "no-size"]),
     ],
 )
 def test_which_path_is_matched(app: Path, line: str, paths: list[str], notes: list[str]) -> None:
     """A pattern may be written from the target or from the worktree's root."""
     ran = run(app, line)
     assert (found(ran), list(ran.summary["notes"])) == (paths, notes)
+
+
+def test_standard_input_is_scanned_in_full(app: Path) -> None:
+    """It has no path and no known size, and the summary says so."""
+    ran = scan(RULES, "-", "--include=*.py", "--max-file-size=1B", cwd=app, stdin=secret(9).encode())
+    assert ([one["path"] for one in ran.findings], list(ran.summary["notes"])) == (["-"], ["no-paths", "no-size"])
 
 
 def test_the_summary(app: Path) -> None:

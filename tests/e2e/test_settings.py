@@ -54,6 +54,17 @@ def test_where_settings_apply(repo):
     assert said(repo.parent / "linked", ".") == used
 
 
+def test_patterns_of_the_settings_start_at_the_root(repo):
+    """From whichever folder one scans. The JSON summary and `explain` tell of the settings too."""
+    write(repo, "src/gen/b.txt", secret(2))
+    commit(repo, FILE, f'{OWN}exclude = ["/a.txt", "/src/gen/"]\n')
+    ran = scan(cwd=repo / "src")
+    assert ([one["path"] for one in ran.findings], ran.summary["settings"]) == (["a.txt"], f"../{FILE}")
+    assert gossip("explain", "gen/b.txt", cwd=repo / "src").error_lines[1:] == [
+        "gen/b.txt: scans skip this file, because of the settings for paths or size"
+    ]
+
+
 @pytest.mark.parametrize("name", [FILE, "conf/rules.toml", "base.toml", "known"])
 def test_a_change_cannot_silence_its_scan(repo, name, monkeypatch):
     """Every file comes from the base."""
