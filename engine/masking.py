@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from itertools import combinations
 from typing import TYPE_CHECKING
+from urllib.parse import unquote_to_bytes
 
 from gossip.schemas import lazy
 from gossip.schemas.excerpts import Excerpt
@@ -31,11 +32,25 @@ _EDGES = lazy.regex(rb"[A-Za-z0-9]+|."), lazy.regex(rb"\\u\w{4}|(?:%|\\x)\w\w|[-
 _TOKEN = lazy.regex(rb"[\w+%!#$^~*-]+")
 _PIECE = lazy.regex(rb"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+|[+%!#$^~*]")
 _SEPARATORS = lazy.regex(rb"[_-]+")
-_NAME = lazy.regex(rb"(?i)pass|pwd|secret|token|key|credential|auth(?!or)")
-_VALUE = lazy.regex(
-    rb"""\w*\\?["']?\s*[:=]>?\s*(?:\\?(["'`])((?:\\.|(?!\1).)+)|([^\s"'`,;&()\[\]{}<>]{4,}+)(?![(\[]|\s+=))"""
+_NAME = lazy.regex(
+    rb"(?i)(pass|pwd)|secret|token|key(?![\"']?[:=] ?[\"']\w+[\"'],? +[\"']?value)|credential|auth(?!or)"
 )
-"""What follows a name: a quoted value, or a bare one that is neither a call nor a type."""
+"""A word in the name of a secret. In `key="NAME" value="..."`, only NAME says what the value is."""
+_VALUE = lazy.regex(
+    rb"""(?x)\w*(?:["'],?\ +["']?value)?\\?["']?\s*(?:[:=]>?\s*|>)(?:\x1b\[[\d;]*m)*
+    (?: (\\?["'`])((?:\1\ ?[+.]\ ?\1|(?!\1)\\?.)+) | \[([^]]+) | ([^\s"'`,;&()\[\]{}<>\x1b]{4,}+)(?![(\[]|\s+=) )"""
+)
+"""What follows a name: quoted strings, a list, or a bare value that is neither a call nor a type."""
+_MORE_WORDS = lazy.regex(rb"""(?: +(?![#/|-])[^\s"'`,;&(){}<>=:\\]++(?![=:(]))*""")
+"""The rest of a passphrase without quotes, up to a comment, an option or the next name."""
+_PASSWORDS = lazy.regex(
+    rb"""://[^\s/:"']*:([^\s/"']+)@"""
+    rb"""| --?[\w-]*pass\w* +([^\s-]\S*)| -p([^\s-]{6,})| (?:-u|--user) +[^\s:]+:([^\s"']+)"""
+    rb"""|[\x80-\xff]["']? ?(?:[:=]|\xef\xbc\x9a) ?["']?([^\s"',;]+)"""
+)
+"""A password in a URL, which may hold an `@` itself, or on a command line; the value of a name in another script."""
+_ROW = lazy.regex(rb"(?i)(?:values|(?<=\))\s*,)\s*\(((?:'[^']*'|[^')])*)")
+"""A row of an SQL statement."""
 _ENCODED = lazy.regex(rb"[\w+/%\\-]+=*")
 _RUN = lazy.regex(rb"\x00+|\x01+")
 
@@ -95,19 +110,22 @@ def _hide(hidden: bytearray, spans: Iterable[Span]) -> None:
 
 
 def _copies(line: bytes, secret: bytes) -> Iterator[Span]:
-    at = line.find(secret) if secret else -1
-    while at >= 0:
-        yield at, at + len(secret)
-        at = line.find(secret, at + 1)
+    for form in {secret, unquote_to_bytes(secret)} - {b""}:
+        at = -1
+        while (at := line.find(form, at + 1)) >= 0:
+            yield at, at + len(form)
 
 
 def _named(line: bytes, hidden: bytearray) -> Iterator[Span]:
-    """Yield the values of names such as `password`, unless a rule has told which part of them is the secret."""
+    """Yield the values of names such as `password`. A match in one says where the secret begins, but may end early."""
     for name in _NAME.finditer(line):
         if not hidden[name.start()] and (value := _VALUE.match(line, name.end())):
-            start, end = value.span(2 if value[1] else 3)
-            if 1 not in hidden[start:end]:
-                yield start, end
+            start, end = value.span(value.lastindex or 0)
+            more = _MORE_WORDS.match(line, end) if name[1] and value[4] else None
+            yield max(start, hidden.find(1, start, end)), more.end() if more else end
+    yield from (found.span(found.lastindex or 0) for found in _PASSWORDS.finditer(line))
+    # The other rows have the same column, and no rule reports a weak password in it.
+    yield from (row.span(1) for row in _ROW.finditer(line) if 1 not in hidden[slice(*row.span(1))])
 
 
 def _random(line: bytes, part: Span) -> Iterator[Span]:

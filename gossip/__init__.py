@@ -1,4 +1,4 @@
-"""Gossip finds leaked secrets in things that keep changing.
+"""Gossip finds leaked secrets in Git history, files and streams.
 
 `Scanner` is the library's entry point. It returns `Scanned`, with each `Finding` and `Loss`, and raises `GossipError`.
 """

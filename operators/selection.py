@@ -22,7 +22,7 @@ def selection_of(config: ScanConfig) -> Selection:
     from gossip.engine.paths.options import bytes_of
 
     excludes = PathFilter(config).excludes if config.filters_paths else EVERYTHING.excludes
-    return Selection(excludes, bytes_of(config.max_file_size) if config.max_file_size else None, config.paths_from_root)
+    return Selection(excludes, bytes_of(config.max_file_size) if config.max_file_size else None)
 
 
 def selected(source: Source, selection: Selection) -> Source:

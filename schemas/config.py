@@ -35,7 +35,7 @@ class ScanConfig(Detection):
     def policy_text(self) -> bytes:
         """Return the text of `Detection`, followed by the path options if there are any.
 
-        `paths_from_root` is left out: it only affects files on disk, and the ids of their units depend on their paths.
+        `root_patterns` is left out: it only affects files on disk, and the ids of their units depend on their paths.
         """
         paths = ascii((self.exclude, self.include, self.path_regexes)) if self.filters_paths else ""
         return super().policy_text() + paths.encode()

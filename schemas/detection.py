@@ -109,12 +109,12 @@ class Detection:
         also="baseline hook library watch",
         in_policy=False,
     )
-    paths_from_root: bool = option(
-        False,
-        "--paths-from-root",
-        "In a Git worktree, match paths only as seen from its root.",
+    root_patterns: tuple[str, ...] = option(
+        (),
+        "--root-pattern",
+        "A value of a path option that comes from the settings, and so matches only from the worktree's root.",
         hidden=True,
-        also="baseline hook",
+        also="",
         in_policy=False,
     )
     max_file_size: str | None = option(

@@ -23,12 +23,11 @@ class Selection(NamedTuple):
     """The limits on paths and sizes. A source with a method `select` is given them, and plans no excluded path."""
 
     excludes: Callable[..., bool] = _nothing
-    """Whether a path is excluded. Further arguments are the same path as seen from other folders. A path that ends
-    with a slash is excluded only if everything below it is, and an empty path never is.
+    """Whether a path is excluded. In a worktree, the first argument is the path from its root, and further
+    ones are the same path from other folders. A path that ends with a slash is excluded only if everything below it
+    is, and an empty path never is.
     """
     bytes_max: int | None = None
-    from_root: bool = False
-    """See `Detection.paths_from_root`."""
 
     @property
     def by_path(self) -> bool:

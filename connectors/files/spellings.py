@@ -16,8 +16,7 @@ def below(selection: Selection, folder: bytes) -> Selection:
     above = _in_worktree(folder) if selection.by_path else None
     if not above:
         return selection
-    prefixes = (above,) if selection.from_root else (above, b"")
-    return selection._replace(excludes=lambda path: selection.excludes(*(prefix + path for prefix in prefixes)))
+    return selection._replace(excludes=lambda path: selection.excludes(above + path, path))
 
 
 def excludes_file(selection: Selection, typed: bytes) -> bool:
@@ -27,11 +26,11 @@ def excludes_file(selection: Selection, typed: bytes) -> bool:
     folder, name = os.path.split(typed)
     above = _in_worktree(folder or b".")
     # The names of the folders above a project must not match, or `build/` would hide all of /build/project.
-    if above is not None and (selection.from_root or os.path.isabs(typed)):
+    if above is not None and os.path.isabs(typed):
         return selection.excludes(above + name)
     path = os.path.normpath(typed).removeprefix(os.path.join(os.getcwdb(), b""))
     path = b"/".join(part for part in path.split(b"/") if part not in (b"", b".."))
-    return selection.excludes(path) if above is None else selection.excludes(path, above + name)
+    return selection.excludes(path) if above is None else selection.excludes(above + name, path)
 
 
 def _in_worktree(folder: bytes) -> bytes | None:

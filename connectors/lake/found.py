@@ -47,10 +47,12 @@ COLUMNS = tuple(_COLUMNS.split())
 PLACE_FIELDS = tuple(_PLACE_FIELDS.split())
 _TIMES = frozenset({"until", "decided_at", "introduced", "first_seen", "last_seen"})
 _ORDER = "introduced, rule_id, finding_id"
+AT_HEAD = "coalesce(at_head, CASE WHEN regexp_full_match(first_path, '<(commit|tag) .*>') THEN false END)"
+"""SQL for whether a secret is in the files. The lake does not record that of one which only messages hold."""
 _URGENT_FIRST = f"""
 CASE coalesce(live, '') {" ".join(f"WHEN '{live}' THEN {rank}" for live, rank in RANKS.items())} END,
-list_position(['high', 'medium', 'low'], level), at_head IS false, at_head IS false AND unreachable, introduced DESC,
-first_path, first_line, finding_id
+list_position(['high', 'medium', 'low'], level), {AT_HEAD} IS false, {AT_HEAD} IS false AND unreachable,
+introduced DESC, first_path, first_line, finding_id
 """
 FACT_SQL = MappingProxyType(
     {
@@ -297,6 +299,12 @@ def secrets_in(place: Location, targets: Iterable[str]) -> list[tuple[str, str]]
     """Return the hash and the preview of every secret that was ever found in the named targets. Raises GossipError."""
     with closing(query(place, _SECRETS, {"targets": list(map(encodable, targets))})) as answer:
         return list(answer.rows())
+
+
+def presences(place: Location) -> dict[str, bool | None]:
+    """Return `at_head` by finding id, except for findings known to be gone from the files. Raises GossipError."""
+    with closing(query(place, f"SELECT finding_id, at_head FROM findings WHERE {AT_HEAD} IS NOT false")) as answer:
+        return dict(answer.rows())
 
 
 def id_range(name: str) -> tuple[str, str] | None:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.found import FACT_SQL, VERDICT, Wanted, choose, places_of
+from gossip.connectors.lake.found import AT_HEAD, FACT_SQL, VERDICT, Wanted, choose, places_of
 from gossip.connectors.lake.views import Explained
 from gossip.schemas.triage import KNOWN_STATES
 
@@ -88,7 +88,8 @@ ORDER BY ALL
 # The page shows only days. Dates with seconds would be a third of its size.
 _DAY = "floor(epoch({}) / 86400)::INTEGER"
 _FINDINGS = """
-SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, state, preview, target, places,
+SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, preview, target, places,
+       CASE WHEN NOT at_head THEN 'removed' ELSE state END AS state,
        {introduced} AS introduced, {decided_at} AS decided, {until} AS until, validation, unreachable, reason,
        decided_by, {verdict} AS verdict, floor(epoch(live_at) / 60)::BIGINT AS asked, live_reason AS unclear,
        array_to_string(live_facts, '; ') AS facts, said_by
@@ -149,7 +150,7 @@ def overview(
     choose(
         connection,
         Wanted(targets=targets, states=KNOWN_STATES),
-        f"*, {began} AS began, {ended} AS ended, {days} AS days",
+        f"* REPLACE ({AT_HEAD} AS at_head), {began} AS began, {ended} AS ended, {days} AS days",
     )
     with Explained():
         condition = " OR ".join(["target = ? OR target GLOB ?"] * len(targets)) or "true"

@@ -45,7 +45,7 @@ def summary_lines(summary: Summary, shown: Shown) -> Iterator[str]:
     """Yield the lines of the summary, without line ends."""
     rules = f", with {counted(summary.rules, 'rule')}" if summary.rules else ""
     amount = f"{counted(summary.documents, 'file')}, {size_of(summary.bytes)}"
-    yield f"Scanned {amount}, in {summary.seconds:.1f} s{rules}"
+    yield wrapped(f"Scanned {amount}, in {summary.seconds:.1f} s{rules}", shown.columns, 2)
     yield _found(summary, shown)
     yield from (_fitted(line, shown.columns, 2) for line in _remarks(summary, shown))
     yield from _losses(summary, shown)
@@ -80,8 +80,8 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
     gone = (("only in history", shown.presence.get("history")), ("unreachable", shown.presence.get("no ref")))
     if past := "".join(f"; {words}: {count:,}" for words, count in gone if count):
         yield f"Still in the files: {shown.presence.get('files', 0):,}{past}"
-    if summary.unreachable and not shown.brief:
-        yield f"In unreachable Git objects: {counted(summary.unreachable, 'place')}"
+    if summary.unreachable and (shown.presence.get("no ref") or not shown.brief):
+        yield f"In unreachable Git objects: {counted(summary.unreachable, 'place')}; --reachable-only skips these"
     if summary.skipped:
         yield f"Skipped: {_counters(summary.skipped)}"
         yield from _left_out(summary, shown)

@@ -23,7 +23,14 @@ class PathFilter:
     """The path options of a scan, compiled."""
 
     def __init__(self, config: ScanConfig) -> None:
-        self._exclude, self._include = globs_of("--exclude", config.exclude), globs_of("--include", config.include)
+        self._exclude, self._include = (
+            [
+                glob._replace(from_root=text in config.root_patterns)
+                for glob, text in zip(globs_of(flag, texts), texts, strict=True)
+            ]
+            for flag, texts in (("--exclude", config.exclude), ("--include", config.include))
+        )
+        self._regexes_from_root = config.exclude_paths in config.root_patterns
         final = takewhile(lambda glob: not glob.negated, reversed(self._exclude))
         self._emptying = [glob for glob in final if glob.any_name]
         """The patterns that leave nothing of a folder, although they do not match the folder itself."""
@@ -39,7 +46,8 @@ class PathFilter:
         is_folder = spellings[0].endswith(b"/")
         excluded, included = self._inherited(_parents(spellings))
         regexes = self._folder_regexes if is_folder else self._regexes
-        if excluded or any(regex.search(path.decode("utf-8", "replace")) for regex in regexes for path in spellings):
+        paths = spellings[:1] if self._regexes_from_root else spellings
+        if excluded or any(regex.search(path.decode("utf-8", "replace")) for regex in regexes for path in paths):
             return True
         if is_folder:
             if verdict(self._emptying, [path + b"any" for path in spellings], is_folder=False):

@@ -30,6 +30,8 @@ class Glob(NamedTuple):
     """The bytes with which every matching path begins."""
     any_name: bool
     """Whether it matches either all entries of a folder or none, as `data/*` does."""
+    from_root: bool = False
+    """Whether it applies only to the first spelling of a path."""
 
 
 def glob_of(line: bytes) -> Glob:
@@ -88,6 +90,7 @@ def _bracket(inside: str) -> str:
 def verdict(globs: Sequence[Glob], spellings: Sequence[bytes], *, is_folder: bool) -> bool | None:
     """Whether the last pattern that matches one of a path's spellings is a positive one; None if none matches."""
     for glob in reversed(globs):
-        if (is_folder or not glob.folders_only) and any(map(glob.regex.holds, spellings)):
+        paths = spellings[:1] if glob.from_root else spellings
+        if (is_folder or not glob.folders_only) and any(map(glob.regex.holds, paths)):
             return not glob.negated
     return None

@@ -40,7 +40,7 @@ _QUESTION = "Record the secrets that are here today in a baseline, so that only 
 def init(*, baseline: bool | None, hook: bool) -> None:
     """Set up the current repository: write .gossip.toml, offer a baseline and install the pre-commit hook.
 
-    Existing settings, baselines and hooks are never changed, so it is safe to run this again, or in every new clone.
+    Existing settings, baselines and hooks are never replaced, so it is safe to run this again, or in every new clone.
     """
     root = root_for(())
     if root is None:
@@ -53,7 +53,7 @@ def init(*, baseline: bool | None, hook: bool) -> None:
     code = _create_baseline(root, known, wanted=bool(baseline))
     if is_new:
         _write_settings(path, known if baseline and _is_usable(known) else None)
-    else:
+    elif not (baseline and _enable_baseline(root, path, known)):
         click.echo(f"kept {path}, which exists already")
     if hook:
         _install_hook(root)
@@ -92,6 +92,20 @@ def _is_usable(baseline: str) -> bool:
     except MisuseError as err:
         click.echo(f"did not use the baseline: {err}")
         return False
+    return True
+
+
+def _enable_baseline(root: str, path: str, baseline: str) -> bool:
+    """Remove the comment sign from the template's line for the baseline, and return whether that was needed."""
+    from pathlib import Path
+
+    from gossip.flows.settings.advice import unused_baseline
+
+    line, text = f'baseline = "{BASELINE_NAME}"'.encode(), Path(path).read_bytes()
+    if not (b"\n# " + line in text and unused_baseline(root) and _is_usable(baseline)):
+        return False
+    Path(path).write_bytes(text.replace(b"\n# " + line, b"\n" + line, 1))
+    click.echo(f"updated {path}, which now uses the baseline {baseline}")
     return True
 
 

@@ -36,7 +36,7 @@ def page() -> str:
     lines = [
         f'.TH GOSSIP 1 "" "gossip {escaped(gossip.__version__)}" "User Commands"',
         ".SH NAME",
-        "gossip \\- find leaked secrets in things that keep changing",
+        "gossip \\- find leaked secrets in Git history, files and streams",
         ".SH SYNOPSIS",
         ".B gossip",
         "[\\fIOPTION\\fR]... \\fICOMMAND\\fR [\\fIARGUMENT\\fR]...",

@@ -87,6 +87,8 @@ def unpark(
 
         click.echo(unpark_share(lake_named(state, uri, options), share, units))
         return
+    from gossip.connectors.report.display import counted
+
     state = _state(state, uri)
     lake = folder.lake_of(state, storage_options(options))
     parked = parked_units(lake, folder.unparked_of(state))
@@ -97,4 +99,4 @@ def unpark(
         )
     chosen = {unit: parked[unit] for unit in units or parked}
     folder.unpark(state, chosen)
-    click.echo(f"{len(chosen)} units will be tried again")
+    click.echo(f"{counted(len(chosen), 'unit')} will be tried again")

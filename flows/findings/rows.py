@@ -17,6 +17,7 @@ from gossip.flows.run.lake_names import usual_state
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import EXPIRES, LOCATION
+from gossip.schemas.git_messages import is_message
 from gossip.schemas.live import SecretPlace
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
         if place["presence"] == "present"
     ]
     shown = min(present, key=lambda place: (bool(place["commit"]), place["path"], place["line"]), default=places[0])
-    in_files = _IN_FILES.get(record["state"])
+    in_files = False if record["state"] == "open" and is_message(shown["path"]) else _IN_FILES.get(record["state"])
     remarks = [record["status"]] if record["status"] != "open" else []
     if in_files is False and not any(place["object_id"] for place in places):
         in_files = None  # a plain file has no history

@@ -30,6 +30,7 @@ from gossip.schemas.credentials import without_credentials
 from gossip.schemas.options import options_of
 from gossip.schemas.packages import is_installed
 from gossip.schemas.permits import Permits
+from gossip.schemas.selection import EXCLUDED, NO_PATHS
 from gossip.schemas.summary import EXIT_FINDINGS, PARKED
 
 if TYPE_CHECKING:
@@ -227,6 +228,8 @@ def say_summary(  # noqa: PLR0913
         *advice.unused(),
         *advice.state(),
     ]
+    if "exclude" in options.typed and not summary.skipped[EXCLUDED] and _lists_all_paths(options, summary):
+        lines.append("--exclude matched no path; give it one pattern each time, relative to the target")
     if summary.exit_code(exit_zero=options.exit_zero) == EXIT_FINDINGS and not options.fails(report.levels):
         lines.append(f"Passed: all findings are below the fail-on level, which is {options.fail_on}")
     if next_steps is not None:
@@ -234,6 +237,10 @@ def say_summary(  # noqa: PLR0913
     elif is_terminal(sys.stdout):
         lines += advice.next_step(summary, cut=listing is not None and listing.shown < len(rows))
     tell("".join(f"{line}\n" for line in lines))
+
+
+def _lists_all_paths(options: ScanOptions, summary: Summary) -> bool:
+    return not (options.state or options.staged or options.since or summary.losses or summary.notes[NO_PATHS])
 
 
 def _sees_all(options: ScanOptions) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.today import Today, presence_of
@@ -36,7 +36,11 @@ def today_of(
     secrets = {finding.finding_id: finding.target for finding in findings}
     reachable = {finding.finding_id for finding in findings if not finding.unreachable}
     # An incremental scan sees only new occurrences; the files may hold an older one of the same secret.
-    in_lake = _at_head(lake) if lake is not None and len(current) < len(secrets) else {}
+    in_lake: dict[str, bool | None] = {}
+    if lake is not None and len(current) < len(secrets):
+        from gossip.connectors.lake.found import presences
+
+        in_lake = presences(lake)
     states = {}
     for secret, name in secrets.items():
         places = sorted(current[secret], key=lambda place: (bool(place.commit), place.path, place.line))
@@ -66,11 +70,3 @@ def _sees_head(target: Target) -> bool:
     from gossip.connectors.git.refs.selection import RefSelection
 
     return RefSelection.of(target).everything and not target.option("whole_files")
-
-
-def _at_head(lake: Location) -> dict[str, bool | None]:
-    """Return `at_head` by finding id, except for findings known to be gone from the files. Raises lake errors."""
-    from gossip.connectors.lake.views import query
-
-    with closing(query(lake, "SELECT finding_id, at_head FROM findings WHERE at_head IS NOT false")) as answer:
-        return dict(answer.rows())

@@ -33,7 +33,8 @@ def merged(options: Options, files: DiskFiles | CommitFiles) -> Options:
             changes[name] = _file(files, name, value, shown) if name in FILE_FIELDS else value
     keys = ", ".join(sorted(KEYS[name] for name in changes)) or "no effect"
     if changes.keys() & set(PATH_FIELDS):
-        changes["paths_from_root"] = True
+        own = (*values.get("exclude", ()), *values.get("include", ()), changes.get("exclude_paths"))
+        changes["root_patterns"] = tuple(one for one in own if one and one not in options.exclude + options.include)
     replaced = {name: getattr(options, name) for name in changes}
     applied = Applied(files, shown, text, values, replaced, f"Settings: {visible(shown)} ({keys})")
     return replace(options, settings=applied, **changes)

@@ -53,7 +53,7 @@ def test_a_repository(app: Path, mode: str, *, packed: bool) -> None:
     [
         ("src --exclude src/gen/", ["big.ini"], ["folder"]),
         ("src --exclude /gen", ["big.ini"], ["folder"]),
-        ("src --exclude /gen --paths-from-root", ["big.ini", "gen/b.ini"], ["folder"]),
+        ("src --exclude /gen --root-pattern /gen", ["big.ini", "gen/b.ini"], ["folder"]),
         ("src --exclude *.ini --exclude !src/big.ini", ["big.ini"], ["folder"]),
         ("src --include src/gen/", ["gen/b.ini"], ["folder"]),
         ("tests/a.ini --exclude tests/", [], ["all-excluded"]),
@@ -82,6 +82,8 @@ def test_the_summary(app: Path) -> None:
         "  big.ini: 2,022 bytes, above --max-file-size",
         "The path and size options left no file to scan",
     ]
+    hint = "--exclude matched no path; give it one pattern each time, relative to the target"
+    assert gossip("scan", RULES, ".", "--exclude=src,tests", cwd=app).error_lines[-1] == hint
 
 
 @pytest.mark.parametrize("kind", ["pre-commit", "pre-push", "pre-receive"])

@@ -55,11 +55,12 @@ def test_where_settings_apply(repo):
 
 
 def test_patterns_of_the_settings_start_at_the_root(repo):
-    """From whichever folder one scans. The JSON summary and `explain` tell of the settings too."""
+    """Typed ones also start at the target. The JSON summary and `explain` tell of the settings too."""
     write(repo, "src/gen/b.txt", secret(2))
     commit(repo, FILE, f'{OWN}exclude = ["/a.txt", "/src/gen/"]\n')
     ran = scan(cwd=repo / "src")
     assert ([one["path"] for one in ran.findings], ran.summary["settings"]) == (["a.txt"], f"../{FILE}")
+    assert [scan(typed, "./a.*", cwd=repo / "src").code for typed in ("--include", "--exclude")] == [1, 0]
     assert gossip("explain", "gen/b.txt", cwd=repo / "src").error_lines[1:] == [
         "gen/b.txt: scans skip this file, because of the settings for paths or size"
     ]
@@ -208,3 +209,14 @@ def test_init(repo):
     hook.write_text("other")
     assert init()[1].endswith("--append runs it before Gossip's, --force puts it aside")
     assert hook.read_text() == "other"
+
+
+def test_the_advice_of_the_hook_works_after_init(tmp_path):
+    """The settings that `init` wrote without a baseline come to use one."""
+    git(tmp_path, "init", "-q")
+    gossip("init", "--no-hook", cwd=tmp_path)
+    write(tmp_path, "a.ini", f"token = glpat-{'Zt5mB7cWx2KqJ9vLs'}001\n")
+    refused = gossip("hook", "pre-commit", cwd=tmp_path)
+    assert (refused.code, b"(gossip init --baseline)" in refused.err) == (1, True)
+    gossip("init", "--baseline", "--no-hook", cwd=tmp_path)
+    assert gossip("hook", "pre-commit", cwd=tmp_path).code == 0

@@ -153,7 +153,7 @@ def test_a_unit_that_fails_is_tried_three_times_and_parked(tmp_path: Path, rules
         f"    {target['parked'][0]}",
     ]
     assert gossip("unpark", "--state", str(state), "nonsense").code == 2
-    assert gossip("unpark", "--state", str(state), *target["parked"]).out == b"1 units will be tried again\n"
+    assert gossip("unpark", "--state", str(state), *target["parked"]).out == b"1 unit will be tried again\n"
     assert attempt() == (3, {"unreadable": 1})
     ran = run(state, rules, [str(tree)], 1)
     assert (ran.code, len(ran.findings), ran.summary["losses"]) == (1, 1, {})

@@ -78,6 +78,18 @@ def test_the_place_is_todays(demo: Path) -> None:
         assert (title, place.split()[0], source) == (LIST[5], "z.py:4", LIST[7])
 
 
+def test_a_secret_in_a_message_is_in_history(demo: Path) -> None:
+    """Also for a state, which records no presence of messages."""
+    on_terminal(f'{GIT} commit -q --allow-empty -m "$TEXT" --date 2026-07-01T10:00Z', demo, TEXT=token(1))
+    for line in ("gossip scan", "gossip scan --state ../state", "gossip findings --state ../state"):
+        title, _, source, show = plain(on_terminal(line, demo).text.split("\n\n")[2].splitlines())
+        assert (title, source, show) == (
+            "HIGH GitLab access token only in history, added ~ by Eve",
+            LIST[11],
+            "git show -s ~",
+        )
+
+
 def test_what_was_not_looked_at_is_not_called_gone(demo: Path) -> None:
     """A scan of one branch has not seen HEAD; a remembered one has seen it earlier."""
     on_terminal("gossip scan . --state ../state", demo)

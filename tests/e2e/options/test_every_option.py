@@ -51,13 +51,10 @@ def pairs_by_sign() -> dict[tuple[str, str], set[str]]:
 
 
 def test_every_option_has_a_case() -> None:
-    """A new option needs a case. Only hidden ones for tuning and for internal use may go without an effect."""
+    """A new option needs a case. Only a hidden one for tuning goes without an effect."""
     signs = pairs_by_sign()
     assert [pair for pair in signs if not signs[pair] - {"?"}] == []
-    assert {pair for pair in signs if signs[pair].isdisjoint("+-~!")} == {
-        ("gossip hook", "--paths-from-root"),
-        ("gossip scan", "--segment-bytes"),
-    }
+    assert {pair for pair in signs if signs[pair].isdisjoint("+-~!")} == {("gossip scan", "--segment-bytes")}
 
 
 @pytest.fixture(scope="module")

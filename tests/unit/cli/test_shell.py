@@ -117,7 +117,7 @@ def test_the_manual_is_sound() -> None:
     assert (done.returncode, done.stderr) == (0, "")
     shown = re.sub(".\b", "", done.stdout)
     assert "--min-confidence N" in shown
-    assert "\n       gossip - find leaked secrets in things that keep changing\n" in shown
+    assert "\n       gossip - find leaked secrets in Git history, files and streams\n" in shown
     assert 'eval "$(gossip completion bash)"' in shown
 
 

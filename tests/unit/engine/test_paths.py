@@ -104,6 +104,6 @@ def test_the_policy_follows_the_meaning(tmp_path: Path) -> None:
         (tmp_path / "skip").write_text(regexes)
         return config_of(Detection(exclude_paths=str(tmp_path / "skip"), **settings)).policy_text()
 
-    assert policy(paths_from_root=True) == Detection().policy_text()
+    assert policy(root_patterns=("a",)) == Detection().policy_text()
     assert policy(max_file_size="1") == policy(max_file_size="1000 kb") != policy()
     assert len({policy("a"), policy("b"), policy(exclude=("a", "!a")), policy(exclude=("!a", "a"))}) == 4

@@ -118,7 +118,7 @@ def test_summary_complete() -> None:
     assert printed(summary(FINDINGS, []), levels={"high": 4, "low": 2}) == (
         "Scanned 1,234 files, 5.2 MiB, in 3.2 s, with 411 rules\n"
         "Found 6 secrets: 4 high, 2 low\n"
-        "In unreachable Git objects: 1 place\n"
+        "In unreachable Git objects: 1 place; --reachable-only skips these\n"
         "Skipped: binary 12, symlink 3\n"
     )
 
