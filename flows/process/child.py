@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
 from multiprocessing.process import BaseProcess
+from multiprocessing.util import Finalize
 from pathlib import Path
 from typing import TypeVar, cast
 
@@ -134,7 +135,10 @@ def _is_busy(thread: Path) -> bool:
 @cache
 def _lifeline(_parent: int) -> tuple[int, int]:
     """The pipe that all children of a process share. With one each, later children would hold the earlier ones open."""
-    return os.pipe()
+    ends = os.pipe()
+    # At exit, multiprocessing sends SIGTERM to the remaining children and waits for them, but they ignore that signal.
+    Finalize(None, os.close, ends[1:], exitpriority=0)
+    return ends
 
 
 def _main(work: Callable[[], object], failed: Callable[[BaseException], None], lifeline: tuple[int, int]) -> None:

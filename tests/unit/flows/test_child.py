@@ -135,3 +135,12 @@ def test_a_signal_that_waited_for_the_fork_leaves_no_child(monkeypatch: pytest.M
     with pytest.raises(InterruptedError):
         start_child("late", lambda: time.sleep(3), lambda _err: None)
     assert set(multiprocessing.active_children()) <= before
+
+
+def test_a_parent_does_not_wait_for_a_child_that_it_has_lost() -> None:
+    """A signal may interrupt the code that would have recorded or ended the child."""
+    program = f"{PARENT}\nstart_child('lost', lambda: time.sleep(3600), fail)\nsys.exit(130)"
+    done = subprocess.run(
+        [sys.executable, "-c", program], env=environment(), timeout=TIMEOUT_SECONDS, capture_output=True, check=False
+    )
+    assert (done.returncode, done.stderr) == (130, b"")
