@@ -35,6 +35,8 @@ def say_idle(command: str, typed: Mapping[str, str], values: Mapping[str, object
         flag = off if off and not values[name] else next(word for word in on.split() if word.startswith("--"))
         if flag == _STORAGE and "unsafe_rename" in str(values[name]).lower():
             continue  # the Delta library reads this setting for local folders too
+        if flag == _STORAGE and not all("=" in pair for pair in getattr(given, name)):
+            continue  # it is refused
         if why := _reason(flag, rows, given):
             _say(f"{flag} has no effect: {why}", as_json=values.get("log_format") == "json")
 

@@ -168,7 +168,7 @@ def test_query_formats(state: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["query", "SELECT 1"], "either --state DIR or --lake URI"),
+        (["query", "SELECT 1"], "keeps its findings only with a state"),
         (["query", "SELECT 1", "--state", "none"], "no lake (database of findings) there"),
         (["query", "SELEC", "--state", "."], "syntax error"),
         (["query", "DROP VIEW findings", "--state", "."], "the lake can only be read"),

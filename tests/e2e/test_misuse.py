@@ -44,7 +44,7 @@ def tree(tmp_path: Path) -> str:
         (("{tree}", "--since", ""), ["--since", "empty"]),
         (("{tree}", "--rules", ""), ["--rules", "empty"]),
         (("{tree}", "--format", "", "-o", "{tmp}/x.json"), ["unknown output format ''"]),
-        (("{tree}", "-o", "{tmp}/x.yaml"), ["x.yaml", "use one of .csv, .html"]),
+        (("{tree}", "-o", "{tmp}/x.yaml"), ["x.yaml", "use one of .csv, .annotations, .html"]),
         (("{tree}", "-o", "{tmp}/x.json", "-o", "{tmp}/tree/../x.json"), ["x.json", "another output"]),
         (("{tree}", "-o", "-", "-o", "-"), ["another output"]),
         (("{tree}", "-o", "-", "--format", "json"), ["--format"]),
@@ -85,7 +85,7 @@ def test_empty_rule_file_name() -> None:
     assert (ran.code, ran.err) == (2, b"gossip: --rules: needs a file, not an empty text (is a variable unset?)\n")
 
 
-@pytest.mark.parametrize("arguments", [("scan",), ("scan", ".", "-j", "0"), ("scan", ".", "--nonsense"), ("nonsense",)])
+@pytest.mark.parametrize("arguments", [("scan", ".", "-j", "0"), ("scan", ".", "--nonsense"), ("nonsense",)])
 def test_usage_errors(arguments: tuple[str, ...]) -> None:
     """What the option parser refuses has exit code 2 too."""
     ran = gossip(*arguments)

@@ -202,6 +202,7 @@ def test_init(repo):
     (repo / FILE).unlink()
     assert init("--no-hook") == [f"wrote {FILE}"]
     advice = f'To make scans and hooks use .gossip-baseline, add baseline = ".gossip-baseline" to {FILE}.'
+    (repo / FILE).write_text('fail-on = "high"\n')
     assert init("--baseline") == [kept, f"installed {hook}", advice]
     (repo / FILE).unlink()
     assert init("--no-hook") == [f"wrote {FILE}, which uses the baseline .gossip-baseline"]
