@@ -28,7 +28,7 @@ _RANDOM_BYTES_MIN, _WORD_BYTES_MAX = 8, 19
 
 _BREAK = lazy.regex(rb"[\r\n]")
 _EDGES = lazy.regex(rb"[A-Za-z0-9]+|."), lazy.regex(rb"\\u\w{4}|(?:%|\\x)\w\w|[-\\]\w")
-"""What a secret may follow or end with: a word or a sign; an escape, or an option such as `-p`."""
+"""The pieces that a secret may follow or end with: a word or a sign; an escape, or an option such as `-p`."""
 _TOKEN = lazy.regex(rb"[\w+%!#$^~*-]+")
 _PIECE = lazy.regex(rb"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+|[+%!#$^~*]")
 _SEPARATORS = lazy.regex(rb"[_-]+")
@@ -40,7 +40,7 @@ _VALUE = lazy.regex(
     rb"""(?x)\w*(?:["'],?\ +["']?value)?\\?["']?\s*(?:[:=]>?\s*|>)(?:\x1b\[[\d;]*m)*
     (?: (\\?["'`])((?:\1\ ?[+.]\ ?\1|(?!\1)\\?.)+) | \[([^]]+) | ([^\s"'`,;&()\[\]{}<>\x1b]{4,}+)(?![(\[]|\s+=) )"""
 )
-"""What follows a name: quoted strings, a list, or a bare value that is neither a call nor a type."""
+"""The value after a name: quoted strings, a list, or a bare value that is neither a call nor a type."""
 _MORE_WORDS = lazy.regex(rb"""(?: +(?![#/|-])[^\s"'`,;&(){}<>=:\\]++(?![=:(]))*""")
 """The rest of a passphrase without quotes, up to a comment, an option or the next name."""
 _PASSWORDS = lazy.regex(

@@ -1,4 +1,4 @@
-"""What the formats `github` and `markdown` say: one entry for each secret and file, and the totals."""
+"""The content of the formats `github` and `markdown`: one entry for each secret and file, and the totals."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class Entry(NamedTuple):
 
     @property
     def verdict(self) -> str:
-        """What the provider said, or an empty string."""
+        """The provider's verdict, or an empty string."""
         said = self.first.liveness
         return verdict_told(said.live, said.live_reason) if said else ""
 

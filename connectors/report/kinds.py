@@ -9,7 +9,7 @@ from gossip.schemas import lazy
 
 KIND_CHARS_MAX: Final = 48
 _KIND_CHARS_USUAL: Final = 32
-"""What fits beside the state and the author of a secret in 80 columns."""
+"""The length that fits beside the state and the author of a secret in 80 columns."""
 _OPENING: Final = lazy.regex(r"(?:Detected|Discovered|Found|Identified|Uncovered) (?:an? )?(?:potential |possible )?")
 """The words with which gitleaks and its successors begin a description."""
 _CLAUSE: Final = lazy.regex(r", (?:which|with|as|of|in|out|told|the|an?|\w+ing|\w+ly)\b|[;:.](?:\s|$)|\n")

@@ -1,4 +1,4 @@
-"""What the terminal list knows of a secret, whether it comes from a scan, a lake or a verification."""
+"""The rows of the terminal list, which come from a scan, a lake or a verification."""
 
 from __future__ import annotations
 

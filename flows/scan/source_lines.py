@@ -12,6 +12,7 @@ from gossip.engine.excerpts import DocumentLines, Hashes
 from gossip.engine.identity import TenantKey
 from gossip.flows.run.config import config_of
 from gossip.flows.run.detector import build_detector
+from gossip.flows.targets.urls import is_elsewhere
 from gossip.flows.verify.reading import Targets, contents_of, file_names
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import GossipError
@@ -43,7 +44,10 @@ def lines_of_scan(
             secrets.update(secrets_in(lake, {finding.target for finding in findings}))
         except GossipError:  # the findings are still reported
             return lambda _place: None
-    return LineReader(config, Targets.of_run(config.targets), secrets)
+    # A user who has pressed Ctrl-C does not wait for downloads.
+    stopped = "interrupted" in summary.losses
+    targets = (target for target in config.targets if not (stopped and is_elsewhere(target)))
+    return LineReader(config, Targets.of_run(targets), secrets)
 
 
 class LineReader:

@@ -1,4 +1,4 @@
-"""What the options of all commands that read the settings file have in common."""
+"""The options that all commands which read the settings file share."""
 
 from __future__ import annotations
 
