@@ -17,14 +17,16 @@ if TYPE_CHECKING:
 ROOM_MIN: Final = 16
 """The cells that text takes on a terminal that has fewer left."""
 _COLUMNS_OF_FILES: Final = 120
+_CHARS_PER_CELL_MAX: Final = 8
+"""Combining marks take no cell, so a line may have more characters than cells."""
 _CUT: Final = "..."
 
 
 def folded(text: str, room: int) -> Iterator[str]:
     """Yield a text in lines of at most `room` cells, broken after a slash or a space where that is possible."""
-    text = visible(text)
-    while cell_len(text) > room:
-        line = chop_cells(text, room)[0]
+    text, chars_max = visible(text), room * _CHARS_PER_CELL_MAX
+    while len(text) > chars_max or cell_len(text) > room:
+        line = chop_cells(text[:chars_max], room)[0]
         end = max(map(line.rfind, "/! ")) + 1
         end = end if end > len(line) // 3 else len(line)
         yield text[:end].rstrip()
