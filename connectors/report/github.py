@@ -13,6 +13,7 @@ from gossip.connectors.report.base import ADVICE, CollectingReporter
 from gossip.connectors.report.display import counted, visible
 from gossip.connectors.report.entries import Entry, brief, entries_of, gaps, headline
 from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS
+from gossip.schemas.live import WORKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -38,7 +39,7 @@ class GithubReporter(CollectingReporter):
         room, rest = dict(_ROOM), 0
         for entry in entries:
             said = entry.first.liveness
-            name = "error" if said and said.live in {"live", "limited"} else _COMMANDS[entry.finding.level]
+            name = "error" if said and said.live in WORKING else _COMMANDS[entry.finding.level]
             if room[name]:
                 room[name] -= 1
                 title = f"{brief(entry.kind)} ({entry.finding.level})"

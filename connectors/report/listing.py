@@ -98,6 +98,7 @@ class _Block:
 
     def __init__(self, row: Row, style: Style) -> None:
         self._row, self._style, self._place = row, style, row.place
+        self._kind = kind_of(row.place.rule_id, row.description)
         self._room = _room(style)
         self._edge = min(self._room, _EDGE_MAX - len(_INDENT))
         self._notes: list[str] = []
@@ -117,7 +118,7 @@ class _Block:
 
     def _title(self) -> Iterator[str]:
         row = self._row
-        *above, kind = folded(kind_of(self._place.rule_id, row.description), self._room)
+        *above, kind = folded(self._kind, self._room)
         presence = PRESENCE[row.presence], row.level if row.presence == "files" else ""
         state = [part for part in ((row.live, row.live), (row.status, ""), presence) if part[0]]
         origins = self._origins()
@@ -143,7 +144,7 @@ class _Block:
         file = "!".join((path if _target(place)[0] else from_here(place.target), *place.container_path))
         *above, last = folded(f"{file}:{place.line}", self._room)
         name = f"id {place.finding_id[:_ID_CHARS]}" if self._style.ids else ""
-        rule = "" if kind_of(place.rule_id, self._row.description) == place.rule_id else visible(place.rule_id)
+        rule = "" if self._kind == place.rule_id else visible(place.rule_id)
         right = self._beside(last, [(text, "dim") for text in (rule, name) if text])
         if name and not (right := right or self._beside(last, [(name, "dim")])):
             self._notes.append(name)

@@ -34,7 +34,7 @@ class Command(click.Command):
     def invoke(self, ctx: click.Context) -> object:
         """Name the typed options that have no effect, and run the command."""
         # A scan does this itself, once it has read the settings file.
-        if self.name != "scan" and (flags := _typed_flags(ctx)):
+        if self.name != "scan" and (flags := typed_flags(ctx)):
             from gossip.flows.cli.idle import say_idle
 
             inherited = {key: value for key, value in ctx.parent.params.items() if value} if ctx.parent else {}
@@ -50,7 +50,7 @@ class Group(Command, click.Group):
     command_class = Command
 
 
-def _typed_flags(context: click.Context) -> dict[str, str]:
+def typed_flags(context: click.Context) -> dict[str, str]:
     """Return the flags of each typed option by its name, in the notation of `Option.flags`."""
     return {
         str(one.name): "/".join((" ".join(one.opts), *one.secondary_opts))

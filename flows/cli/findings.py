@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from gossip.flows.cli.command import Group
+from gossip.flows.cli.command import Group, typed_flags
 from gossip.flows.cli.options import lake_options, storage_option, text_or_json_option
 from gossip.schemas.errors import MisuseError
 
@@ -77,10 +77,9 @@ def findings(ctx: click.Context, /, **values: Any) -> None:
 
 def _refuse_filters(ctx: click.Context) -> None:
     """Raise MisuseError if a filter precedes a subcommand, which would ignore it."""
+    typed = typed_flags(ctx)
     for parameter in ctx.command.params:
-        name = parameter.name or ""
-        given = ctx.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE
-        if given and name not in _LAKE:
+        if parameter.name in typed and parameter.name not in _LAKE:
             raise MisuseError(f"{parameter.opts[0]} is for the list of findings, not for {ctx.invoked_subcommand}")
 
 

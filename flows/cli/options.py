@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import click
-from click.core import ParameterSource
 
+from gossip.flows.cli.command import typed_flags
 from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE, usual_state
 from gossip.flows.settings.options import Configurable
 from gossip.schemas.options import Function, Option, options_of
@@ -64,9 +64,7 @@ def detection_options(taker: str) -> Callable[[Function], Function]:
 
 def typed_options() -> frozenset[str]:
     """Return the names of the running command's options that were given on the command line."""
-    context = click.get_current_context()
-    names = (str(one.name) for one in context.command.params if isinstance(one, click.Option))
-    return frozenset(name for name in names if context.get_parameter_source(name) is ParameterSource.COMMANDLINE)
+    return frozenset(typed_flags(click.get_current_context()))
 
 
 def permit_options(command: Function) -> Function:

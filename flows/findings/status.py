@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import UTC, datetime
 from typing import Any
 
 from gossip.connectors.lake.status import last_run, target_rows
 from gossip.connectors.report.display import counted, size_of, visible
+from gossip.connectors.report.live import time_told
 from gossip.connectors.state.folder import lake_of, unparked_of
 from gossip.flows.findings.query import plain
 from gossip.flows.run.lake_names import storage_options
@@ -31,7 +31,7 @@ def status_lines(status: dict[str, Any]) -> Iterable[str]:
     if run is None:
         yield "No run has finished yet"
     else:
-        yield f"Last run: {run['status']}, {_time(run['started_at'])} to {_time(run['finished_at'])}"
+        yield f"Last run: {run['status']}, {time_told(run['started_at'])} to {time_told(run['finished_at'])}"
         lost = f"; {counted(run['losses'], 'item')} could not be scanned" if run["losses"] else ""
         yield f"  {counted(run['documents'], 'file')} scanned, {counted(run['findings'], 'finding')}{lost}"
 
@@ -50,8 +50,4 @@ def _target_lines(target: dict[str, Any]) -> Iterable[str]:
     if target["parked"]:
         yield f"  Parked units failed {ATTEMPTS_MAX} times, and are skipped until you run `gossip unpark`:"
         yield from (f"    {unit}" for unit in target["parked"])
-    yield f"  Last updated {_time(target['recorded_at'])}; label in metrics: {target['label']}"
-
-
-def _time(iso: str) -> str:
-    return f"{datetime.fromisoformat(iso).astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
+    yield f"  Last updated {time_told(target['recorded_at'])}; label in metrics: {target['label']}"

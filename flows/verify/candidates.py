@@ -13,7 +13,7 @@ from gossip.engine.live.form import check_of
 from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.requests import request_of
 from gossip.engine.live.routes import Refused, Route, Routes
-from gossip.schemas.finding import LEVELS, Level, level_of
+from gossip.schemas.finding import EXPIRES, LEVELS, Level, level_of
 from gossip.schemas.live import SecretPlace
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ def candidates_of(
 
 def _has_expired(place: SecretPlace, now: datetime) -> bool:
     """Return whether the expiry encoded in the secret has passed. A bare date gets two days, for any time zone."""
-    text = dict(place.facts).get("expires", "")
+    text = dict(place.facts).get(EXPIRES, "")
     end = commit_time(text)
     return end is not None and now - end > timedelta(days=2 if len(text) == _DAY_CHARS else 0)
 

@@ -47,7 +47,7 @@ class Targets:
     """Resolves occurrences to their targets. `named(name, target_id)` returns the targets that may be meant."""
 
     def __init__(self, named: Callable[[str, str], list[Target]]) -> None:
-        self.named = cache(named)
+        self._named = cache(named)
         self._opened = lru_cache(_OPEN_MAX)(open_source)
         self._home = cache(_home)
 
@@ -65,7 +65,7 @@ class Targets:
 
     def sources(self, place: SecretPlace) -> Iterator[RereadSource]:
         """Yield the sources that may contain `place`, skipping those that cannot be opened."""
-        for target in self.named(place.target, place.target_id):
+        for target in self._named(place.target, place.target_id):
             try:
                 source = self._opened(target)
             except (GossipError, OSError):
@@ -75,11 +75,11 @@ class Targets:
 
     def is_elsewhere(self, place: SecretPlace) -> bool:
         """Return whether reading `place` requires contacting a server."""
-        return any(map(is_elsewhere, self.named(place.target, place.target_id)))
+        return any(map(is_elsewhere, self._named(place.target, place.target_id)))
 
     def homes(self, places: Iterable[SecretPlace]) -> set[str]:
         """Return the servers of the repositories that contain `places`, from their URL or a clone's `origin`."""
-        return {self._home(target) for place in places for target in self.named(place.target, place.target_id)}
+        return {self._home(target) for place in places for target in self._named(place.target, place.target_id)}
 
 
 def _home(target: Target) -> str:
