@@ -11,15 +11,18 @@ from gossip.engine.identity import (
     TenantKey,
     finding_id,
     item_id,
+    lowered_version,
     match_id,
     norm_hash,
     object_version_id,
     occurrence_id,
     tenant_id,
 )
+from gossip.engine.placement import lowered, lowering
 from gossip.engine.redact import preview
 from gossip.engine.validators.private_key import as_saved
 from gossip.schemas.finding import Finding, Part, level_of
+from gossip.schemas.roles import role_of
 from gossip.schemas.units import Place, RedactedMatch
 
 if TYPE_CHECKING:
@@ -33,6 +36,7 @@ _LOCATOR = b"."
 """A target is one item: a finding keeps its identity when the secret moves to another file of it."""
 
 _SECRETS_KNOWN_MAX = 1024
+_NAME_HASH_BYTES = 4
 _NOWHERE = b"unreachable\0"
 
 
@@ -45,6 +49,7 @@ class FindingMaker:
         self._key = TenantKey(tenant_key)
         # Versions of a file share most secrets, and all matches of a document share its version, hence the caches.
         self._known = lru_cache(_SECRETS_KNOWN_MAX)(self._summarise)
+        self._name_hash = lru_cache(_SECRETS_KNOWN_MAX)(self._short_hash)
         self._version_id = lru_cache(1)(object_version_id)
         self._show_secrets = show_secrets
 
@@ -81,6 +86,8 @@ class FindingMaker:
             secret=match.secret if self._show_secrets else None,
             characters=match.characters,
             unix_hash=unix_hash,
+            name_hash=self._name_hash(match.name),
+            expression=match.expression,
         )
 
     def _summarise(self, secret: bytes, rule: int) -> tuple[bytes, bytes, str]:
@@ -90,6 +97,9 @@ class FindingMaker:
 
     def _hash(self, secret: bytes) -> bytes:
         return self._key.secret_hash(norm_hash(secret))
+
+    def _short_hash(self, name: bytes) -> str:
+        return self._hash(name)[:_NAME_HASH_BYTES].hex() if name else ""
 
     def _part(self, match: Match) -> Part:
         rule = self._detector.rule_set.rules[match.rule]
@@ -117,8 +127,8 @@ class FindingMaker:
 
     def finding(self, redacted: RedactedMatch, place: Place, target: str, item: bytes) -> Finding | None:
         """The finding for a match at a place, or None if a gate rejects that path or commit."""
-        inside = redacted.container_path
-        if redacted.only_as and (redacted.only_as == "dotenv") != is_dotenv_name(display_path(place.path)):
+        path, inside = display_path(place.path), redacted.container_path
+        if redacted.only_as and (redacted.only_as == "dotenv") != is_dotenv_name(path):
             return None
         if self._detector.place_rejects(redacted.rule, redacted.pending, place.path, place.commit, inside):
             return None
@@ -127,18 +137,23 @@ class FindingMaker:
         length = max(1, redacted.end - redacted.start)
         # An unreachable occurrence has its own id, so it is reported again once a ref leads to it.
         version = object_version_id(_NOWHERE + redacted.version_id) if place.unreachable else redacted.version_id
+        role = role_of(path, inside)
+        low = bool(lowering(rule, role, inside[-1] if inside else path, expression=redacted.expression))
+        certainty = lowered(redacted.confidence) if low else redacted.confidence
         secret = redacted.secret
         return Finding(
             finding_id=finding_id(self._tenant, item, rule.first_name, redacted.secret_hash).hex(),
-            occurrence_id=occurrence_id(matched, version, redacted.start, length).hex(),
+            occurrence_id=occurrence_id(
+                matched, lowered_version(version) if low else version, redacted.start, length
+            ).hex(),
             rule_id=rule.id,
             description=rule.description,
-            confidence=redacted.confidence,
-            level=level_of(redacted.confidence),
+            confidence=certainty,
+            level=level_of(certainty),
             secret_hash=redacted.secret_hash.hex(),
             preview=redacted.preview,
             target=target,
-            path=display_path(place.path),
+            path=path,
             start=redacted.start,
             end=redacted.end,
             line=redacted.line,
@@ -164,6 +179,9 @@ class FindingMaker:
             version_id=version.hex(),
             severity=rule.severity,
             first_rule_id=rule.first_name if rule.formerly else "",
+            role=role,
+            name_hash=redacted.name_hash,
+            lowered=low,
         )
 
 

@@ -218,6 +218,14 @@ def tenant_id(name: bytes) -> bytes:
     return derive(TAG_TENANT, var(name))
 
 
+def lowered_version(version: bytes) -> bytes:
+    """The version that takes part in the id of an occurrence which its file has made `low`.
+
+    The same blob at a path where it is not `low` is then another occurrence, and is reported.
+    """
+    return object_version_id(b"lowered\0" + version)
+
+
 def finding_id(tenant: bytes, item: bytes, rule_name: str, secret: bytes) -> bytes:
     """FindingId of a secret under a rule's first name in an item.
 

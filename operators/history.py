@@ -260,12 +260,17 @@ def _with_path(where: str, places: dict[str, list[BlobPlace]]) -> str:
 
 
 def _placed(tools: Tools, target: int, match: RedactedMatch, places: dict[str, list[BlobPlace]]) -> Finding | None:
-    """The finding at the first place of the match's blob that no rule or allowlist rejects."""
+    """The finding at the first place of the match's blob that no rule or allowlist rejects.
+
+    A place that makes it `low` is taken only if all do, so that a copy in a test does not hide a file of settings.
+    """
+    first = None
     for place in places.get(match.object_id, ()):
         finding = tools.finding(target, match, place.place)
-        if finding is not None:
+        if finding is not None and not finding.lowered:
             return finding
-    return None
+        first = first or finding
+    return first
 
 
 def _of_walks(

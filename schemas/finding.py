@@ -7,10 +7,14 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from gossip.schemas.live import Liveness, SecretPlace
+    from gossip.schemas.roles import Role
 
 Level = Literal["low", "medium", "high"]
 Validation = Literal["valid", "invalid", "indeterminate", "none"]
+SecretKey = tuple[str, str]
 
 LEVELS: tuple[Level, ...] = ("high", "medium", "low")
 """Levels in display order."""
@@ -23,6 +27,8 @@ LINK = "link"
 BLOB_SHORT_CHARS = 8
 LEVEL_HIGH_MIN = 7
 LEVEL_MEDIUM_MIN = 4
+FORMLESS_TAGS = frozenset({"generic", "login"})
+KEY_TAGS = frozenset({"keys", "private-key"})
 
 
 def level_of(confidence: int) -> Level:
@@ -30,6 +36,11 @@ def level_of(confidence: int) -> Level:
     if confidence >= LEVEL_HIGH_MIN:
         return "high"
     return "medium" if confidence >= LEVEL_MEDIUM_MIN else "low"
+
+
+def has_format(tags: Collection[str]) -> bool:
+    """Whether a rule with these tags recognises a secret by the format of a provider or of a key."""
+    return not KEY_TAGS.isdisjoint(tags) or FORMLESS_TAGS.isdisjoint(tags)
 
 
 class Part(NamedTuple):
@@ -123,6 +134,12 @@ class Finding(NamedTuple):
     """The provider's verdict on the secret, only with `--verify`."""
     link: str = ""
     """URL of the line in `commit` at the repository's host; empty if there is none."""
+    role: Role = ""
+    """The role of the file. It is a column of records and of the lake."""
+    name_hash: str = ""
+    """Short keyed hash of the name that the secret is assigned to; empty if it has none. A name may hold a secret."""
+    lowered: bool = False
+    """Whether the role or the language of the file has made this occurrence `low`."""
 
     def to_record(self) -> dict[str, Any]:
         """Return a flat mapping: `type`, the documented fields in order, then `link`, liveness and `secret` if set."""
@@ -143,6 +160,11 @@ class Finding(NamedTuple):
     def to_json(self) -> str:
         """The record as one line of JSON, in ASCII."""
         return json.dumps(self.to_record(), separators=(",", ":"))
+
+    @property
+    def secret_key(self) -> SecretKey:
+        """Identifies the secret: its value in its target, whichever rule has matched it."""
+        return self.target, self.secret_hash
 
     @property
     def shown_path(self) -> str:
@@ -176,7 +198,8 @@ class Finding(NamedTuple):
 
 
 _NO_COLUMNS = (
-    "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK
+    "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK,
+    "name_hash", "lowered",
 )  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""

@@ -189,3 +189,6 @@ class SecretPlace(NamedTuple):
     target_id: str = ""
     """Empty for a finding of the current scan, whose target is identified by name."""
     seen_at: datetime | None = None
+    role: str = ""
+    name_hash: str = ""
+    tags: tuple[str, ...] = ()

@@ -256,7 +256,7 @@ EVENT_SCHEMA: dict[str, Any] = {
     "title": "A secret that Gossip found",
     "description": f"Value of an event with the header gossip-schema={EVENT_VERSION}; its key is finding_id.",
     "type": "object",
-    "properties": _FIELDS | {"link": _TEXT},
+    "properties": _FIELDS | {"role": _TEXT, "link": _TEXT},
     "required": list(_FIELDS),
 }
 """JSON Schema of an event's value. No field holds the secret."""

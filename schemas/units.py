@@ -162,6 +162,10 @@ class RedactedMatch(NamedTuple):
     """See `Finding.unix_hash`."""
     only_as: Literal["", "dotenv", "plain"] = ""
     """For a blob that is read differently under a name such as `.env`, the reading in which this match was found."""
+    name_hash: str = ""
+    """See `Finding.name_hash`."""
+    expression: bool = False
+    """Whether the value has no quotes and stands where source code has a variable."""
 
 
 class BlobPlace(NamedTuple):

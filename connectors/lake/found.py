@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from gossip.connectors.lake.views import FORMS, ROWS_PER_BATCH, Explained, connect, query
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.finding import EXPIRES, LINK, LOCATION
+from gossip.schemas.finding import EXPIRES, LINK, LOCATION, SecretKey
 from gossip.schemas.live import RANKS
 from gossip.schemas.rows import encodable
 
@@ -301,10 +301,11 @@ def secrets_in(place: Location, targets: Iterable[str]) -> list[tuple[str, str]]
         return list(answer.rows())
 
 
-def presences(place: Location) -> dict[str, bool | None]:
-    """Return `at_head` by finding id, except for findings known to be gone from the files. Raises GossipError."""
-    with closing(query(place, f"SELECT finding_id, at_head FROM findings WHERE {AT_HEAD} IS NOT false")) as answer:
-        return dict(answer.rows())
+def presences(place: Location) -> dict[SecretKey, bool | None]:
+    """Return `at_head` of each secret, except for those known to be gone from the files. Raises GossipError."""
+    sql = f"SELECT target, secret_hash, bool_or(at_head) FROM findings WHERE {AT_HEAD} IS NOT false GROUP BY ALL"
+    with closing(query(place, sql)) as answer:
+        return {(target, secret_hash): at_head for target, secret_hash, at_head in answer.rows()}
 
 
 def id_range(name: str) -> tuple[str, str] | None:

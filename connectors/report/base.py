@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final, NamedTuple
 from gossip.connectors.report.display import visible
 from gossip.connectors.report.terminal import columns_of
 from gossip.schemas.errors import MisuseError, RetryableError
-from gossip.schemas.finding import Finding
+from gossip.schemas.finding import Finding, SecretKey
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -77,16 +77,16 @@ class Options(NamedTuple):
     """Whether the scan covered only what a change adds."""
     verified: bool = False
     """Whether the scan verifies secrets. Tables then have liveness columns, even if no finding fills them."""
-    today: Callable[[Sequence[Finding], Summary], Mapping[str, Today]] | None = None
+    today: Callable[[Sequence[Finding], Summary], Mapping[SecretKey, Today]] | None = None
     """Returns the current state of the secrets of some findings, by finding id."""
     lines: Callable[[Sequence[Finding], Summary], SourceLines] | None = None
     """Makes a reader for the source lines of all findings of a scan."""
 
-    def states(self, findings: Sequence[Finding], summary: Summary) -> Mapping[str, Today]:
+    def states(self, findings: Sequence[Finding], summary: Summary) -> Mapping[SecretKey, Today]:
         """Return the current state of each secret, by finding id. Without `today`, it is unknown."""
         from gossip.connectors.report.today import Today
 
-        return self.today(findings, summary) if self.today else {one.finding_id: Today("", ()) for one in findings}
+        return self.today(findings, summary) if self.today else {one.secret_key: Today("", ()) for one in findings}
 
 
 class Output:

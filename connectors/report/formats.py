@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.report.today import Today
     from gossip.schemas.excerpts import SourceLines
-    from gossip.schemas.finding import Finding
+    from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.summary import Summary
 
@@ -105,7 +105,7 @@ def open_reporter(  # noqa: PLR0913 - one keyword for each of `Options`
     rules: str | None = None,
     changes: bool = False,
     verified: bool = False,
-    today: Callable[[Sequence[Finding], Summary], Mapping[str, Today]] | None = None,
+    today: Callable[[Sequence[Finding], Summary], Mapping[SecretKey, Today]] | None = None,
     lines: Callable[[Sequence[Finding], Summary], SourceLines] | None = None,
 ) -> Reporter:
     """Open the output and return the reporter that writes to it; no path, or `-`, is standard output. See `Options`.

@@ -25,14 +25,14 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from gossip.connectors.report.today import Today
-    from gossip.schemas.finding import Finding
+    from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.summary import Summary
 
 _SCAN = "scan"
 
 
 def scan_tables(
-    findings: list[Finding], summary: Summary, now: datetime, states: Mapping[str, Today] | None = None
+    findings: list[Finding], summary: Summary, now: datetime, states: Mapping[SecretKey, Today] | None = None
 ) -> dict[str, Any]:
     """Return Arrow tables by name: one run, a unit per target, a verification per secret. `findings` are sorted.
 
@@ -46,7 +46,7 @@ def scan_tables(
     findings = [current.get(finding.occurrence_id, finding) for finding in findings]
     events: defaultdict[str, list[Event]] = defaultdict(list)
     for one in findings:
-        if one.finding_id in known:
+        if one.secret_key in known:
             event = Event(
                 "present" if one.occurrence_id in current else "absent",
                 finding_id=one.finding_id,

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.report.base import Output
     from gossip.schemas.excerpts import Excerpt, SourceLines
-    from gossip.schemas.finding import Finding
+    from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.summary import Summary
 
 _LEVEL_CHARS: Final = 8
@@ -123,7 +123,7 @@ class TextReporter:
             )
         self._output.commit()
 
-    def _write_waiting(self, states: Mapping[str, Today], lines: SourceLines) -> None:
+    def _write_waiting(self, states: Mapping[SecretKey, Today], lines: SourceLines) -> None:
         """Write the blocks by target and file, and those of a history oldest first."""
         secrets = by_secret(self._waiting)
         files = [file for name, places in secrets.items() for file in _files(places, states[name])]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from gossip.schemas.finding import Finding
+    from gossip.schemas.finding import Finding, SecretKey
 
 Presence = Literal["files", "history", "no ref", ""]
 """In the files, only in history, or only in unreachable objects. Empty if that is unknown, or there is no history."""
@@ -46,11 +46,11 @@ def earliest(places: Iterable[Finding]) -> Finding:
     return min(places, key=lambda place: (commit_time(place.date) or UNCOMMITTED, place.path, place.start))
 
 
-def by_secret(findings: Iterable[Finding]) -> dict[str, list[Finding]]:
-    """Group occurrences by their finding id."""
-    secrets: dict[str, list[Finding]] = {}
+def by_secret(findings: Iterable[Finding]) -> dict[SecretKey, list[Finding]]:
+    """Group occurrences by their secret."""
+    secrets: dict[SecretKey, list[Finding]] = {}
     for finding in findings:
-        secrets.setdefault(finding.finding_id, []).append(finding)
+        secrets.setdefault(finding.secret_key, []).append(finding)
     return secrets
 
 

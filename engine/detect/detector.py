@@ -304,6 +304,8 @@ def _placed(kept: Kept, segment: Segment) -> Match:
         escaped=kept.escaped,
         inner=kept.inner,
         characters=spot.characters,
+        name=judged.name,
+        expression=judged.expression,
     )
 
 

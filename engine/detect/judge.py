@@ -10,6 +10,7 @@ from gossip.engine.detect.buffer import Buffer
 from gossip.engine.detect.gates.candidate import Candidate, Instruments
 from gossip.engine.detect.gates.table import Gate, gates_of
 from gossip.engine.structure.readers import READERS, is_value, judged_part
+from gossip.engine.structure.surroundings import is_expression, name_before
 
 if TYPE_CHECKING:
     from gossip.engine.matching import Found
@@ -28,6 +29,8 @@ class Judged(NamedTuple):
     confidence: int
     validation: Validation
     facts: tuple[tuple[str, str], ...]
+    name: bytes
+    expression: bool
 
 
 Witness = Callable[[Candidate, Gate | None], None]
@@ -89,7 +92,11 @@ class Judge:
         rejecting = self._rejecting(one)
         if self._witness is not None:
             self._witness(one, rejecting)
-        return rejecting or Judged(*one.span, one.pending, one.confidence, one.validation, one.facts)
+        if rejecting is not None:
+            return rejecting
+        name = one.entry.name if one.entry else name_before(one.buffer.data, one.span[0])
+        expression = one.entry is not None and not one.buffer.depth and is_expression(one.entry)
+        return Judged(*one.span, one.pending, one.confidence, one.validation, one.facts, name, expression)
 
     def _rejecting(self, one: Candidate) -> Gate | None:
         for gate in self._gates(one.number):

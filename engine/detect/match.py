@@ -46,6 +46,10 @@ class Match(NamedTuple):
     """The spans of the secret in the unpacked texts around it, outermost first. All secrets in a compressed text have
     the same `start` and `end`, and only these spans tell them apart.
     """
+    name: bytes = b""
+    """The name that the secret is assigned to, if it has one."""
+    expression: bool = False
+    """Whether the value has no quotes and stands where source code has a variable."""
 
     def overlaps(self, other: Match) -> bool:
         """Whether the two secrets share a byte of the document."""

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from gossip.engine.identity import match_id, occurrence_id, tenant_id
+from gossip.engine.identity import lowered_version, match_id, occurrence_id, tenant_id
 from gossip.engine.incremental.ledger import last_end
 from gossip.engine.incremental.policies import LedgerRow, Standing
 from gossip.engine.incremental.records import Records
@@ -95,9 +95,10 @@ class TargetNews:
     def _before(self, finding: Finding) -> StoredPlace | None:
         """The place that another rule, or an earlier version of this one, found here. Prefers the same secret."""
         version = bytes.fromhex(finding.version_id)
+        versions = (version, lowered_version(version)) if finding.lowered else (version,)
         found = None
         for place in self._places.get(finding.object_id or finding.path, ()):
-            if place.holds(finding) and self._occurrence(place, version) in self._reported:
+            if place.holds(finding) and any(self._occurrence(place, one) in self._reported for one in versions):
                 if place.secret_hash == finding.secret_hash:
                     return place
                 found = found or place

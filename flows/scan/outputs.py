@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from gossip.flows.scan.progress import ProgressBar
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.excerpts import SourceLines
-    from gossip.schemas.finding import Finding
+    from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.summary import Summary
 
@@ -75,7 +75,7 @@ def _report_options(config: ScanConfig, options: ScanOptions, session: Session |
     """The settings that all outputs share. Only those for people look at the targets again, and load what it takes."""
     lake = session.state.lake if session else None
 
-    def today(findings: Sequence[Finding], summary: Summary) -> Mapping[str, Today]:
+    def today(findings: Sequence[Finding], summary: Summary) -> Mapping[SecretKey, Today]:
         from gossip.flows.scan.today import today_of
 
         return today_of(config.targets, lake, findings, summary)

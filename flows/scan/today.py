@@ -13,30 +13,30 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gossip.connectors.lake.location import Location
-    from gossip.schemas.finding import Finding
+    from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.summary import Summary
     from gossip.schemas.units import Target
 
 
 def today_of(
     targets: Sequence[Target], lake: Location | None, findings: Sequence[Finding], summary: Summary
-) -> dict[str, Today]:
-    """Return the state of each secret, by finding id. `lake` is that of an incremental scan. Raises lake errors."""
+) -> dict[SecretKey, Today]:
+    """Return the state of each secret. `lake` is that of an incremental scan. Raises lake errors."""
     by_target: defaultdict[str, list[Finding]] = defaultdict(list)
     for finding in findings:
         by_target[finding.target].append(finding)
-    current: defaultdict[str, list[Finding]] = defaultdict(list)
+    current: defaultdict[SecretKey, list[Finding]] = defaultdict(list)
     repositories, seen_whole = {target.name for target in targets if target.kind == "git"}, set()
     for target in (target for target in targets if target.name in by_target):
         with suppress(GossipError, OSError):  # the scan has already reported an unreadable HEAD
             for place in _in_files(target, by_target[target.name]):
-                current[place.finding_id].append(place)
+                current[place.secret_key].append(place)
             if _sees_head(target) and "interrupted" not in summary.losses:
                 seen_whole.add(target.name)
-    secrets = {finding.finding_id: finding.target for finding in findings}
-    reachable = {finding.finding_id for finding in findings if not finding.unreachable}
+    secrets = {finding.secret_key: finding.target for finding in findings}
+    reachable = {finding.secret_key for finding in findings if not finding.unreachable}
     # An incremental scan sees only new occurrences; the files may hold an older one of the same secret.
-    in_lake: dict[str, bool | None] = {}
+    in_lake: dict[SecretKey, bool | None] = {}
     if lake is not None and len(current) < len(secrets):
         from gossip.connectors.lake.found import presences
 

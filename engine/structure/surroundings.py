@@ -1,0 +1,40 @@
+"""What the line around a secret says: the name that it is assigned to, and whether it may be a variable."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gossip.schemas import lazy
+
+if TYPE_CHECKING:
+    from gossip.engine.structure.entry import Entry
+
+_NAME_REACH_BYTES = 80
+_NAME_REVERSED = lazy.regex(rb"""[ \t"'`\\]*(?:[A-Za-z]+ ?["']? ?)??>?[:=]{1,2}[ \t"'`\\\]]*([\w.-]+)""")
+"""`name = "` or `name: Bearer `, read backwards from the value."""
+_OPERAND = lazy.regex(rb"[!&*$(]*[A-Za-z_]")
+_STRING = lazy.regex(rb"""(["'`])(?:\\.|(?!\1)[^\\])*\1""")
+_NOT_CODE = lazy.regex(rb"""["'`#]|//|/\*|\A\s*(?:\*|--)""")
+
+
+def name_before(text: bytes, start: int) -> bytes:
+    """Return the name that the value at `start` is assigned to, or an empty string.
+
+    >>> name_before(b'{"api_token": "abc"}', 15), name_before(b"see abc", 4)
+    (b'api_token', b'')
+    """
+    found = _NAME_REVERSED.match(text[max(0, start - _NAME_REACH_BYTES) : start][::-1])
+    return found[1][::-1] if found else b""
+
+
+def is_expression(entry: Entry) -> bool:
+    """Whether an entry is written like a statement that assigns a variable, outside any string and comment.
+
+    `name=value` and `name: value` alone on a line are not: in source code, they are settings in a multi-line string.
+    """
+    glue = entry.glue
+    if not glue.rstrip().endswith((b"=", b":", b"=>")) or not _OPERAND.match(entry.value):
+        return False
+    if not (glue.endswith((b"= ", b"=> ")) or entry.after.lstrip().startswith((b";", b",", b")", b"}"))):
+        return False
+    return not _NOT_CODE.search(_STRING.sub(b"", entry.before + glue))
