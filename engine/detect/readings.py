@@ -83,7 +83,9 @@ def _duplicates(raw: list[Match], read: list[Match], generic: frozenset[int]) ->
             if (worse := _worse(plain, match, generic)) is not None:
                 dropped.add(id(worse))
     dropped.update(map(id, _garbled([match for match in raw if match.rule in generic], read)))
-    return dropped
+    # A value that both readings report under a generic rule has a place of its own, even if it is in a URL too.
+    agreed = {match.secret for match in read if match.rule in generic}
+    return dropped.difference(id(match) for match in raw if match.secret in agreed)
 
 
 def _garbled(raw: list[Match], read: list[Match]) -> Iterator[Match]:
