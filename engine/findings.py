@@ -20,6 +20,7 @@ from gossip.engine.identity import (
 )
 from gossip.engine.placement import lowered, lowering
 from gossip.engine.redact import preview
+from gossip.engine.structure.assignments import as_cut
 from gossip.engine.validators.private_key import as_saved
 from gossip.schemas.finding import Finding, Part, level_of
 from gossip.schemas.roles import role_of
@@ -63,7 +64,7 @@ class FindingMaker:
         """The hashed and redacted form of a match, which may leave the worker."""
         if container:
             version = _version_inside(version, container)
-        secret_hash, unix_hash, shown = self._known(match.secret, match.rule)
+        secret_hash, unix_hash, cut_hash, shown = self._known(match.secret, match.rule)
         return RedactedMatch(
             rule=match.rule,
             secret_hash=secret_hash,
@@ -88,12 +89,15 @@ class FindingMaker:
             unix_hash=unix_hash,
             name_hash=self._name_hash(match.name),
             expression=match.expression,
+            cut_hash=cut_hash,
         )
 
-    def _summarise(self, secret: bytes, rule: int) -> tuple[bytes, bytes, str]:
-        """Hash, `Finding.unix_hash` and preview of a secret."""
-        saved, shown = as_saved(secret), preview(secret, self._detector.rule_set.rules[rule])
-        return self._hash(secret), b"" if saved == secret else self._hash(saved), shown
+    def _summarise(self, secret: bytes, number: int) -> tuple[bytes, bytes, str, str]:
+        """Hash, `Finding.unix_hash`, `Finding.cut_hash` and preview of a secret."""
+        rule = self._detector.rule_set.rules[number]
+        forms = as_saved(secret), as_cut(secret, rule.reader)
+        saved, cut = (b"" if form == secret else self._hash(form) for form in forms)
+        return self._hash(secret), saved, cut.hex(), preview(secret, rule)
 
     def _hash(self, secret: bytes) -> bytes:
         return self._key.secret_hash(norm_hash(secret))
@@ -137,8 +141,7 @@ class FindingMaker:
         length = max(1, redacted.end - redacted.start)
         # An unreachable occurrence has its own id, so it is reported again once a ref leads to it.
         version = object_version_id(_NOWHERE + redacted.version_id) if place.unreachable else redacted.version_id
-        role = role_of(path, inside)
-        low = bool(lowering(rule, role, inside[-1] if inside else path, expression=redacted.expression))
+        low = bool(lowering(rule, path, inside, expression=redacted.expression))
         certainty = lowered(redacted.confidence) if low else redacted.confidence
         secret = redacted.secret
         return Finding(
@@ -179,9 +182,10 @@ class FindingMaker:
             version_id=version.hex(),
             severity=rule.severity,
             first_rule_id=rule.first_name if rule.formerly else "",
-            role=role,
+            role=role_of(path, inside),
             name_hash=redacted.name_hash,
             lowered=low,
+            cut_hash=redacted.cut_hash,
         )
 
 

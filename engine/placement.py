@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gossip.schemas.finding import LEVEL_MEDIUM_MIN
-from gossip.schemas.roles import SAMPLE_ROLES
+from gossip.schemas.roles import SAMPLE_ROLES, role_of
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Rule
-    from gossip.schemas.roles import Role
 
 _QUOTING = frozenset(
     "c cc cjs cpp cs cxx dart go h hpp java js jsx kt kts lua m mjs mm php py rb rs scala swift ts tsx".split()
@@ -18,14 +17,14 @@ _QUOTING = frozenset(
 _LOW_MAX = LEVEL_MEDIUM_MIN - 1
 
 
-def lowering(rule: Rule, role: Role, file: str, *, expression: bool) -> str:
+def lowering(rule: Rule, path: str, members: tuple[str, ...], *, expression: bool) -> str:
     """Return the reason why a match is `low` in this file, or an empty string. See `Match.expression`."""
-    if not rule.scorer:
+    if not rule.depends_on_role:
         return ""
-    if role in SAMPLE_ROLES:
+    if (role := role_of(path, members)) in SAMPLE_ROLES:
         return f"the value has no provider's format, and the file's role is {role}"
     # It is not dropped, because the line may be part of a string that spans several lines.
-    if expression and file.rpartition(".")[2].lower() in _QUOTING:
+    if expression and (path, *members)[-1].rpartition(".")[2].lower() in _QUOTING:
         return "a value without quotes is not a literal in the file's language"
     return ""
 
@@ -36,4 +35,4 @@ def lowered(confidence: int) -> int:
     >>> [lowered(confidence) for confidence in (4, 5, 6, 7)]
     [1, 1, 2, 3]
     """
-    return min(max(confidence - LEVEL_MEDIUM_MIN, 1), _LOW_MAX)
+    return min(max(confidence - LEVEL_MEDIUM_MIN, 1), _LOW_MAX, confidence)

@@ -107,6 +107,7 @@ def _explain_places(places: tuple[str, ...], detection: Detection, fmt: str) -> 
 def explain_file(explainer: Explainer, rule_set: RuleSet, file: str, line: int | None) -> Iterator[Explained]:
     """Explain every text in a file, or only the candidates on `line`. Raises MisuseError if it cannot be read."""
     raw = os.fsencode(file)
+    path = raw.removeprefix(os.getcwdb() + b"/")  # as a scan of the working folder has it
     for opened in open_file(raw, raw, follow=True):
         if not isinstance(opened, Document):
             why = opened.reason if isinstance(opened, Skip) else opened.detail or opened.kind
@@ -114,7 +115,7 @@ def explain_file(explainer: Explainer, rule_set: RuleSet, file: str, line: int |
         name = os.path.basename(file)
         for item in contents(name, opened.chunks, Policy(), time.monotonic, opened.seekable):
             if isinstance(item, Text):
-                yield _explained(explainer, rule_set, raw, item, line)
+                yield _explained(explainer, rule_set, path, item, line)
             elif isinstance(item, Gap):
                 inside = "!".join((file, *item.container))
                 click.echo(f"{visible(inside)}: not scanned: {item.reason} {visible(item.detail)}".rstrip(), err=True)
@@ -180,6 +181,8 @@ def _lines(file: str, line: int | None, explained: Explained) -> Iterator[str]:
         if candidate.rejected_by:
             yield f"  not a finding: rejected by the {candidate.rejected_by} check"
         else:
+            if candidate.lowered:
+                yield f"  lowered   {candidate.lowered}"
             yield f"  a finding, confidence {candidate.confidence} of 10"
         yield ""
     if not explained.candidates and (line is not None or not explained.container):

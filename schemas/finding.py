@@ -28,7 +28,7 @@ BLOB_SHORT_CHARS = 8
 LEVEL_HIGH_MIN = 7
 LEVEL_MEDIUM_MIN = 4
 FORMLESS_TAGS = frozenset({"generic", "login"})
-KEY_TAGS = frozenset({"keys", "private-key"})
+KEY_TAGS = frozenset({"keys", "private-key", "hash"})
 
 
 def level_of(confidence: int) -> Level:
@@ -140,6 +140,8 @@ class Finding(NamedTuple):
     """Short keyed hash of the name that the secret is assigned to; empty if it has none. A name may hold a secret."""
     lowered: bool = False
     """Whether the role or the language of the file has made this occurrence `low`."""
+    cut_hash: str = ""
+    """`secret_hash` of the beginning of the secret, if earlier releases ended it at a symbol."""
 
     def to_record(self) -> dict[str, Any]:
         """Return a flat mapping: `type`, the documented fields in order, then `link`, liveness and `secret` if set."""
@@ -199,7 +201,7 @@ class Finding(NamedTuple):
 
 _NO_COLUMNS = (
     "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK,
-    "name_hash", "lowered",
+    "name_hash", "lowered", "cut_hash",
 )  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""

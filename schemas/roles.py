@@ -19,6 +19,8 @@ SAMPLE_ROLES: Final[tuple[Role, ...]] = ("generated", "example", "documentation"
 ROLES: Final[tuple[Role, ...]] = ("settings", "ci", "code", *SAMPLE_ROLES)
 """All roles, beginning with the one in which a secret is most likely to be in use."""
 ROLE_RANKS: Final = MappingProxyType({"": ROLES.index("code")} | {role: rank for rank, role in enumerate(ROLES)})
+ROLES_VERSION: Final = 1
+"""Part of the identity of rules that depend on roles. Raise it when the patterns change, so that states scan again."""
 
 _PATHS_KNOWN_MAX = 4096
 _SOURCE = r"\.(?:[cm]?[jt]sx?|py|rb|go|rs|php|java|kts?|scala|groovy|cs|fs|vb|swift|dart|exs?|erl|lua|cc?|[ch]pp|mm?)$"
@@ -67,7 +69,7 @@ PATTERNS: Final[Mapping[Role, str]] = {
         r"|(?:openapi|swagger)(?:[._-][^/]*)?\.(?:ya?ml|json)$"
     ),
     "generated": (
-        r"(?i)/(?:_*generated_*|dist|\.next|\.nuxt)/(?:[^/]*/)*[^/]*\.(?:[cm]?js|ts|css|html|go|java|py|cs|rs)$"
+        r"(?i)/(?:_*generated_*|dist|min|\.next|\.nuxt)/(?:[^/]*/)*[^/]*\.(?:[cm]?js|ts|css|html|go|java|py|cs|rs)$"
         r"|[.-](?:min|bundle|chunk)\.(?:m?js|css)$|\.(?:m?js|css)\.map$|-lock\.(?:json|yaml)$|\.lock$|/go\.sum$"
         rf"|(?:\.(?:pb|g|gen|designer|freezed)|[._]generated|_pb2){_SOURCE}"
     ),

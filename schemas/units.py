@@ -166,6 +166,8 @@ class RedactedMatch(NamedTuple):
     """See `Finding.name_hash`."""
     expression: bool = False
     """Whether the value has no quotes and stands where source code has a variable."""
+    cut_hash: str = ""
+    """See `Finding.cut_hash`."""
 
 
 class BlobPlace(NamedTuple):

@@ -32,6 +32,7 @@ _KINDS: Final = MappingProxyType(
         "ebay-client-secret": "eBay client secret",
         "elastic-cloud-password": "Elastic superuser password",
         "gcp-hmac-access-id": "Google Cloud Storage HMAC access id",
+        "generic-annotated-default": "Default password or key",
         "generic-api-key": "Password or key",
         "generic-call-password": "Password or key in a call",
         "generic-command-password": "Password or key in a command",

@@ -115,7 +115,7 @@ def _is_better(plain: Match, other: Match, rules: Sequence[Rule]) -> bool:
     if not _same_kind(plain, other, rules):
         piece = _is_split(plain) and other.secret in plain.secret
         return GENERIC_TAG not in rules[plain.rule].tags and (piece or _is_decorated(other))
-    if rules[other.rule].scorer and other.secret.startswith(plain.secret):
+    if rules[other.rule].by_name and other.secret.startswith(plain.secret):
         return _OWN_ESCAPE.match(other.secret, len(plain.secret)) is None
     # Two generic rules may take different parts of one value, which is not a matter of decoration.
     return plain.rule == other.rule or _is_decorated(other) or other.secret not in plain.secret or _is_split(plain)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.engine.detect.gates.candidate import Candidate
 from gossip.engine.detect.gates.table import Gate, gates_of
 from gossip.engine.detect.judge import Witness
+from gossip.engine.placement import lowered, lowering
 from gossip.engine.redact import preview
 from gossip.engine.scorer.reasons import Reasons, reasons
 
@@ -48,6 +49,8 @@ class Explanation:
     key: tuple[int, int, int] = (0, 0, 0)
     """The rule number and span, which identify the candidate among the detector's matches."""
     pending: tuple[int, ...] = ()
+    lowered: str = ""
+    """The reason why the file has lowered the confidence, if it has."""
 
 
 class Explainer:
@@ -74,12 +77,20 @@ class Explainer:
         found = self.detector.scan((text,)).matches
         alive = {(match.rule, match.start, match.end) for match in found}
         alive |= {(part.rule, part.start, part.end) for match in found for part in match.parts}
+        bare = {(match.rule, match.start, match.end) for match in found if match.expression}
         for candidate in self._seen:
             if not candidate.rejected_by and candidate.key not in alive:
                 self._reject(candidate, *self._afterwards(candidate.key[0]))
             elif not candidate.rejected_by and path is not None and self._misplaced(candidate, path, container):
                 self._reject(candidate, "path", "the rule asks for other paths, or an allowlist names this one")
+            elif not candidate.rejected_by and path is not None:
+                self._lower(candidate, path.decode(errors="replace"), container, expression=candidate.key in bare)
         return sorted(self._seen, key=lambda c: (c.start, c.end, c.rule))
+
+    def _lower(self, candidate: Explanation, path: str, container: tuple[str, ...], *, expression: bool) -> None:
+        candidate.lowered = lowering(self._rules[candidate.key[0]], path, container, expression=expression)
+        if candidate.lowered:
+            candidate.confidence = lowered(candidate.confidence)
 
     def _misplaced(self, candidate: Explanation, path: bytes, container: tuple[str, ...]) -> bool:
         return self.detector.place_rejects(candidate.key[0], candidate.pending, path, "", container)

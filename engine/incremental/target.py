@@ -39,6 +39,8 @@ class StoredPlace(NamedTuple):
 
     def holds(self, finding: Finding) -> bool:
         """Whether at least half of a finding's span lies in this one. Both must be in the same content."""
+        if (self.start, self.secret_hash) == (finding.start, finding.cut_hash):
+            return True
         shared = min(self.end, finding.end) - max(self.start, finding.start)
         return 2 * shared >= finding.end - finding.start > 0 or (self.start, self.end) == (finding.start, finding.end)
 

@@ -68,6 +68,15 @@ static int may_be_phrase(Text text, Py_ssize_t at) {
     return byte_at(text, at) == ' ' && is_name_byte(byte_at(text, at + 1));
 }
 
+/* Whether `_WHOLE` may match beyond `end`. */
+static int may_fill_line(Text text, Py_ssize_t start, Py_ssize_t end) {
+    Py_ssize_t last = end;
+    while (last < text.size && !Py_ISSPACE(text.at[last]) && !among(text.at[last], QUOTES)) last++;
+    Py_ssize_t next = past(text, last, PY_CTF_SPACE, "");
+    int fills = last > end && (next == text.size || text.at[next] == '#');
+    return fills && holds_any(text, start, last, "0123456789!#%*?@^~+");
+}
+
 static Py_ssize_t bare_end(Text text, Py_ssize_t start, Text glue, Text before) {
     static const char closers[] = ")]}", openers[] = "([{";
     char trailing[8] = ",;.|";
@@ -82,7 +91,7 @@ static Py_ssize_t bare_end(Text text, Py_ssize_t start, Text glue, Text before) 
         if (!memchr(text.at + start, openers[i], end - start)) trailing[strlen(trailing)] = closers[i];
     }
     while (end > start && among(text.at[end - 1], trailing)) end--;
-    return end;
+    return may_fill_line(text, start, end) ? RARE : end;
 }
 
 /* Whether a value may be wrapped, a field of a record, a word of a sentence, a hash, or followed by another literal. */

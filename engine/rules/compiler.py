@@ -77,13 +77,13 @@ def compile_rules(
         for expression in (
             _by_secret_names(index, plans[index].width)
             if by_names[index]
-            else _expressions(index, node, plans[index].width, scored=rule_set.rules[index].scorer)
+            else _expressions(index, node, plans[index].width, scored=rule_set.rules[index].by_name)
             if anchors[index] or not _keywords_suffice(rule_set.rules[index])
             else _by_keywords(index, rule_set.rules[index], plans[index].width)
         )
     ]
     # Names such as `key` are too short to say that encoded text is worth decoding.
-    decode_anchors = [None if rule.scorer else one for rule, one in zip(rule_set.rules, anchors, strict=True)]
+    decode_anchors = [None if rule.by_name else one for rule, one in zip(rule_set.rules, anchors, strict=True)]
     encoded = encoded_expressions(decode_anchors, decode)
     trees = [(number, rule_set.rules[number], node) for number, node in enumerate(nodes) if node is not None]
     decorated = decoration_expressions(trees) if decoration else []
@@ -165,15 +165,15 @@ def _plan(rule: Rule, source: str) -> tuple[Node | None, RulePlan]:
     if least == 0:
         instead = "; without regex, each file of path is reported" if rule.path else ""
         raise MisuseError(f"{where}: key regex: matches the empty string, so it would match everywhere{instead}")
-    limit = SCORED_BYTES_MAX if rule.scorer else MATCH_BYTES_MAX
+    limit = SCORED_BYTES_MAX if rule.by_name else MATCH_BYTES_MAX
     width = limit if most is None else min(most, limit)
     if rule.reader != "match" and not rule.scorer:
         raise MisuseError(f"{where}: key reader: what it reads is for the scorer; add scorer = true")
     named = SECRET_NAME in rule.regex
-    if named and not (rule.scorer and needs_secret_name(parsed.node)):
+    if named and not (rule.by_name and needs_secret_name(parsed.node)):
         raise MisuseError(f"{where}: key regex: {SECRET_NAME} needs scorer = true, and must be part of every match")
     reader = READERS[rule.reader]
-    around = breaks_around(parsed.node) if rule.scorer and reader.lined and not named else None
+    around = breaks_around(parsed.node) if rule.by_name and reader.lined and not named else None
     plan = RulePlan(pattern.decode("ascii"), width, everywhere=False, breaks=around, ahead=reader.ahead * rule.scorer)
     loose, groups_most = (parsed.node, ()) if named else unbounded(parsed.node)
     return parsed.node, plan._replace(loose=render(loose, "re2"), most=groups_most) if any(groups_most) else plan
@@ -281,4 +281,4 @@ def _keywords_suffice(rule: Rule) -> bool:
 
     Such a regex runs over every byte: seven of them took a quarter of a scan with 614 rules (tests/bench/engine.py).
     """
-    return not rule.scorer and bool(rule.keywords) and min(map(len, rule.keywords)) >= ANCHOR_BYTES_MIN
+    return not rule.by_name and bool(rule.keywords) and min(map(len, rule.keywords)) >= ANCHOR_BYTES_MIN

@@ -168,7 +168,7 @@ def prefix_forms(rules: Sequence[tuple[int, Rule, Node]]) -> Iterator[tuple[Form
     least, most = _BEGINNING_BYTES
     for number, rule, node in rules:
         count = breaks(node)
-        if not rule.scorer and (count is None or count >= _BREAKS_MIN):
+        if not rule.by_name and (count is None or count >= _BREAKS_MIN):
             found = beginnings(node)
             literals = {re.split(rb"[\r\n]", literal[:most])[0] for literal in found.literals}
             # A single word, such as the `machine` of a .netrc file, is too common in prose.

@@ -9,6 +9,8 @@ from typing import Any, Literal
 
 from gossip.engine.identity import TAG_RULE, derive, policy_hash, rules_digest, var
 from gossip.engine.scorer.model import scorer_version
+from gossip.schemas.finding import has_format
+from gossip.schemas.roles import ROLES_VERSION
 
 GENERIC_TAG = "generic"
 """A match of a rule with this tag is dropped if another rule finds overlapping bytes."""
@@ -151,6 +153,16 @@ class Rule:
         """The rule's original id, by which its findings are identified."""
         return self.formerly[0] if self.formerly else self.id
 
+    @property
+    def by_name(self) -> bool:
+        """Whether the rule is scored and looks for common names, rather than for a form such as a database URL."""
+        return self.scorer and self.reader != "connection"
+
+    @property
+    def depends_on_role(self) -> bool:
+        """Whether only a guess says that a match is a secret, so that the role of its file can lower it."""
+        return self.scorer or (GENERIC_TAG in self.tags and not has_format(self.tags))
+
     @cached_property
     def lowered_keywords(self) -> tuple[bytes, ...]:
         """The keywords as lower-case bytes, the form in which they are searched."""
@@ -178,6 +190,8 @@ class Rule:
         ]
         if self.scorer:
             canonical.append(["scorer", scorer_version()])
+        if self.depends_on_role:
+            canonical.append(["roles", ROLES_VERSION])
         if self.reader != "match":
             canonical.append(["reader", self.reader])
         return derive(TAG_RULE, var(json.dumps(canonical, ensure_ascii=True).encode()))

@@ -13,6 +13,7 @@ from operator import sub
 from typing import NamedTuple
 
 from gossip.engine.entropy import shannon_bits
+from gossip.engine.scorer.logins import is_login, login_facts
 from gossip.engine.scorer.words import UNSEEN, Lexicon
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import WORD, read_name
@@ -87,9 +88,10 @@ class Value(NamedTuple):
 def facts_of(entry: Entry, lexicon: Lexicon) -> tuple[list[str], list[str]]:
     """Return the distinct facts of an entry, as one sorted list per stage."""
     value = read_value(entry.value, lexicon)
+    login = login_facts(entry, value.outline.make) if is_login(entry) else set()
     return (
         sorted({*value.facts, *name_facts(entry.name, entry.glue, value.outline)}),
-        sorted(detail_facts(value, lexicon) | line_facts(entry, value)),
+        sorted(detail_facts(value, lexicon) | line_facts(entry, value) | login),
     )
 
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from itertools import count, groupby
+from operator import sub
+
 from gossip.engine.matching import Pattern
 from gossip.engine.structure.entry import Entry
 from gossip.engine.structure.names import read_name
@@ -16,6 +19,7 @@ _TRANSLATED = (
 _LABELS = "".join(char if char.isascii() else f"(?-i:{char})" for char in _TRANSLATED)
 """The same for a pattern that ignores case, which would take the bytes of UTF-8 for letters of Latin-1."""
 _BEYOND_ASCII = "(?:[1-9A-Fa-f][0-9A-Fa-f]{2}|0[1-9A-Fa-f][0-9A-Fa-f]|00[89A-Fa-f])[0-9A-Fa-f]"
+_LETTER = r"[a-z\x80-\xff\\'-]"
 _FORMS = {
     "reference": (
         r"\$\{|\$\(|\$[A-Za-z_]\w{0,14}\z|\$[A-Za-z_.:]+\d{0,2}\z|[#%]?\{[\w .:|$'\"\[\]()-]*\}",
@@ -28,6 +32,10 @@ _FORMS = {
         r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\z|\[\]\w+[({]",
         r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\z)",
         r"[A-Za-z_][\w.]*\[\w+(?:[+-]\d)?\]\z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\z",
+        # An expression of Razor
+        r"@[A-Z][a-z]{3,}(?:[A-Z][a-z]+)*(?:\[\"|\.[A-Z][a-z]{2})",
+        # A call that is cut at its first comma, and a number with separators
+        r"[a-z_]{4,}(?:[A-Z][a-z]+)*\([&*]?[A-Za-z_.]+\z|0x[0-9a-fA-F]{1,4}(?:_[0-9a-fA-F]{4}){1,3}\z",
         # Validation rules such as `required|max:64`, and options such as `id=a,env=b`
         r"[a-z_]{3,}(?:\|[a-z_]{3,}(?::[\w,]+)?)+\z|[a-z]{2,}=[\w./-]+,[a-z]{2,}=",
     ),
@@ -43,7 +51,10 @@ _FORMS = {
         r"(?:[a-z]+[ -])*(?:secret|password)(?:[ -][a-z]+)*!?\z",
     ),
     "label": (rf"(?i:(?:.*[ -])?(?:{_LABELS}))(?:[:?!.]?\z|[a-z]{{0,2}} |-\D+\z)",),
-    "message": (r"[^ ]+ .*[.?:]\z",),
+    # A sentence; a long one without its full stop; the quoted text of an Android resource; a placeholder of Crowdin
+    "message": (r"[^ ]+ .*[.?:]\z", rf"[A-Z]{_LETTER}*(?:,? {_LETTER}+){{7,}}\z", r'"[A-Z][^\d"]+"\z', r"crwdns\d+:"),
+    # The generated name of an index or a constraint
+    "symbol": (r"(?i:fk|idx|ix|uniq|uq)_\w+\z",),
     "address": (
         r"\[?0x[0-9a-fA-F]{40}\z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\z",
         r"addr1\w{50}|[GC][A-D][A-Z2-7]{54}\z|eip155:|did:[a-z]+:",
@@ -53,7 +64,9 @@ _FORMS = {
         r"[\w./-]+\.(?:pem|crt|key|p12|pfx|jks|json|ya?ml|txt|png|jpe?g|svg|pdf|csv|html|js|gz|zip|com|org|net|io)\z",
     ),
     "version": (r"(?:npm:|workspace:)?[\^~>=<v ]*\d{1,4}\.\d{1,4}\.[\dx]{1,5}(?:[^0-9A-Za-z]|\z)",),
-    "time": (r"\d{4}-\d\d-\d\d|(?:\d{1,4}h)?\d{1,2}m\d{1,2}s\z|P\d{1,3}DT\d{1,2}H",),
+    "time": (
+        r"\d{4}-\d\d-\d\d|(?:\d{1,4}h)?\d{1,2}m\d{1,2}s\z|P\d{1,3}DT\d{1,2}H|(?i:yyyy.?mm|(?:dd.?mm|mm.?dd).?yy)",
+    ),
     "hash": (
         r"\\?\$+(?:[0-9][a-z]?|[yPHS]|apr1|argon2i?d?|scrypt|pbkdf2[\w-]*)\\?\$|pbkdf2|scrypt:|SCRAM-SHA",
         r"[*][0-9A-F]{40}\z",
@@ -65,6 +78,8 @@ _FORMS = {
         # AWS KMS; Google's; sealed secrets; Windows' DPAPI; age; Pulumi
         r"AQ[IE]CAH|AQIDAH|CiQA.{70}|Ag[A-D][A-Za-z0-9+/]{600}|AQAAANCMnd8B|01000000d08c9ddf|YWdlLWVuY3J5cHRpb2",
         r"v1:[A-Za-z0-9+/]{16}:|AAABA.{40}",
+        # A session key that Windows' CryptoAPI has wrapped, as in the settings of IIS
+        r"AQIAA[AB].[mo]AAAApAAA",
     ),
     "public": (
         # Keys and certificates in DER, of SSH and of age
@@ -81,6 +96,14 @@ _FORMS = {
 """The patterns of each kind, in RE2's syntax: compiling them with `re` would take a thirtieth of a hook's time."""
 _FORM = Pattern("|".join(f"({'|'.join(forms)})" for forms in _FORMS.values()).encode())
 _REPEATED = lazy.regex(rb".?(.{1,8})\1{3,}.{0,3}\Z|.*([^A])\2\2{10}")
+_UNLEET = bytes.maketrans(b"0134567@$l", b"oieasgtasi")
+_INSTRUCTION = Pattern(
+    rb"change(?:me|this|it\z|inprod|before)|(?:please|must|tobe)(?:change|replace)|replace(?:me|this|with)|goeshere"
+    rb"|random(?:string|secret|value)|not(?:an?|so|very)?(?:real|safe|secure)[a-z]|notforprod|donotuse"
+    rb"|(?:dev|development|test|testing|local|demo)only|fortesting".replace(b"l", b"i")
+)
+"""Phrases of placeholders, without punctuation. A `1` may stand for `l` or `i`, so both letters are read as `i`."""
+_SEQUENCE_BYTES_MIN, _SEQUENCE_SHARE_MIN = 12, 0.75
 _FOREIGN_BYTES_MAX = 4
 """Most bytes that may be invalid UTF-8. A Latin-1 password has a few; a decoded image has many."""
 _CONTROL = lazy.regex(rb"[\x00-\x08\x0e-\x1a]")
@@ -104,6 +127,10 @@ _NO_TOKEN = lazy.regex(rb"[0-9]{1,10}|[A-Za-z]{1,6}[0-9]?|[^\d ]+ [^\d]+")
 _KEY_ID = lazy.regex(rb"(?:0x)?(?:[0-9A-F]{8}|[0-9A-F]{16}|[0-9A-F]{40})")
 _SIGNING = lazy.regex(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]?keys?\Z")
 """Names whose values are OpenPGP key ids (RFC 9580, 5.5.4)."""
+_EXPIRY = lazy.regex(rb"(?i)(?:\A|[?&;~]|\\u0026)(?:e|exp|expires?|deadline)=\d{10}")
+_SCHEMA_CALL = lazy.regex(rb"""(?i)(?:index|table|column|constraint|foreign_?key)\w*\( ?["']\Z""")
+_RESULT = lazy.regex(rb" +[^\s#]")
+_KEYWORD_BYTES_MAX = 15
 
 
 def by_form(value: bytes) -> str:
@@ -112,7 +139,15 @@ def by_form(value: bytes) -> str:
         return "binary"
     if found := _FORM.match(value, 0, len(value)):
         return next(kind for kind, (start, _) in zip(_FORMS, found.spans[1:], strict=True) if start >= 0)
-    return "repeated" if _REPEATED.match(value) else ""
+    if _INSTRUCTION.holds(value.lower().translate(_UNLEET, b" ._-")):
+        return "instruction"
+    return "repeated" if _REPEATED.match(value) or _is_sequence(value[:_PASSWORD_BYTES_MAX].lower()) else ""
+
+
+def _is_sequence(value: bytes) -> bool:
+    """Whether a value consists mostly of runs of at least three consecutive characters, as `abc123def456` does."""
+    runs = (len(list(run)) for _, run in groupby(map(sub, value, count())))
+    return sum(size for size in runs if size > 2) >= max(_SEQUENCE_BYTES_MIN, _SEQUENCE_SHARE_MIN * len(value))
 
 
 def by_place(entry: Entry) -> str:
@@ -133,8 +168,24 @@ def by_place(entry: Entry) -> str:
         return "name"
     if not entry.value.isascii() and _CONTROL.search(entry.before + entry.after):
         return "binary"
-    if entry.glue.endswith(b"= ") and _CALLED.match(entry.after):
+    if _is_code(entry):
         return "code"
+    if entry.name.strip(b"_").lower() == b"token" and any(
+        map(_EXPIRY.search, (entry.before, entry.value, entry.after))
+    ):
+        return "signature"
     if _KIND.search(entry.before):
         return "address"
     return "fingerprint" if _KEY_ID.fullmatch(entry.value) and _SIGNING.search(entry.name) else ""
+
+
+def _is_code(entry: Entry) -> bool:
+    """Whether a value is a function, a shell command, a keyword of a parser, a name in a schema or that of a test."""
+    name, value, glue, before, after = entry
+    if b"," in glue:
+        compared = before.endswith(b"cmp(") and len(value) <= _KEYWORD_BYTES_MAX
+        listed = value.isalpha() and value.isupper() and name.isalpha() and after.startswith((b'",', b"',"))
+        return listed or (compared and read_name(name).kind.startswith("any")) or bool(_SCHEMA_CALL.search(before))
+    if name == b"PASS" and glue.startswith(b":"):
+        return b" " in value or bool(_RESULT.match(after))
+    return (glue == b"=`" and b" " in value) or (glue.endswith(b"= ") and bool(_CALLED.match(after)))

@@ -19,6 +19,7 @@ from gossip.engine.scorer.features import (
     name_facts,
     read_value,
 )
+from gossip.engine.scorer.logins import is_login, login_facts
 from gossip.engine.scorer.lookalikes import by_form, by_place
 from gossip.engine.scorer.words import Lexicon
 from gossip.engine.structure.entry import Entry
@@ -49,7 +50,7 @@ class Tables(NamedTuple):
 
 Summation = Callable[[Entry, Name], int | None]
 """Returns the bias plus the weights of all facts of an entry, given the result of `read_name` for it. Returns None if
-the value is empty, or the sum of the first stage is below the floor.
+the value is empty, or the sum of the first stage is below the floor. The facts of logins are rare, and are added later.
 """
 
 
@@ -80,6 +81,8 @@ class Scorer:
     def _confidence(self, entry: Entry) -> int:
         name = read_name(entry.name)
         if not name.against and (total := self.total(entry, name)) is not None:
+            if is_login(entry):
+                total += self._sum(login_facts(entry, self._value(entry.value)[0].outline.make))
             for least, confidence in self.steps:
                 if total >= least:
                     # Looking for look-alikes takes longer than the sum, which rejects most entries.

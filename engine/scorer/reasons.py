@@ -64,6 +64,8 @@ _WORDS = {
     "l": "word of the line before",
     "p": "word right before",
     "f": "word of the line after",
+    "host": "kind of host",
+    "account": "resembles the user, the database or the host",
 }
 """The names of facts in JSON output, where they must not change."""
 _TOPICS = {
@@ -75,6 +77,8 @@ _TOPICS = {
     "a word that is typical of examples or technical terms": "stock sy sw",
     "how the value is assigned and quoted": "g gk gm",
     "the rest of the line": "again comment a b l p f",
+    "whether the host is local or remote": "host",
+    "its likeness to the name of the user, the database or the host": "account",
 }
 """The kinds of facts that text output adds up under each topic."""
 _TOPIC_OF = {kind: topic for topic, kinds in _TOPICS.items() for kind in kinds.split()}
@@ -93,6 +97,8 @@ _LOOKS_LIKE = {
     "time": "a date or a duration",
     "encrypted": "an encrypted value",
     "symbol": "an identifier",
+    "instruction": "a request to replace it, or a statement that it is not real",
+    "signature": "the signature of a link that expires",
 }
 """The kinds of look-alikes whose names do not explain themselves."""
 

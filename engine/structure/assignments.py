@@ -42,6 +42,14 @@ _ADJECTIVE = lazy.regex(rb"[a-z-]{2,}(?:[ai]ble|ed|ing|less|ive|al|ous|ful|ly|[a
 """A word that describes the password in a sentence, as in `the passphrase is uncrackable`."""
 _SHORT_HASH = lazy.regex(rb"[0-9A-F]{4}")
 """The hash that a workbook stores of the password that protects a sheet (ECMA-376, part 4, `sheetProtection`)."""
+_ESCAPED_MARK = lazy.regex(rb"%([2-7][0-9A-F])")
+_LINE_START = lazy.regex(rb"(?:\xef\xbb\xbf)?[\s#+-]*(?:(?i:export|env|arg|set) )?")
+_WHOLE = lazy.regex(rb"""(?=\S*?[0-9!#%*?@^~+])(?:[^\s"'`\\]|\\[^\s"'`nr])++(?=[ \t]*\r?\Z|[ \t]+#)""")
+"""A word with a digit or a symbol that fills the rest of its line."""
+_NEXT_NAMED = lazy.regex(
+    rb"[;,&|](?:amp;)?(?:[A-Z]?[a-z_.-]{3,}[A-Za-z_]*|[A-Z_]{3,}|[Uu]id|db|id)=|</\w+>|<br|&(?:quot|lt|gt);"
+)
+_SYMBOL = lazy.regex(rb"[^\w.+/=-]")
 _RECORD = lazy.regex(rb"(?i)\s\W*(?:value|(?:env)?default)\W*[:=]")
 
 
@@ -52,9 +60,10 @@ def as_matched(text: bytes, full: Span, value: Span) -> list[Placed]:
 
 
 def login(text: bytes, full: Span, value: Span) -> list[Placed]:
-    """Return the captured value, named `password` because it follows a user name."""
+    """Return the captured value, named `password` because it follows a user name. It is judged without escapes."""
     before = text[max(0, full[0] - BEFORE_BYTES) : value[0]].rpartition(b"\n")[2]
-    return [(Entry(b"password", text[value[0] : value[1]], b"://", before, _after(text, value[1])), value)]
+    password = _ESCAPED_MARK.sub(lambda escape: bytes([int(escape[1], 16)]), text[value[0] : value[1]])
+    return [(Entry(b"password", password, b"://", before, _after(text, value[1])), value)]
 
 
 def assignment_in_python(text: bytes, full: Span, value: Span) -> list[Placed]:
@@ -90,6 +99,11 @@ def assigned(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -
         end = _bare_end(text, start, glue, before)
         if _BLOCK.fullmatch(glue) and not (meaning.telling and _ALONE.fullmatch(text, start)):
             return []
+        if (whole := _setting_end(text, start, name, glue, before)) > end:
+            # In source code the last symbols are syntax, so they must not make a variable look random.
+            end = start + len(_without_syntax(text[start:whole]))
+            if unwrapped(text, (start, end)) == (start, end):
+                return [(Entry(name, text[start:end], glue, before, _after(text, end)), (start, whole))]
     span = unwrapped(text, (start, end))
     if glue == b" is " and _ADJECTIVE.fullmatch(text, *span):
         return []
@@ -142,6 +156,31 @@ def _bare_end(text: bytes, start: int, glue: bytes, before: bytes) -> int:
         return rest.end()
     end = past(_WORD, text, start)
     following = (_ENDS.get(opener, _NEXT) if len(before) > 1 else _NEXT).search(text, start, end)
-    value = text[start : following.start() if following else end]
+    return start + len(_without_syntax(text[start : following.start() if following else end]))
+
+
+def _setting_end(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -> int:
+    """The end of a value that fills a line of a settings file, where every symbol is a part of it; else 0."""
+    found = _WHOLE.match(text, start) if glue.strip(b" \t") in {b"=", b":"} and _LINE_START.fullmatch(before) else None
+    if found is None or _NEXT_NAMED.search(found[0]):
+        return 0
+    # A list item, a statement and a sentence have a mark at their end too.
+    syntax = b";" if name.isupper() and glue == b"=" else b";,." if name.istitle() else b";,"
+    is_syntax = found[0][-1] in syntax and (name.istitle() or not _SYMBOL.search(found[0][:-1]))
+    return 0 if is_syntax else found.end()
+
+
+def _without_syntax(value: bytes) -> bytes:
     unopened = bytes(closer for closer, bracket in _CLOSERS.items() if bracket not in value)
-    return start + len(value.rstrip(b",;.|" + unopened))
+    return value.rstrip(b",;.|" + unopened)
+
+
+def as_cut(secret: bytes, reader: str) -> bytes:
+    """Return as much of a secret as earlier releases reported. Their baselines and decisions have the hash of that.
+
+    >>> as_cut(b"k3!x@9z", "connection"), as_cut(b"k3!x9z)", "assignment"), as_cut(b"k3!x9z)", "match")
+    (b'k3!x', b'k3!x9z', b'k3!x9z)')
+    """
+    if reader in {"login", "connection"}:
+        return secret.partition(b"@")[0]
+    return _without_syntax(_NEXT.split(secret.partition(b"\\")[0], 1)[0]) if reader == "assignment" else secret

@@ -28,8 +28,15 @@ _KINDS: tuple[tuple[Kind, re.Pattern[str]], ...] = (
     ("any key", lazy.regex(r"(?<!mon)(?<!hot)(?<!tur)(?<!hoc)keys?\Z")),
     ("auth", lazy.regex(r"(?:auth(?:ori[sz]ation|entication|enticator|code)?|\A[th]?otp)\Z")),
 )
-_STEM = lazy.regex(rb"pass|pw|psk|sec[ru]|cred|token|ticket|key|auth|otp|identified|kennwort|wachtwoord|senha|clave")
-"""Every match of `_KINDS` and `_SYNONYM` contains one of these."""
+_SALT = lazy.regex(
+    r"\b(?:(?:md|sha|sign\w*|hash(?: ?ids?)?|hmac|auth|secret|secur\w+|app|api|token|\w*crypt\w*|jwt|session|cookie"
+    r"|nonce|logged in) salt|pepper)\Z"
+)
+"""A salt that a whole application signs with is a secret. The salt beside the hash of one password is not."""
+_STEM = lazy.regex(
+    rb"pass|pw|psk|sec[ru]|cred|token|ticket|key|auth|otp|identified|kennwort|wachtwoord|senha|clave|salt|pepper"
+)
+"""Every match of `_KINDS`, `_SALT` and `_SYNONYM` contains one of these."""
 _INSIDE = lazy.regex(r"password|secret(?!ar)|apikey|token(?!i[sz])")
 """Words that count even if other letters follow them directly."""
 _OPENING = lazy.regex(
@@ -38,7 +45,7 @@ _OPENING = lazy.regex(
 )
 """Qualifiers before `key` or `token` that show it is a credential."""
 _PUBLIC = lazy.regex(
-    r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum"
+    r"\b(?:(?:en)?crypted|sealed|fingerprint|thumbprint|hashed|pbkdf|bcrypt|checksum|password (?:double )?sha"
     r"|(?:pub|public|publishable|anon) ?(?:\w+ )?key|public key token|site ?key|recv keys?)\b"
 )
 _ABOUT = frozenset(
@@ -57,18 +64,18 @@ _DESCRIBING = frozenset({"hash", "name", "path"})
 _FILE = lazy.regex(r"\.(?:css|go|html|java|jsx?|md|mjs|php|png|py|rb|rs|svg|tsx?)\Z")
 _NO_SECRET = lazy.regex(
     r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
-    r"|from|to|buy|sell|quote|reward|collateral) ?token"
+    r"|from|to|buy|sell|quote|reward|collateral|debug|request verification|csrfmiddleware|xsec) ?token"
     r"|(?:idempoten\w+|dedup\w*|cache|partition|sort|row|foreign|object|socket|websocket"
-    r"|item|list|cit\w+|alert|incident|group|order|translation|restore|resource) ?keys?"
+    r"|item|list|cit\w+|alert|incident|group|order|translation|restore|resource|reblog|lock) ?keys?"
     r"|(?:existing|pull) secrets?)\Z|\A(?:application|image|audio|video) (?:x|vnd) "
 )
-"""Tokens and keys that identify a page, a request, a coin or a stored item; and media types."""
+"""Tokens and keys that identify a page, a request, a form, a coin or a stored item; and media types."""
 _MISNAMED = lazy.regex(r"(?:\Asecret_|(?:vault|role).?secret.?)id\Z|auth.user.info\Z", re.IGNORECASE)
 """Names of passwords that look like identifiers: Vault's AppRole secret id
 (https://developer.hashicorp.com/vault/docs/auth/approle), and the login of Kafka's schema registry.
 """
 _SAME = frozenset(
-    """b base bytes confirm confirmation data default dev hex inline live new old plain prod production raw
+    """aes b base bytes confirm confirmation data default des dev hex inline live new old plain prod production raw
     repeat staging str string text val value""".split()
 )
 """Words that can follow the word for a secret without changing its meaning."""
@@ -142,6 +149,8 @@ def _in_english(name: bytes, ascii_words: tuple[str, ...] | None) -> tuple[str, 
 
 def _kind(words: tuple[str, ...]) -> tuple[Kind, int]:
     """Return the kind of secret, and the index of the word that names it."""
+    if words[-1:] in {("salt",), ("pepper",)} and _SALT.search(" ".join(words[-3:])):
+        return "secret", len(words) - 1
     for at in reversed(range(len(words))):
         if kind := _word_kind(words[at]):
             if kind.startswith("any") and _OPENING.search(" ".join(words[max(0, at - 2) : at + 1])):

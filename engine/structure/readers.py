@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from gossip.engine.limits import JUDGED_BYTES_MAX, READ_AHEAD_BYTES, READ_BEHIND_BYTES
+from gossip.engine.structure.annotations import annotation
 from gossip.engine.structure.assignments import AFTER_BYTES, BEFORE_BYTES, as_matched, assignment, login
 from gossip.engine.structure.calls import call
 from gossip.engine.structure.commands import command
@@ -47,6 +48,8 @@ class Reader(NamedTuple):
     """Whether to try a glance first (a short, cached read), for readers with many matches and nearby values."""
     walk: Callable[[], Walk] | None = None
     """Set for a reader that follows its structure to the end. It replaces `read`, and has its own reach."""
+    by_name: bool = True
+    """Whether the regex only says where a name stands. If not, it matches a whole form, and gates see all of that."""
 
     def entries(self, data: bytes, full: Span, group: Span) -> Reading:
         """Read at a match. Text beyond the reader's reach is cut off, so it cannot affect the entries."""
@@ -74,6 +77,8 @@ class Reader(NamedTuple):
             for entry, (start, end) in found or ()
             if low + end <= last
         ]
+        if not self.by_name:
+            entries = [(entry, full, span) for entry, _, span in entries]
         # A record may end with the text, but a command is out of reach by the number of its words.
         return Reading(entries, enough, found is None and (high < len(data) or self.read is command))
 
@@ -130,9 +135,11 @@ def _secrets() -> Walk:
 READERS = {
     "match": Reader(as_matched, lined=True, behind=BEFORE_BYTES, ahead=AFTER_BYTES, glances=True),
     "login": Reader(login, lined=True, behind=BEFORE_BYTES, ahead=AFTER_BYTES, glances=True),
+    "connection": Reader(login, lined=True, behind=BEFORE_BYTES, ahead=AFTER_BYTES, by_name=False),
     "assignment": Reader(assignment, lined=True, behind=BEFORE_BYTES, glances=True),
     "record": Reader(record, behind=FIELDS_BEHIND_BYTES, glances=True),
     "declaration": Reader(declaration, behind=FIELDS_BEHIND_BYTES, glances=True),
+    "annotation": Reader(annotation, behind=FIELDS_BEHIND_BYTES, ahead=FIELDS_BEHIND_BYTES),
     "translated": Reader(translated, behind=FIELDS_BEHIND_BYTES),
     "command": Reader(command),
     "call": Reader(call),

@@ -53,8 +53,9 @@ class KnownSecrets:
 
     def covers(self, finding: Finding) -> bool:
         """Return whether the baseline has the finding's secret, and count the match."""
-        # The baseline may hold the hash of the secret with Unix line ends, or exactly as it is written here.
-        known = self._known.get(finding.unix_hash, []) + self._known.get(finding.secret_hash, [])
+        # The baseline may hold the hash of the secret with Unix line ends, as it is written here, or cut short.
+        hashes = finding.unix_hash, finding.secret_hash, finding.cut_hash
+        known = [one for secret_hash in hashes for one in self._known.get(secret_hash, ())]
         if not known:
             return False
         self._matched.update(known)

@@ -18,6 +18,7 @@ from gossip.engine.detect.gates.table import Gate
 from gossip.engine.limits import BINARY_SNIFF_BYTES
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_builtin
+from gossip.schemas.roles import role_of
 from tests.eval.sources import SOURCES, Labelled, digest
 
 MEDIUM = 4
@@ -41,7 +42,8 @@ class Collector:
         self._passed.clear()
         detector, path = self._detector, file.path.encode()
         matches = detector.scan([data]).matches
-        specific = [match for match in matches if match.rule not in detector.generic]
+        rules = detector.rule_set.rules
+        specific = [match for match in matches if not (match.rule in detector.generic or rules[match.rule].scorer)]
         entries = {}
         for one in self._passed:
             start, end = one.buffer.outer(*one.span)
@@ -51,13 +53,14 @@ class Collector:
         return {
             "group": file.group,
             "path": str(file.root / file.path),
+            "role": role_of(file.path),
             "bytes": len(data),
             "labels": file.labels,
             "entries": [
                 (line, key, [part.decode("latin-1") for part in entry]) for (line, entry), key in entries.items()
             ],
             "found": [
-                (match.line, match.end_line, match.confidence)
+                (match.line, match.end_line, match.confidence, rules[match.rule].depends_on_role)
                 for match in matches
                 if match.confidence >= MEDIUM and not detector.place_rejects(match.rule, match.pending, path, "")
             ],

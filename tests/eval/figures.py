@@ -1,4 +1,4 @@
-"""What a model would find in the three sources of labels, in the measure of each."""
+"""What a model would find in the sources of labels, in the measure of each."""
 
 from __future__ import annotations
 
@@ -7,17 +7,22 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
+from gossip.schemas.roles import SAMPLE_ROLES
+
 Found = dict[str, list[tuple[int, int, int]]]
 """By path: first line, last line, confidence."""
 File = dict[str, Any]
 """As `tests.eval.candidates` writes it."""
 
 
-def tally(files: list[File], found: Found, least: int) -> Counter[str]:
-    """Labels (`T`), those that were found (`found T`), and places by their strongest label (`on T`, `on nothing`)."""
+def tally(files: list[File], found: Found, least: int, *, roles: bool = False) -> Counter[str]:
+    """Labels (`T`), those that were found (`found T`), and places by their strongest label (`on T`, `on nothing`).
+
+    With `roles`, what the role of its file makes `low` is left out.
+    """
     counts: Counter[str] = Counter()
     for file in files:
-        hits = sorted(map(tuple, (*file["found"], *found.get(file["path"], ()))))
+        hits = sorted(_hits(file, found, lowering=roles and file["role"] in SAMPLE_ROLES))
         places = {first: last for first, last, confidence in hits if confidence >= least}
         labels = {tuple(label[:3]) for label in file["labels"]}
         counts["bytes"] += file["bytes"]
@@ -30,6 +35,11 @@ def tally(files: list[File], found: Found, least: int) -> Counter[str]:
     return counts
 
 
+def _hits(file: File, found: Found, *, lowering: bool = False) -> list[tuple[int, int, int]]:
+    fixed = [(first, last, confidence) for first, last, confidence, guess in file["found"] if not (guess and lowering)]
+    return fixed if lowering else [*fixed, *found.get(file["path"], ())]
+
+
 def wild_figures(wild: Counter[str]) -> str:
     """False alarms and recall, of a tally of the recent repositories."""
     return (
@@ -40,15 +50,19 @@ def wild_figures(wild: Counter[str]) -> str:
 
 def figures(files: dict[str, list[File]], found: Found, least: int = 0) -> str:
     """One line for each source."""
-    corpus, wild, forms = (tally(files[name], found, least) for name in ("corpus", "wild", "forms"))
+    corpus, forms = (tally(files[name], found, least) for name in ("corpus", "forms"))
+    wild = "".join(
+        f"\n  {name}, {levels}: {wild_figures(tally(files[name], found, least, roles=levels != 'all levels'))}"
+        for name in ("wild", "wild-2")
+        for levels in ("medium and high", "all levels")
+    )
     precision = corpus["on T"] / (corpus["on T"] + corpus["on F"] + corpus["on nothing"])
     labelled = corpus["on T"] / (corpus["on T"] + corpus["on F"])
     recall = corpus["found T"] / corpus["T"]
     return (
         f"\n  corpus: precision {precision:.3f} ({labelled:.3f} on lines with a label), recall {recall:.3f}, "
         f"F1 {2 / (1 / precision + 1 / recall):.3f}"
-        f"\n  wild: {wild_figures(wild)}"
-        f"\n  forms: {forms['found T'] / forms['T']:.1%} found, {forms['found F'] / forms['F']:.1%} of look-alikes"
+        f"{wild}\n  forms: {forms['found T'] / forms['T']:.1%} found, {forms['found F'] / forms['F']:.1%} of look-alikes"
     )
 
 
@@ -57,6 +71,6 @@ def write_hits(files: list[File], found: Found, root: Path, out: Path) -> None:
     with out.open("w") as lines:
         for file in files:
             path = Path(file["path"]).relative_to(root).as_posix()
-            for first, last, confidence in (*file["found"], *found.get(file["path"], ())):
+            for first, last, confidence in _hits(file, found):
                 record = {"path": path, "line": first, "end_line": last, "rule_id": "any", "confidence": confidence}
                 lines.write(json.dumps({"type": "finding", **record}) + "\n")

@@ -9,6 +9,7 @@ from random import Random
 from typing import Any
 
 from tests.eval.lexicon import english, rare_english, translations
+from tests.eval.logins import write_logins
 
 SEEDS = range(101, 107)
 """Not those that figures are given for."""
@@ -32,6 +33,7 @@ _NAMES = (
     "app secret",
     "shared secret",
 )
+_KEYS = ("token", "market token", "upload key", "sign key", "cookie key", "app key")
 _BASE58 = "".join(sorted(set(string.ascii_letters + string.digits) - set("0OIl")))
 _COINS = ("token", "input token", "output token", "base token", "token out", "token account", "pool key", "usdc token")
 
@@ -49,6 +51,12 @@ def chosen(rng: Random, words: list[str], name: str) -> str:
         parts.insert(rng.choice((len(parts), rng.randint(1, len(parts)))), extra)
     ends = (rng.choice("-_") + rng.choice(name.split()), "".join(rng.choices(string.ascii_lowercase, k=2)), *[""] * 8)
     return "".join(parts).rstrip(".") + rng.choice(ends)
+
+
+def numbered(rng: Random, words: list[str]) -> str:
+    """A word in lower case with a number or a year."""
+    number = rng.randint(*rng.choice(((3, 9), (10, 99), (10, 99), (10, 99), (100, 9999), (1960, 2030))))
+    return rng.choice(words) + rng.choice(("", "", "", "", "@", "#")) + str(number) + rng.choice(("", "", "", "!"))
 
 
 def blocks(rng: Random, _name: str) -> str:
@@ -121,12 +129,16 @@ def make(forms: Any, root: Path) -> None:
     words += rare_english()[::_RARE_EVERY]
     forms.WORDS, forms.LOOKALIKES_EACH = words, 48
     labels = [text for text in translations() if re.fullmatch(r"\w+(?: \w+){0,4}[!?]?", text) and len(text) > 4]
+    accented = [text.lower() for text in labels if re.fullmatch("[A-Za-zÀ-ž]{5,9}", text) and not text.isascii()]
     kind, every = forms.Kind, forms.PASSWORDS + forms.TOKENS
     alphabets = (string.ascii_lowercase + string.digits, string.ascii_uppercase + string.digits, forms.ALNUM + "-_")
+    symbols = forms.ALNUM + "!#%&()*+,-.:;=?@[]^_{|}~"
     secrets = [
-        kind("chosen", "p", forms.PASSWORDS[:4] + _NAMES, lambda rng, name: chosen(rng, words, name)),
+        kind("chosen", "p", forms.PASSWORDS[:4] + _NAMES, lambda rng, name: chosen(rng, words + accented, name)),
         kind("short", "p", forms.PASSWORDS, lambda rng, _: forms.chars(rng, rng.randint(9, 15), forms.ALNUM + "!%+_@")),
         kind("alphabets", "ptr", every, lambda rng, _: forms.chars(rng, rng.randint(16, 48), rng.choice(alphabets))),
+        kind("numbered", "p", forms.PASSWORDS + _NAMES[:2], lambda rng, _: numbered(rng, words)),
+        kind("symbols", "t", forms.TOKENS + _KEYS, lambda rng, _: forms.chars(rng, rng.randint(14, 40), symbols)),
         kind("blocks", "p", forms.PASSWORDS + _NAMES, blocks),
         kind("sentence", "p", _NAMES, lambda rng, _: sentence(rng, words)),
         kind("phrase", "p", (*forms.PASSWORDS, "passphrase", "key passphrase"), lambda rng, _: phrase(rng, words)),
@@ -144,4 +156,5 @@ def make(forms: Any, root: Path) -> None:
     stores = kind("of a store", "p", ("key store password", "trust store password", "keystore pass"), disguised)
     for seed in SEEDS:
         forms.make(root / str(seed), seed, forms.FORMS, forms.SECRETS + secrets + forms.LOOKALIKES, forms.PLAIN)
-    forms.make(root / "stores", 0, forms.PLAIN[:8], [stores], ())
+    forms.make(root / "stores", 0, forms.PLAIN[:14], [stores], ())
+    write_logins(root / "logins", words, lambda rng: rng.choice((numbered(rng, words), chosen(rng, words, "db"))))

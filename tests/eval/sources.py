@@ -1,4 +1,4 @@
-"""The three sources of labels, in one form: files, and for each what is known of its lines."""
+"""The sources of labels, in one form: files, and for each what is known of its lines."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import sys
 import tarfile
 from collections import defaultdict
 from collections.abc import Iterator
+from functools import partial
 from hashlib import sha256
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
@@ -62,10 +63,10 @@ def corpus(shared: Path, work: Path) -> Iterator[Labelled]:
         yield Labelled(repository_of(path), root, path, labels)
 
 
-def wild(shared: Path, work: Path) -> Iterator[Labelled]:
+def wild(shared: Path, work: Path, file: str = "labels.jsonl") -> Iterator[Labelled]:
     """The recent repositories, checked out from `work/mirrors`."""
     labels, commits = defaultdict(list), {}
-    for row in map(json.loads, (shared / "corpus/wild/labels.jsonl").read_text("utf-8").splitlines()[1:]):
+    for row in map(json.loads, (shared / "corpus/wild" / file).read_text("utf-8").splitlines()[1:]):
         name = row["repo"].replace("/", "+")
         commits[name] = row["commit"]
         labels[name, row["path"]].append(Known(row["line"], row["line"], row["label"], (row["value_sha256_8"],)))
@@ -89,7 +90,7 @@ def forms(shared: Path, work: Path) -> Iterator[Labelled]:
         yield from (Labelled(path.split("/")[1], root, path, known) for path, known in labels.items())
 
 
-SOURCES = {"corpus": corpus, "wild": wild, "forms": forms}
+SOURCES = {"corpus": corpus, "wild": wild, "wild-2": partial(wild, file="labels-2.jsonl"), "forms": forms}
 
 
 def _files(root: Path, pattern: str) -> list[str]:
