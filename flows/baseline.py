@@ -45,7 +45,7 @@ class BaselineOptions(Configurable):
 
 def create(options: BaselineOptions) -> int:
     """Write a new baseline. Raises MisuseError, also if the file exists."""
-    from gossip.flows.run.baseline import entries_of, write_baseline
+    from gossip.flows.run.baseline import entries_of, secrets_among, write_baseline
 
     if os.path.exists(options.file):
         raise MisuseError(f"{options.file}: already exists; `gossip baseline update` adds to it")
@@ -53,12 +53,12 @@ def create(options: BaselineOptions) -> int:
     findings, summary = _scanned(options)
     _add(baseline, entries_of(findings, options.reason))
     write_baseline(options.file, baseline)
-    return _finish(options, summary, f"known secrets: {len(baseline)}")
+    return _finish(options, summary, f"known secrets: {secrets_among(baseline)}")
 
 
 def update(options: BaselineOptions, *, prune: bool) -> int:
     """Add new secrets to a baseline; with `prune`, remove entries that match nothing. Raises MisuseError."""
-    from gossip.flows.run.baseline import entries_of, write_baseline
+    from gossip.flows.run.baseline import entries_of, secrets_among, write_baseline
 
     baseline, known = _opened(options)
     findings, summary = _scanned(options)
@@ -74,22 +74,24 @@ def update(options: BaselineOptions, *, prune: bool) -> int:
         del baseline.entries[one.known]
     _add(baseline, added)
     write_baseline(options.file, baseline)
-    return _finish(options, summary, f"known secrets: {len(baseline)}; added: {len(added)}, removed: {len(gone)}")
+    changes = f"added: {secrets_among(added)}, removed: {secrets_among(gone)}"
+    return _finish(options, summary, f"known secrets: {secrets_among(baseline)}; {changes}")
 
 
 def check(options: BaselineOptions) -> int:
     """List the entries that match nothing on stdout. Raises MisuseError."""
     from gossip.connectors.report.display import visible
+    from gossip.flows.run.baseline import entries_of, secrets_among
 
     baseline, known = _opened(options)
     findings, summary = _scanned(options)
-    fresh = {(finding.secret_hash, finding.rule_id) for finding in findings if not known.covers(finding)}
+    fresh = entries_of((finding for finding in findings if not known.covers(finding)), "")
     unseen = _match_filtered(options, known, summary)
     unmet = list(known.unmet())
     for one in unmet:
         click.echo(visible(f"matches nothing: {one.shown}"))
-    message = f"known secrets: {len(baseline)}; no longer found: {len(unmet)}; new secrets: {len(fresh)}"
-    code = _finish(options, summary, message)
+    changes = f"no longer found: {secrets_among(unmet)}; new secrets: {secrets_among(fresh)}"
+    code = _finish(options, summary, f"known secrets: {secrets_among(baseline)}; {changes}")
     if unmet and unseen:
         say(f"gossip: keep these entries: their secrets may be in {unseen}\n")
     return code or (EXIT_FINDINGS if unmet else EXIT_CLEAN)
@@ -101,14 +103,14 @@ def import_(options: BaselineOptions, source: str, kind: str, hmac_key_file: str
     from gossip.engine.baseline.foreign.matching import match_claims
     from gossip.engine.baseline.foreign.reading import read_claims
     from gossip.engine.usertext import read_text
-    from gossip.flows.run.baseline import entries_of, write_baseline
+    from gossip.flows.run.baseline import entries_of, secrets_among, write_baseline
 
     claims = read_claims(read_text(source), source, kind)
     key = None if hmac_key_file is None else read_text(hmac_key_file).rstrip("\r\n").encode()
     baseline = _opened(options)[0] if os.path.exists(options.file) else _empty(options)
     findings, summary = _scanned(options, show_secrets=True)
     met = match_claims(claims, findings, _spellings, key)
-    before = len(baseline)
+    before = secrets_among(baseline)
     for one in met:
         entries = entries_of(one.findings, options.reason or one.claim.reason)
         _add(baseline, (entry for entry in entries if entry.known not in baseline.entries))
@@ -118,7 +120,7 @@ def import_(options: BaselineOptions, source: str, kind: str, hmac_key_file: str
         click.echo(visible(f"matches nothing: {one.claim.shown}: {one.problem}"))
     count = len(met) - len(missed)
     code = _finish(
-        options, summary, f"imported entries: {count} of {len(met)}; added secrets: {len(baseline) - before}"
+        options, summary, f"imported entries: {count} of {len(met)}; added secrets: {secrets_among(baseline) - before}"
     )
     return code or (EXIT_FINDINGS if missed else EXIT_CLEAN)
 

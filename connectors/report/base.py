@@ -78,12 +78,12 @@ class Options(NamedTuple):
     verified: bool = False
     """Whether the scan verifies secrets. Tables then have liveness columns, even if no finding fills them."""
     today: Callable[[Sequence[Finding], Summary], Mapping[SecretKey, Today]] | None = None
-    """Returns the current state of the secrets of some findings, by finding id."""
+    """Returns the current state of the secrets of some findings, by their keys."""
     lines: Callable[[Sequence[Finding], Summary], SourceLines] | None = None
     """Makes a reader for the source lines of all findings of a scan."""
 
     def states(self, findings: Sequence[Finding], summary: Summary) -> Mapping[SecretKey, Today]:
-        """Return the current state of each secret, by finding id. Without `today`, it is unknown."""
+        """Return the current state of each secret, by its key. Without `today`, it is unknown."""
         from gossip.connectors.report.today import Today
 
         return self.today(findings, summary) if self.today else {one.secret_key: Today("", ()) for one in findings}
@@ -234,19 +234,20 @@ class Output:
         return RetryableError(message) if code in _RETRYABLE else MisuseError(message)
 
 
-def foremost(findings: list[Finding]) -> list[Finding]:
-    """Return at most UPLOADED_MAX findings in their original order. The first occurrence of each secret is preferred,
-    then secrets that work, then those with the highest confidence.
+def foremost(findings: list[Finding], summary: Summary, options: Options) -> list[Finding]:
+    """Return at most UPLOADED_MAX findings in their original order. The best place of each secret is preferred, and
+    then the most urgent secrets.
     """
-    from gossip.connectors.report.live import rank_of
-
     if len(findings) <= UPLOADED_MAX:
         return findings
-    met: set[str] = set()
-    ranks = []
-    for index, finding in enumerate(findings):
-        ranks.append((finding.finding_id in met, rank_of(finding), -finding.confidence, index))
-        met.add(finding.finding_id)
+    from gossip.connectors.report.merging import best_place
+    from gossip.connectors.report.rows import row_of, urgency
+    from gossip.connectors.report.today import by_secret
+
+    secrets, states = by_secret(findings), options.states(findings, summary)
+    best = {key: best_place(found) for key, found in secrets.items()}
+    order = {key: urgency(row_of(found, states[key])) for key, found in secrets.items()}
+    ranks = ((one is not best[one.secret_key], order[one.secret_key], index) for index, one in enumerate(findings))
     return [findings[index] for index in sorted(index for *_, index in sorted(ranks)[:UPLOADED_MAX])]
 
 

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from gossip.schemas.summary import Summary
 
 LIST_SEPARATOR: Final = ";"
+_LAST: Final = FINDING_FIELDS[FINDING_FIELDS.index("tags") + 1 :]
+"""Newer columns follow the optional ones, which scripts may read by their positions."""
 _FORMULA_STARTS: Final = ("=", "+", "-", "@", "\t", "\r")
 
 
@@ -64,11 +66,12 @@ class CsvReporter(CollectingReporter):
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
         """Yield the header, then each row."""
-        columns = FINDING_FIELDS
+        columns = tuple(name for name in FINDING_FIELDS if name not in _LAST)
         if any(finding.secret is not None for finding in findings):
             columns = (*columns, "secret")
         if self._options.verified:
             columns = (*columns, *Liveness._fields)
+        columns = (*columns, *_LAST)
         yield csv_row(columns)
         for finding in live_first(findings):
             record = finding.to_record()

@@ -85,6 +85,11 @@ def counted(count: int, noun: str) -> str:
     return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
 
 
+def role_told(role: str) -> str:
+    """Return the role of a file for the short outputs, which do not name the usual role `code`."""
+    return "" if role == "code" else role
+
+
 def size_of(count: int) -> str:
     """Format a number of bytes in a suitable unit.
 

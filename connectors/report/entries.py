@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from gossip.connectors.report.display import counted, visible
 from gossip.connectors.report.kinds import kind_of
-from gossip.connectors.report.live import rank_of, verdict_told
+from gossip.connectors.report.live import verdict_told
+from gossip.connectors.report.merging import merged, shown_at
 from gossip.connectors.report.notes import losses_told
 from gossip.connectors.report.places import Layout
-from gossip.connectors.report.today import PRESENCE, Today, by_file, by_secret
+from gossip.connectors.report.rows import Row, row_at, urgency
+from gossip.connectors.report.today import PRESENCE, Presence, Today, by_file, by_secret
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.git_messages import is_message
 
@@ -31,7 +33,7 @@ class Entry(NamedTuple):
     """One secret in one file."""
 
     finding: Finding
-    """Its occurrence in the current file if there is one, and otherwise `first`."""
+    """Its occurrence in the current file if there is one, and otherwise `first`, under the secret's rule and level."""
     first: Finding
     """The occurrence that added it to the file."""
     path: str
@@ -39,6 +41,12 @@ class Entry(NamedTuple):
     current: bool
     """Whether `finding` is known to be in the current file."""
     state: str
+
+    @property
+    def row(self) -> Row:
+        """The entry as a row, by which it is sorted and folded."""
+        presence: Presence = "files" if self.current else "no ref" if self.state == PRESENCE["no ref"] else "history"
+        return row_at(self.finding, self.first, presence)._replace(status=self.state)
 
     @property
     def kind(self) -> str:
@@ -57,7 +65,7 @@ class Entry(NamedTuple):
     @property
     def verdict(self) -> str:
         """The provider's verdict, or an empty string."""
-        said = self.first.liveness
+        said = self.finding.liveness
         return verdict_told(said.live, said.live_reason) if said else ""
 
     @property
@@ -67,29 +75,24 @@ class Entry(NamedTuple):
 
 
 def entries_of(findings: list[Finding], summary: Summary, options: Options) -> list[Entry]:
-    """Return the entries, with the most urgent first: by verdict, then by level, then those in current files."""
+    """Return the entries, with the most urgent first."""
     layout = Layout({*summary.targets, *(finding.target for finding in findings)})
     states = options.states(findings, summary)
     secrets = by_secret(findings)
     entries = (one for key, found in secrets.items() for one in _by_file(found, states[key], layout))
-    return sorted(entries, key=_urgency)
-
-
-def _urgency(entry: Entry) -> tuple[int, int, bool, int, str, int]:
-    found = entry.finding
-    return rank_of(entry.first), LEVELS.index(found.level), not entry.current, -found.confidence, entry.path, found.line
+    return sorted(entries, key=lambda entry: urgency(entry.row))
 
 
 def _by_file(occurrences: list[Finding], today: Today, layout: Layout) -> Iterator[Entry]:
     """Yield the entries of one secret."""
+    secret = merged(occurrences)
     for place, first in by_file(occurrences, today.places or list(filter(_is_uncommitted, occurrences))):
         if place is not None:
-            yield Entry(
-                place, first, layout.path(place), current=True, state=PRESENCE["files"] if today.presence else ""
-            )
+            state = PRESENCE["files"] if today.presence else ""
         else:
             state = "in another file today" if today.presence == "files" else PRESENCE[today.presence]
-            yield Entry(first, first, layout.path(first), current=False, state=state)
+        shown = shown_at(secret, place or first)
+        yield Entry(shown, first, layout.path(shown), current=place is not None, state=state)
 
 
 def _is_uncommitted(finding: Finding) -> bool:
@@ -101,8 +104,7 @@ def headline(entries: list[Entry], summary: Summary, options: Options) -> str:
     if not entries:
         new = "new " if options.changes or summary.suppressed["baseline"] else ""
         return f"Gossip found no {new}secrets{', but the scan is incomplete' if summary.losses else ''}"
-    # A secret counts once, at the level of its most urgent entry.
-    levels = Counter({entry.finding.finding_id: entry.finding.level for entry in reversed(entries)}.values())
+    levels = Counter({entry.finding.secret_key: entry.finding.level for entry in entries}.values())
     counts = ", ".join(f"{levels[level]:,} {level}" for level in LEVELS if levels[level])
     return f"Gossip found {counted(levels.total(), 'secret')}: {counts}"
 

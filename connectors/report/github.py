@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from gossip.connectors.report.base import ADVICE, CollectingReporter
-from gossip.connectors.report.display import counted, visible
+from gossip.connectors.report.display import counted, role_told, visible
 from gossip.connectors.report.entries import Entry, brief, entries_of, gaps, headline
 from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS
 from gossip.schemas.live import WORKING
@@ -38,7 +38,7 @@ class GithubReporter(CollectingReporter):
         entries = entries_of(findings, summary, self._options)
         room, rest = dict(_ROOM), 0
         for entry in entries:
-            said = entry.first.liveness
+            said = entry.finding.liveness
             name = "error" if said and said.live in WORKING else _COMMANDS[entry.finding.level]
             if room[name]:
                 room[name] -= 1
@@ -69,6 +69,8 @@ def _details(entry: Entry) -> Iterator[str]:
     # The log shows the message alone, so it repeats the kind and the place.
     state = f", {entry.state}" if entry.state else ""
     yield f"{brief(entry.kind)} {brief(entry.finding.preview)} at {brief(entry.place)}{state}."
+    if role := role_told(entry.finding.role):
+        yield f"The file's role is {role}."
     if entry.verdict:
         yield f"The verdict is {entry.verdict}."
     if first.commit:

@@ -92,6 +92,7 @@ def _vulnerability(finding: Finding, key: tuple[str, ...]) -> dict[str, Any]:
     description = finding.description or finding.rule_id
     details = (
         ("preview", "Preview", finding.preview),
+        ("role", "Role of the file", finding.role),
         ("member", "Archive member", "!".join(finding.container_path)),
         ("location", "In the document", finding.location),
         ("link", "Link", finding.link),

@@ -66,6 +66,7 @@ def _found(finding: Finding, path: str) -> _Case:
         ("description", finding.description),
         ("preview", finding.preview),
         ("confidence", f"{finding.confidence} of 10"),
+        ("role", finding.role),
         ("commit", finding.commit),
         ("author", f"{finding.author} <{finding.email}>" if finding.email else finding.author),
         ("date", finding.date),
@@ -110,7 +111,7 @@ class JunitReporter(CollectingReporter):
         """Yield the document, one test at a time."""
         layout = Layout({*summary.targets, *(finding.target for finding in findings)})
         # The sorts are stable, so findings keep their documented order within a rule, except that live ones come first.
-        shown = sorted(live_first(foremost(findings)), key=lambda finding: finding.rule_id)
+        shown = sorted(live_first(foremost(findings, summary, self._options)), key=lambda finding: finding.rule_id)
         by_rule = [list(group) for _, group in groupby(shown, key=lambda finding: finding.rule_id)]
         by_rule.sort(key=lambda group: rank_of(group[0]))
         suites = [(group[0].rule_id, [_found(finding, layout.path(finding)) for finding in group]) for group in by_rule]

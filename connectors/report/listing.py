@@ -17,7 +17,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from rich.cells import cell_len
 
 from gossip.connectors.report.cells import ROOM_MIN, command_lines, folded, source_line
-from gossip.connectors.report.display import counted, visible
+from gossip.connectors.report.display import counted, role_told, visible
+from gossip.connectors.report.folding import fold, values_told
 from gossip.connectors.report.kinds import kind_of
 from gossip.connectors.report.phrases import ago, expiry, git_show
 from gossip.connectors.report.places import file_of, from_here
@@ -37,12 +38,13 @@ if TYPE_CHECKING:
 LINES_MAX: Final = 43
 """Most lines of a brief list. Two more give the number of the other secrets."""
 ROWS_MAX: Final = LINES_MAX // 3
-"""Most secrets that can fit a brief list."""
+"""Most rows that can fit a brief list."""
 _INDENT: Final = " " * 8
 _GAP: Final = 2
 _EDGE_MAX: Final = 100
 """The column of the right edge on wider terminals, on which the eye would lose the line."""
 _ID_CHARS: Final = 12
+_IDS_BRIEF: Final = 4
 _ENCODINGS: Final = frozenset({"base64", "hex"})
 
 
@@ -64,13 +66,13 @@ class Style(NamedTuple):
 
 
 def listed(rows: Sequence[Row], style: Style, *, brief: bool = False) -> tuple[str, int]:
-    """Return the list with line ends, and the number of rows in it. A `brief` one has as many as fit a screen."""
+    """Return the folded list with line ends, and the number of secrets in it. A `brief` one fits a screen."""
     targets = Counter(name for name, _ in {_target(row.place) for row in rows})
     groups: dict[tuple[str, str], list[str]] = {}
     used, count = -1, 0
-    for row in rows:
+    for row in fold(rows):
         name, target_id = key = _target(row.place)
-        lines = [*_Block(row, style).lines(), ""]
+        lines = [*_Block(row, style).lines(brief=brief), ""]
         if style.headings and name and key not in groups:
             title = from_here(name) + (f" (target {target_id[:8]})" if targets[name] > 1 else "")
             lines[:0] = (styled(one, "heading", color=style.color) for one in folded(title, _room(style)))
@@ -78,7 +80,7 @@ def listed(rows: Sequence[Row], style: Style, *, brief: bool = False) -> tuple[s
         if brief and count and used > LINES_MAX:
             break
         groups.setdefault(key, []).extend(lines)
-        count += 1
+        count += 1 + len(row.others)
     # Single files come first, where no heading stands above them.
     return "\n".join(line for key in sorted(groups, key=lambda key: bool(key[0])) for line in groups[key]), count
 
@@ -103,8 +105,8 @@ class _Block:
         self._edge = min(self._room, _EDGE_MAX - len(_INDENT))
         self._notes: list[str] = []
 
-    def lines(self) -> list[str]:
-        first, *others = (*self._title(), *self._path(), *self._details())
+    def lines(self, *, brief: bool) -> list[str]:
+        first, *others = (*self._title(), *self._path(), *self._details(), *self._others(brief=brief))
         level = self._row.level
         return [self._styled(level.upper(), level) + _INDENT[len(level) :] + first, *(_INDENT + x for x in others)]
 
@@ -145,11 +147,28 @@ class _Block:
         *above, last = folded(f"{file}:{place.line}", self._room)
         name = f"id {place.finding_id[:_ID_CHARS]}" if self._style.ids else ""
         rule = "" if self._kind == place.rule_id else visible(place.rule_id)
-        right = self._beside(last, [(text, "dim") for text in (rule, name) if text])
-        if name and not (right := right or self._beside(last, [(name, "dim")])):
-            self._notes.append(name)
+        role = visible(role_told(place.role))
+        # The rule is dropped where there is no room, whereas the role and the id move to the notes.
+        choices = ([(text, "dim") for text in texts if text] for texts in ((role, rule, name), (role, name)))
+        right = next(filter(None, (self._beside(last, parts) for parts in choices)), "")
+        if not right:
+            self._notes += [role, name]
         lines = [linked(self._styled(x, "path"), self._row.link, color=self._style.color) for x in (*above, last)]
         yield from (*lines[:-1], lines[-1] + right)
+
+    def _others(self, *, brief: bool) -> Iterator[str]:
+        """Yield the lines on the secrets that are folded into the row."""
+        row = self._row
+        if not row.others:
+            return
+        if not self._style.ids:
+            texts = [f"{values_told(row)}; -v shows each"]
+        elif brief and len(row.others) > _IDS_BRIEF:
+            texts = [f"{values_told(row)}; --all lists their ids"]
+        else:
+            places = sorted((one.place for one in row.others), key=lambda place: (place.line, place.start))
+            texts = [values_told(row), f"other ids, by line: {' '.join(one.finding_id[:_ID_CHARS] for one in places)}"]
+        yield from (line for text in texts for line in folded(text, self._edge))
 
     def _details(self) -> Iterator[str]:
         row, place, facts = self._row, self._place, dict(self._place.facts)

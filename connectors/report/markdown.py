@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
 from gossip.connectors.report.base import ADVICE, CollectingReporter
-from gossip.connectors.report.display import counted
+from gossip.connectors.report.display import counted, role_told
 from gossip.connectors.report.entries import REMARKS_MAX, Entry, brief, entries_of, gaps, headline
+from gossip.connectors.report.folding import fold_indexed, values_told
 from gossip.connectors.report.notes import sentences
 from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS
 from gossip.schemas import lazy
@@ -16,6 +17,7 @@ from gossip.schemas import lazy
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from gossip.connectors.report.rows import Row
     from gossip.schemas.finding import Finding
     from gossip.schemas.summary import Summary
 
@@ -43,29 +45,35 @@ class MarkdownReporter(CollectingReporter):
 
 def _table(entries: list[Entry], room: int) -> Iterator[bytes]:
     """Yield the rows that fit into `room` bytes, and count the others. Empty columns are left out."""
-    rows = [_cells(entry) for entry in entries[:_ROWS_MAX]]
+    folded = fold_indexed([entry.row for entry in entries])[:_ROWS_MAX]
+    rows = [_cells(entries[index], row) for index, row in folded]
     columns = [name for name in rows[0] if any(row[name] for row in rows)]
     yield b"\n" + _row(columns) + _row("---" for _ in columns)
     rest = len(entries)
-    for row in rows:
-        line = _row(row[name] for name in columns)
+    for cells, (_, row) in zip(rows, folded, strict=True):
+        line = _row(cells[name] for name in columns)
         room -= len(line)
         if room < 0:
             break
-        rest -= 1
+        rest -= 1 + len(row.others)
         yield line
     if rest:
         yield f"\nThis table leaves out {counted(rest, 'more finding')}. The formats text and json list all.\n".encode()
+    elif len(rows) < len(entries):
+        yield b"\nSimilar values in one file share a row. The formats text and json list each.\n"
 
 
-def _cells(entry: Entry) -> dict[str, str]:
+def _cells(entry: Entry, row: Row) -> dict[str, str]:
     place = _code(entry.place)
+    if entry.link:
+        place = f"[{place}]({quote(entry.link, safe='%/:?#&=[]')})"
     return {
         "Level": entry.finding.level,
         "Verdict": _text(entry.verdict),
         "Kind": _text(entry.kind),
         "Preview": _code(entry.finding.preview),
-        "Place": f"[{place}]({quote(entry.link, safe='%/:?#&=[]')})" if entry.link else place,
+        "Place": f"{place}, {values_told(row)}" if row.others else place,
+        "Role": role_told(entry.finding.role),
         "State": entry.state,
         "Commit": _code(entry.first.commit[:COMMIT_SHORT_CHARS]),
         "Author": _text(entry.first.author),

@@ -34,9 +34,14 @@ def ago(time: datetime, now: datetime) -> str:
     return "today" if time.date() >= now.date() else "yesterday"
 
 
+def expiry_time(text: str) -> datetime | None:
+    """Parse the fact `expires`, which is a time or a date. Returns None if it is empty or invalid."""
+    return commit_time(text if "T" in text else f"{text}T00:00Z") if text else None
+
+
 def expiry(text: str, now: datetime) -> str:
     """Return whether and when a secret expires, given its fact `expires`; empty if it has none."""
-    time = commit_time(text if "T" in text else f"{text}T00:00Z")
+    time = expiry_time(text)
     return f"{'expired' if time <= now else 'expires'} on {time.date().isoformat()}" if time else ""
 
 

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from gossip.connectors.report.today import UNCOMMITTED, Presence
-from gossip.schemas.finding import LEVELS
+from gossip.connectors.report.merging import best_place, merged, shown_at
+from gossip.connectors.report.phrases import expiry_time
+from gossip.connectors.report.today import UNCOMMITTED, Presence, Today, commit_time, earliest
+from gossip.schemas.finding import EXPIRES, LEVELS, has_format
 from gossip.schemas.live import RANKS
+from gossip.schemas.roles import ROLE_RANKS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from datetime import datetime
 
     from gossip.schemas.excerpts import Excerpt, SourceLines
-    from gossip.schemas.finding import Level
+    from gossip.schemas.finding import Finding, Level
     from gossip.schemas.live import SecretPlace
 
 _PRESENCE_RANKS: Final = {"files": 0, "": 0, "history": 1, "no ref": 2}
@@ -23,7 +26,7 @@ class Row(NamedTuple):
     """One secret."""
 
     place: SecretPlace
-    """An occurrence in the current files if there is one, else the first occurrence."""
+    """The occurrence with the best role, in the current files if there is one."""
     level: Level
     description: str
     presence: Presence = ""
@@ -40,12 +43,53 @@ class Row(NamedTuple):
     live: str = ""
     """The provider's verdict: `live`, `limited`, `unclear` or `revoked`; empty if the secret was not verified."""
     excerpt: Excerpt | None = None
+    others: tuple[Row, ...] = ()
+    """The similar secrets that are folded into this row."""
+
+    @property
+    def expired(self) -> bool:
+        """Whether the secret states an expiry time that has passed."""
+        time = expiry_time(dict(self.place.facts).get(EXPIRES, ""))
+        return time is not None and time <= datetime.now(UTC)
 
 
-def urgency(row: Row) -> tuple[int, int, int, float, str, int]:
-    """Return the sort key of a row: by verdict, then by level, then those in the files, then newest first."""
-    ranks = RANKS[row.live], LEVELS.index(row.level), _PRESENCE_RANKS[row.presence]
-    return *ranks, -(row.since or UNCOMMITTED).timestamp(), row.place.path, row.place.line
+def row_of(occurrences: Sequence[Finding], today: Today) -> Row:
+    """Return the row of a secret that a scan has found."""
+    shown = shown_at(merged(occurrences), best_place(occurrences, today.places))
+    other_files = len({place.path for place in today.places} - {shown.path})
+    return row_at(shown, earliest(occurrences), today.presence)._replace(other_files=other_files)
+
+
+def row_at(shown: Finding, first: Finding, presence: Presence) -> Row:
+    """Return a row that shows one occurrence, with the author and the date of `first`."""
+    return Row(
+        shown.secret_place(),
+        shown.level,
+        shown.description,
+        presence=presence,
+        author=first.author,
+        since=commit_time(first.date),
+        commit=shown.commit,
+        link=shown.link,
+        live=shown.liveness.live if shown.liveness else "",
+    )
+
+
+def urgency(row: Row) -> tuple[float | str, ...]:
+    """Return the sort key that puts first the secrets which should be dealt with first."""
+    place, expired = row.place, row.expired
+    return (
+        RANKS[row.live],
+        row.level == "low",
+        expired or not has_format(place.tags),
+        _PRESENCE_RANKS[row.presence],
+        ROLE_RANKS.get(place.role, ROLE_RANKS[""]),
+        expired,
+        LEVELS.index(row.level),
+        -(row.since or UNCOMMITTED).timestamp(),
+        place.path,
+        place.line,
+    )
 
 
 def with_lines(rows: Sequence[Row], lines: SourceLines) -> list[Row]:

@@ -64,6 +64,7 @@ _PROPERTIES: Final = (
     "object_id",
     "occurrence_id",
     "preview",
+    "role",
     "secret_hash",
     "target",
     "unreachable",
@@ -160,7 +161,7 @@ class SarifReporter(CollectingReporter):
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
         """Yield the SARIF log, one result at a time."""
         layout = Layout({*summary.targets, *(finding.target for finding in findings)})
-        results = live_first(foremost(findings))
+        results = live_first(foremost(findings, summary, self._options))
         # Rank all results or none: a result without a rank would sort after the revoked ones.
         ranked = any(finding.liveness for finding in findings)
         head = self._head(results, summary, layout, len(findings) - len(results))

@@ -89,6 +89,8 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
     filtered = summary.skipped.keys() & {EXCLUDED, OVERSIZED}
     if filtered and not (summary.documents or summary.losses or shown.remembered or ALL_EXCLUDED in summary.notes):
         yield "The path and size options left no file to scan"
+    if summary.suppressed["role"]:
+        yield f"Left out by --role: {counted(summary.suppressed['role'], 'place')}"
     if summary.suppressed["inline-allow"]:  # no number is shown: it counts each rule in each version of a file
         yield "Allow comments let something pass; --no-allow-comments reports it"
     if shown.debug and summary.suppressed:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from gossip.connectors.report.base import Options
 from gossip.connectors.report.display import shell_line, utf8, visible
 from gossip.connectors.report.live import told
+from gossip.connectors.report.merging import best_place, merged, shown_at
 from gossip.connectors.report.phrases import COMMIT_SHORT_CHARS, FORMS, expiry, git_show
 from gossip.connectors.report.places import location
 from gossip.connectors.report.terminal import styled, use_color, wrapped
@@ -60,6 +61,7 @@ def render_finding(
     rows = [
         ("at", location(finding)),
         ("in", visible(finding.location)),
+        ("role", finding.role),
         ("line", source_line(excerpt, columns, _LABEL_CHARS, finding.level, color=color) if excerpt else ""),
         ("secret", visible(finding.preview)),
         # Only with --show-secrets; line breaks of keys are shown as escapes like everything else.
@@ -107,7 +109,7 @@ class TextReporter:
 
     def finding(self, finding: Finding, /) -> None:
         """Write a block, unless it has to wait, or one was already written for this secret and file."""
-        name = f"{finding.finding_id} {finding.target}/{finding.shown_path}"
+        name = f"{finding.secret_hash} {finding.target}/{finding.shown_path}"
         if self._options.lines is not None:
             self._waiting.append(finding)
         elif name not in self._shown:
@@ -143,12 +145,13 @@ class TextReporter:
 
 def _files(places: list[Finding], today: Today) -> Iterator[tuple[Finding, list[Labelled]]]:
     """Yield the place and the state of a secret in each of its files, with the commit that first had it there."""
+    secret = merged(places)
+    now = f", but now at {location(best_place(places, today.places))}" if today.places else ""
     for place, first in by_file(places, today.places):
         state = PRESENCE[today.presence]
         if place is not None:
             added = place._replace(commit=first.commit, author=first.author, email=first.email, date=first.date)
-            yield added, [("state", state)]
+            yield shown_at(secret, added), [("state", state)]
         else:
-            state += f", but now at {location(today.places[0])}" if today.places else ""
             show = shell_line(*git_show(first.secret_place(), first.commit)[0]) if first.object_id else ""
-            yield first, [("state", state), ("show", show)]
+            yield shown_at(secret, first), [("state", state + now), ("show", show)]

@@ -79,9 +79,8 @@ class KnownSecrets:
 
     def said(self, check: str, *, complete: bool) -> str:
         """Return the summary line. If the scan was `complete`, it refers to the command `check` for stale entries."""
-        text = (
-            f"Baseline: left out {counted(len(self._matched), 'known secret')} in {counted(self.suppressed, 'place')}"
-        )
+        secrets = counted(secrets_among(self._matched), "known secret")
+        text = f"Baseline: left out {secrets} in {counted(self.suppressed, 'place')}"
         left = len(self.baseline) - len(self._matched)
         if complete and left:
             text += f"; {left} of {len(self.baseline)} entries match nothing (`{check}` names them)"
@@ -103,6 +102,11 @@ class Collected:
 
     def abort(self) -> None:
         """Do nothing."""
+
+
+def secrets_among(entries: Iterable[Known | Entry]) -> int:
+    """Return the number of secrets. A baseline has an entry for each rule that has matched a secret."""
+    return len({(one.known if isinstance(one, Entry) else one).secret_hash for one in entries})
 
 
 def open_baseline(path: str) -> Baseline:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.base import CollectingReporter, Options, Output
 from gossip.connectors.report.display import utf8
+from gossip.connectors.report.folding import fold
 from gossip.connectors.report.listing import ROWS_MAX, Style, listed
-from gossip.connectors.report.rows import Row, urgency, with_lines
-from gossip.connectors.report.today import Today, by_secret, commit_time, earliest
-from gossip.schemas.live import RANKS
+from gossip.connectors.report.rows import Row, row_of, urgency, with_lines
+from gossip.connectors.report.today import by_secret
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,27 +35,10 @@ class ListReporter(CollectingReporter):
             return
         secrets = by_secret(findings)
         states, lines, out = self._options.states(findings, summary), self._options.lines, self._output
-        self.rows = sorted((_row(places, states[name]) for name, places in secrets.items()), key=urgency)
-        rows = self.rows if self._everything else self.rows[:ROWS_MAX]
+        self.rows = sorted((row_of(places, states[name]) for name, places in secrets.items()), key=urgency)
+        rows = fold(self.rows)[: None if self._everything else ROWS_MAX]
         if lines is not None:
             rows = with_lines(rows, lines(findings, summary))
         text, self.shown = listed(rows, Style.of(out, headings=len(summary.targets) > 1), brief=not self._everything)
         more = f"\nand {len(self.rows) - self.shown:,} more\n" if self.shown < len(self.rows) else ""
         yield utf8(text + more + ("\n" if out.is_terminal else ""))
-
-
-def _row(places: list[Finding], today: Today) -> Row:
-    first = earliest(places)
-    shown = next(iter(today.places), first)
-    return Row(
-        shown.secret_place(),
-        max(places, key=attrgetter("confidence")).level,
-        first.description,
-        presence=today.presence,
-        author=first.author,
-        since=commit_time(first.date),
-        commit=shown.commit,
-        link=shown.link,
-        other_files=len({place.path for place in today.places} - {shown.path}),
-        live=min((place.liveness.live for place in places if place.liveness), key=RANKS.__getitem__, default=""),
-    )

@@ -15,7 +15,7 @@ from tests.support.terminal import on_terminal
 
 LIST = [
     "HIGH GitLab access token in files, added ~ by Ada Example",
-    "ci.yaml:3 gitlab-pat",
+    "ci.yaml:3 settings, gitlab-pat",
     "ci: ********",
     "base64-encoded",
     "",
@@ -24,7 +24,7 @@ LIST = [
     'KEY_ID = "AKIA****************"',
     "",
     "HIGH GitLab access token only in history, added ~ by Ada Example",
-    "app.ini:2 gitlab-pat",
+    "app.ini:2 settings, gitlab-pat",
     "token = glpa**********************",
     "git show ~:app.ini",
 ]
@@ -82,7 +82,8 @@ def test_a_secret_in_a_message_is_in_history(demo: Path) -> None:
     """Also for a state, which records no presence of messages."""
     on_terminal(f'{GIT} commit -q --allow-empty -m "$TEXT" --date 2026-07-01T10:00Z', demo, TEXT=token(1))
     for line in ("gossip scan", "gossip scan --state ../state", "gossip findings --state ../state"):
-        title, _, source, show = plain(on_terminal(line, demo).text.split("\n\n")[2].splitlines())
+        (block,) = (one for one in on_terminal(line, demo).text.split("\n\n") if "<commit message>" in one)
+        title, _, source, show = plain(block.splitlines())
         assert (title, source, show) == (
             "HIGH GitLab access token only in history, added ~ by Eve",
             LIST[11],
@@ -103,7 +104,8 @@ def test_what_was_not_looked_at_is_not_called_gone(demo: Path) -> None:
 def test_many_secrets(tmp_path: Path, name: str) -> None:
     """A screen of them is shown. The last line makes a page of all under the same options, and replaces no file."""
     (tmp_path / name).mkdir()
-    (tmp_path / name / "a").write_text("".join(map(token, range(25))))
+    for number in range(25):
+        (tmp_path / name / str(number)).write_text(token(number))
     (tmp_path / "report.html").write_text("mine")
     seen = on_terminal('gossip scan "$NAME" --exit-zero', tmp_path, NAME=name)
     assert (seen.text.count("HIGH"), seen.lines[44], "\x1b[2J" in seen.raw) == (11, "and 14 more", False)
@@ -112,6 +114,17 @@ def test_many_secrets(tmp_path: Path, name: str) -> None:
     assert "<title>25 secrets" in (tmp_path / "report-2.html").read_text()
     assert (tmp_path / "report.html").read_text() == "mine"
     assert gossip("scan", name, "--all", cwd=tmp_path).out.count(b"HIGH") == 25
+
+
+def test_a_flood_hides_nothing(tmp_path: Path) -> None:
+    """Rows are folded before the list is cut to a screen."""
+    (tmp_path / "a").write_text("".join(map(token, range(25))))
+    (tmp_path / "b").write_text(token(25))
+    assert plain(on_terminal("gossip scan", tmp_path).lines)[:-2] == [
+        *("HIGH GitLab access token", "a:1 gitlab-pat", LIST[11], "one of 25 values on lines 1-25; -v shows each", ""),
+        *("HIGH GitLab access token", "b:1 gitlab-pat", LIST[11], ""),
+        "Found 26 secrets: 26 high",
+    ]
 
 
 def test_long_paths_fit_the_terminal(demo: Path) -> None:

@@ -75,7 +75,7 @@ def test_a_column(extended: Path) -> None:
     """It is the last one; Parquet is written as before."""
     ran = python(extended, *SCAN, "a.txt", "-f", "jsonl", "-o", "out.csv", "-o", "out.parquet")
     assert (ran.code, [found["severity"] for found in ran.findings]) == (1, ["low"])
-    assert [row.rpartition(",")[2] for row in (extended / "out.csv").read_text().splitlines()] == ["severity", "low"]
+    assert [row.split(",")[-2] for row in (extended / "out.csv").read_text().splitlines()] == ["severity", "low"]
 
 
 def test_a_source(extended: Path) -> None:

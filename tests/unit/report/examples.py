@@ -55,6 +55,7 @@ FINDINGS = [
         email="zoe@example.org",
         date="2026-03-01T12:00:00+01:00",
         validation="valid",
+        role="settings",
         rule_fingerprint="ef" * 32,
     ),
     # A path with a line break, an escape sequence, rich markup and a URI's special characters.

@@ -36,7 +36,7 @@ def _target(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def lines(fmt: str, findings: list[Finding], today: Today | None = None, totals: Summary | None = None) -> list[str]:
     """Return the lines of a report. `today` is the state of every secret."""
     stream = io.BytesIO()
-    options = Options(today=(lambda found, _: {one.finding_id: today for one in found}) if today else None)
+    options = Options(today=(lambda found, _: {one.secret_key: today for one in found}) if today else None)
     report = reporter(fmt, Output(stream=stream), options)
     for one in findings:
         report.finding(one)
@@ -105,7 +105,9 @@ def test_verdicts() -> None:
 @pytest.mark.parametrize("text", ["a", "界" * 3000], ids=["short", "long"])
 def test_limits(text: str) -> None:
     """Both formats stay within GitHub's limits and count what they leave out."""
-    findings = [finding(n, confidence=n % 10, path=text, author=text, commit="a", link=LINK + text) for n in range(300)]
+    findings = [
+        finding(n, confidence=n % 10, path=f"{text}{n}", author=text, commit="a", link=LINK + text) for n in range(300)
+    ]
     totals = Summary()
     totals.add_losses(Loss("unreadable", f"{text}{number}") for number in range(60))
     commands = [line.split("::")[1:] for line in lines("github", findings, totals=totals)[:-1]]

@@ -115,7 +115,7 @@ def test_csv_secret_column() -> None:
     report.finding(finding(2, start=41))
     report.close(summary([], []))
     rows = list(csv.reader(io.StringIO(stream.getvalue().decode(), newline="")))
-    assert [row[-1] for row in rows] == ["secret", "'=1", ""]
+    assert [row[-2] for row in rows] == ["secret", "'=1", ""]
     assert len(rows[0]) == len(FINDING_FIELDS) + 1
 
 

@@ -11,7 +11,7 @@ from rich.cells import cell_len
 from gossip.connectors.report.kinds import kind_of
 from gossip.connectors.report.listing import Style, listed
 from gossip.connectors.report.phrases import ago, expiry
-from gossip.connectors.report.rows import Row, urgency
+from gossip.connectors.report.rows import Row
 from gossip.connectors.report.terminal import wrapped
 from gossip.connectors.report.today import commit_time
 from gossip.engine.rules.cache import cached_builtin
@@ -35,13 +35,6 @@ ROWS = [
     Row(place("shop-key", "sh...(12)", "", 1), "high", "", "no ref"),
     Row(place("generic-api-key", "...(9)", "a.zip", 7, container_path=("b.pdf",), facts=(("location", "page 3"),)), "medium", "", "files", other_files=2),
 ]  # fmt: skip
-
-
-def test_the_order() -> None:
-    """By verdict, then by level, then those in the files. An unclear answer moves nothing."""
-    rows = [ROWS[3]._replace(live="live"), *ROWS, ROWS[3]._replace(level="low", live="unclear")]
-    rows.append(ROWS[0]._replace(live="revoked"))
-    assert sorted([*rows[3:], *rows[:3]], key=urgency) == rows
 
 
 def test_at_80_columns() -> None:
@@ -105,8 +98,9 @@ def test_headings() -> None:
 
 def test_a_brief_list_fits_a_screen() -> None:
     """It ends after a whole secret."""
-    text, count = listed(ROWS[:1] * 30, STYLE, brief=True)
-    assert (count, text.count("\n"), text) == (11, 43, listed(ROWS[:1] * 11, STYLE)[0])
+    rows = [ROWS[0]._replace(place=ROWS[0].place._replace(path=str(number))) for number in range(30)]
+    text, count = listed(rows, STYLE, brief=True)
+    assert (count, text.count("\n"), text) == (11, 43, listed(rows[:11], STYLE)[0])
 
 
 def test_scanned_text_controls_nothing() -> None:

@@ -82,7 +82,7 @@ def test_what_works_is_kept_first(monkeypatch: pytest.MonkeyPatch) -> None:
     """However unsure its rule is; but its further places push out no other secret."""
     monkeypatch.setattr(base, "UPLOADED_MAX", 3)
     again = ASKED[4]._replace(path="f")
-    assert [one.path for one in base.foremost([*ASKED, again])] == ["b", "d", "e"]
+    assert [one.path for one in base.foremost([*ASKED, again], summary([], []), Options())] == ["b", "d", "e"]
 
 
 def test_gitlab() -> None:
@@ -131,11 +131,11 @@ def test_json() -> None:
 
 
 def test_csv() -> None:
-    """Four last columns, also behind the secret; a fact is never a formula."""
+    """Four columns between the secret and the role; a fact is never a formula."""
     formula = ASKED[3]._replace(secret="x", liveness=Liveness("limited", AT, "", (("=a", "1"),)))
     head, *rows = csv.reader(io.StringIO(written("csv", [*ASKED[:3], formula]).decode(), newline=""))
-    assert head == [*FINDING_FIELDS, "secret", "live", "live_at", "live_reason", "live_facts"]
-    assert [row[-4:] for row in rows] == [
+    assert head == [*FINDING_FIELDS[:-1], "secret", "live", "live_at", "live_reason", "live_facts", "role"]
+    assert [row[-5:-1] for row in rows] == [
         ["limited", AT, "", "'=a=1"],
         ["", "", "", ""],
         ["unclear", AT, "html", ""],
@@ -166,7 +166,7 @@ def test_columns_depend_on_the_scan_and_not_on_its_findings(tmp_path: Path, *, v
     for name in ("r.csv", "r.parquet"):
         open_reporter(None, str(tmp_path / name), verified=verified).close(summary([], []))
     heads = [(tmp_path / "r.csv").read_text().strip().split(","), pq.read_schema(tmp_path / "r.parquet").names]
-    assert [tuple(head[-4:]) == Liveness._fields for head in heads] == [verified, verified]
+    assert [set(head) >= set(Liveness._fields) for head in heads] == [verified, verified]
 
 
 def test_html() -> None:

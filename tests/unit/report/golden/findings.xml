@@ -42,6 +42,7 @@ finding id: 0000000000000000000000000000000000000000000000000000000000000003
     <testcase classname="example-token" name="repo/src/app.py:3:9@cdcdcdcdcdcd" file="repo/src/app.py" line="3"><failure message="Example service token" type="high">description: Example service token
 preview: exmp… (20 bytes)
 confidence: 9 of 10
+role: settings
 commit: cdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcd
 author: Zoë Ünal &lt;zoe@example.org&gt;
 date: 2026-03-01T12:00:00+01:00
