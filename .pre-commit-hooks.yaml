@@ -6,6 +6,8 @@
   language: python
   # One process after the other: with a cold cache each would compile the rules of --rules.
   require_serial: true
+  # Otherwise pre-commit hides the line about the low secrets that have passed.
+  verbose: true
   stages: [pre-commit]
   minimum_pre_commit_version: 3.2.0
 - id: gossip-push
@@ -15,5 +17,6 @@
   language: python
   pass_filenames: false
   always_run: true
+  verbose: true
   stages: [pre-push]
   minimum_pre_commit_version: 3.2.0

@@ -30,7 +30,7 @@ inputs:
   fail-on:
     description: >-
       The lowest level that fails the job: low, medium or high. Findings below it are still shown. Default: what
-      .gossip.toml says, or low.
+      .gossip.toml says; otherwise low findings pass, except those of your own rules that state no confidence.
     default: ""
 outputs:
   markdown:
@@ -206,6 +206,7 @@ runs:
         typed() { [[ " ${more[*]} " = *" $1"[\ =]* ]]; }
         report=$(mktemp -d "$RUNNER_TEMP/report.XXXXXX")/gossip
         options=(--format text --output "$SARIF" --output "$report.annotations" --output "$report.md" --no-progress)
+        options+=(--pass-low) # a fail-on level in the inputs or the settings overrides this
         if [ "${MIN_CONFIDENCE:-0}" != 0 ]; then options+=(--min-confidence "$MIN_CONFIDENCE"); fi
         if [ -n "$trusted" ] && ! typed --no-settings && ! typed --settings-from; then
           # Gossip reads settings only for the repository that it is started in.

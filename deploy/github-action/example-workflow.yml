@@ -25,8 +25,6 @@ jobs:
           persist-credentials: false
       - uses: OWNER/gossip/deploy/github-action@VERSION
         id: gossip
-        with:
-          fail-on: medium
       # Without code scanning, delete this step and keep only the permission `contents`. The annotations and the job
       # summary need nothing else.
       - uses: github/codeql-action/upload-sarif@v4

@@ -10,7 +10,7 @@ variables:
     # There is no default: Gossip is in no package index, so whatever has its name there is somebody else's.
     value: ""
     description: Required. Where pip gets Gossip, such as git+https://HOST/GROUP/gossip.git@COMMIT, or the URL of a wheel.
-  # While these two are empty, .gossip.toml decides.
+  # While these two are empty, .gossip.toml decides. If it sets no fail-on level either, low findings pass.
   GOSSIP_MIN_CONFIDENCE: ""
   GOSSIP_FAIL_ON: ""
   GOSSIP_ARGUMENTS: ""
@@ -49,7 +49,7 @@ gossip:
         base="refs/remotes/origin/$CI_DEFAULT_BRANCH"
       fi
       set -f # the words of GOSSIP_ARGUMENTS are no patterns of files
-      set -- --format text --no-progress $GOSSIP_ARGUMENTS
+      set -- --format text --no-progress --pass-low $GOSSIP_ARGUMENTS
       words=" $* "
       typed() { case "$words" in *" $1 "* | *" $1="*) true ;; *) false ;; esac; }
       if [ -n "$GOSSIP_MIN_CONFIDENCE" ]; then set -- --min-confidence "$GOSSIP_MIN_CONFIDENCE" "$@"; fi

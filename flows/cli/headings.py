@@ -76,7 +76,7 @@ HEADINGS = MappingProxyType(
             ),
             _FILES,
             _DETECTION,
-            ("Output", "--json --show-secrets --exit-zero --no-progress --to --kafka-option"),
+            ("Output", "--json --role --show-secrets --pass-low --exit-zero --no-progress --to --kafka-option"),
             _VERIFY,
             _SAVED,
             ("Scanning on several machines", "--share --lease --same-paths"),

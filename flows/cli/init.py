@@ -26,6 +26,7 @@ TEMPLATE = """\
 # baseline = ".gossip-baseline"
 
 # Fail only for findings of this level and above: low, medium or high.
+# Without it, hooks and the CI templates let low pass, and `gossip scan` does not.
 # fail-on = "medium"
 
 # Turn off these rules. `gossip rules list` names them all.

@@ -77,7 +77,7 @@ def _kind(one: Option) -> dict[str, Any]:
     if isinstance(one.default, bool):
         return {"is_flag": True, "default": one.default}
     if isinstance(one.default, tuple):
-        return {"multiple": True}
+        return {"multiple": True, "type": click.Choice(one.choices, case_sensitive=False) if one.choices else None}
     if one.choices:
         return {"type": click.Choice(one.choices), "default": one.default, "show_default": True}
     return {"type": click.IntRange(*one.bounds) if one.bounds else click.STRING, "default": one.default}

@@ -18,6 +18,7 @@ from gossip.flows.process.stdio import say_compiling, tell
 from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.scan import Scan
+from gossip.flows.run.threshold import Threshold
 from gossip.flows.settings.choosing import with_settings
 from gossip.flows.settings.options import Configurable
 from gossip.flows.targets.sources import open_source
@@ -54,16 +55,18 @@ def run_hook(kind: str, arguments: tuple[str, ...], options: HookOptions, enviro
 
 
 def _judge(scope: Scope, options: HookOptions) -> int:
-    reporter = HookReporter(scope.what, scope.stand, _baseline_advice(options, scope), scope.root)
     config = _config(options, scope.target)
     known = _Suppressed(_baseline_secrets(options, config.tenant_key), scope.named)
     source = open_source(scope.target)  # a wrong revision is misuse, not a loss that an option could accept
-    summary = Scan(config, sources=lambda _target: source, compiling=say_compiling).run(reporter, known)
+    scan = Scan(config, sources=lambda _target: source, compiling=say_compiling)
+    threshold = Threshold(options.fail_on, scan.rules.rules, pass_low=not options.report_only)
+    reporter = HookReporter(threshold, scope.what, scope.stand, _baseline_advice(options, scope), scope.root)
+    summary = scan.run(reporter, known)
     _remember(options)
     tell(reporter.text(summary, options))
     if options.report_only:
         return EXIT_CLEAN
-    fails = options.fails(reporter.levels)
+    fails = threshold.reached
     if summary.losses and options.accept_incomplete:
         return EXIT_FINDINGS if fails else EXIT_CLEAN
     return summary.exit_code(exit_zero=not fails)

@@ -6,13 +6,14 @@ import os
 from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.presence import raw_paths
-from gossip.connectors.report.display import shell_line, visible
+from gossip.connectors.report.display import role_told, shell_line, visible
 from gossip.schemas.git_messages import is_message
 from gossip.schemas.selection import OVERSIZED
 
 if TYPE_CHECKING:
     from gossip.flows.hooks.options import HookOptions
-    from gossip.schemas.finding import Finding
+    from gossip.flows.run.threshold import Threshold
+    from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.summary import Summary
 
 SECRETS_SHOWN_MAX = 50
@@ -54,9 +55,9 @@ _PASS = {
 
 
 class HookReporter:
-    """A `Reporter` that groups findings by secret, in scan order."""
+    """A `Reporter` that groups findings by secret."""
 
-    def __init__(self, what: str, stand: str = "", or_else: str = "", root: str = "") -> None:
+    def __init__(self, threshold: Threshold, what: str, stand: str = "", or_else: str = "", root: str = "") -> None:
         """`what`, `stand` and `root` come from the `Scope`. Paths are shown relative to `stand`, for editors.
 
         `or_else` is advice on allowing a finding through the baseline, if there is one. For a commit it ends in a
@@ -66,13 +67,13 @@ class HookReporter:
         self._user_folder = stand
         self._or_else = or_else
         self._root = root
-        self._secrets: dict[str, list[Finding]] = {}
-        self.levels: set[str] = set()
+        self._secrets: dict[SecretKey, list[Finding]] = {}
+        self._threshold = threshold
 
     def finding(self, finding: Finding, /) -> None:
         """Add a finding to the group of its secret."""
-        self._secrets.setdefault(finding.finding_id, []).append(finding)
-        self.levels.add(finding.level)
+        self._secrets.setdefault(finding.secret_key, []).append(finding)
+        self._threshold.add(finding)
 
     def close(self, summary: Summary) -> None:
         """Do nothing: the caller prints `text`."""
@@ -85,26 +86,27 @@ class HookReporter:
         lines: list[str] = []
         incomplete = bool(summary.losses)
         unseen = incomplete and not options.accept_incomplete and not options.report_only
-        refused = unseen or (options.fails(self.levels) and not options.report_only)
-        if self._secrets:
-            count = len(self._secrets)
+        refused = unseen or (self._threshold.reached and not options.report_only)
+        secrets = [places for key, places in self._secrets.items() if key not in self._threshold.low]
+        if secrets:
+            count = len(secrets)
             noun = "secret" if count == 1 else "secrets"
             lines.append(f"gossip: {count:,} {noun} in {_WHAT[self._what]}{self._refusal(refused=refused)}")
-            # The secrets that cause the refusal come first, so that they are never among those left out.
-            ordered = sorted(self._secrets.values(), key=lambda places: not options.fails(one.level for one in places))
-            for findings in ordered[:SECRETS_SHOWN_MAX]:
+            if count > 1:  # most refusals are for one secret, and need not load the modules for the order
+                secrets.sort(key=self._order)
+            for findings in secrets[:SECRETS_SHOWN_MAX]:
                 lines += ["", *self._block(findings)]
             if count > SECRETS_SHOWN_MAX:
                 lines += ["", f"  and {count - SECRETS_SHOWN_MAX:,} more"]
         if incomplete:
             head = f"gossip: {_WHAT[self._what]} could not be scanned in full"
-            lines += [head + ("" if self._secrets else self._refusal(refused=refused)), *_losses(summary)]
+            lines += [head + ("" if secrets else self._refusal(refused=refused)), *_losses(summary)]
         lines += _oversized(summary)
-        advice = self._advice(unseen=unseen)
+        advice = self._advice(secrets, unseen=unseen)
         if refused and self._what in _PASS:
             advice.append(_PASS[self._what])
-        if self._secrets and not refused:
-            below = f"all findings are below the fail-on level, which is {options.fail_on}"
+        if secrets and not refused:
+            below = f"all findings are below the fail-on level, which is {self._threshold.level}"
             advice.append(
                 f"The hook let this pass, because {'it has --report-only' if options.report_only else below}."
             )
@@ -112,24 +114,31 @@ class HookReporter:
             advice.append(options.settings.line)
         if advice:
             lines += ["", *advice]
-        if not lines:
-            return ""
-        return "\n".join(lines) + "\n"
+        if self._threshold.low:
+            lines.append(f"gossip: {self._threshold.low_line(self._place)}")
+        return "".join(f"{line}\n" for line in lines)
+
+    def _order(self, places: list[Finding]) -> tuple[object, ...]:
+        """The secrets that cause the refusal come first, so that they are never among those left out."""
+        from gossip.connectors.report.rows import row_of, urgency
+        from gossip.connectors.report.today import Today
+
+        return not any(map(self._threshold.fails, places)), urgency(row_of(places, Today("", ())))
 
     def _refusal(self, *, refused: bool) -> str:
         return f"; {_REFUSED[self._what]}" if refused and self._what in _REFUSED else ""
 
-    def _advice(self, *, unseen: bool) -> list[str]:
+    def _advice(self, secrets: list[list[Finding]], *, unseen: bool) -> list[str]:
         """Return the lines of advice; with `unseen`, also on what could not be scanned."""
         found: list[str] = []
-        if self._secrets:
+        if secrets:
             or_else = self._or_else or ("." if self._what == "received" else _ELSE)
             if self._or_else and self._what == "commit":
-                files = dict.fromkeys(self._argument(places[0]) for places in self._secrets.values())
+                files = dict.fromkeys(self._argument(places[0]) for places in secrets)
                 or_else += f" -- {shell_line(*files)}"
             allow = _ALLOW if self._what in _REMOVE else _ALLOW + _SAME_COMMIT
             remove = _REMOVE.get(self._what, _REWRITE)
-            if all(is_message(one.path) for places in self._secrets.values() for one in places):
+            if all(is_message(one.path) for places in secrets for one in places):
                 remove, allow = _REWORD, _ALLOW_IN_MESSAGE
             found = [f"If it is real: {remove}", f"If it is not: {allow}{or_else}"]
         if unseen:
@@ -137,14 +146,20 @@ class HookReporter:
         return found
 
     def _block(self, findings: list[Finding]) -> list[str]:
-        """Return the lines for one secret and its first occurrences."""
-        first = findings[0]
-        lines = [f"  {self._place(first)}  {visible(first.rule_id)}, {first.level}  {visible(first.preview)}".rstrip()]
+        """Return the lines for one secret: its place with the best role, and a few others."""
+        first = secret = findings[0]
+        if len(findings) > 1:
+            from gossip.connectors.report.merging import best_place, merged
+
+            first, secret = best_place(findings), merged(findings)
+        kind = ", ".join(filter(None, (visible(secret.rule_id), secret.level, role_told(first.role))))
+        lines = [f"  {self._place(first)}  {kind}  {visible(first.preview)}".rstrip()]
         if first.commit:
             lines.append(f"    in commit {first.commit[:12]}, {visible(first.author)}, {visible(first.date[:10])}")
-        lines += [f"    also {self._place(other)}" for other in findings[1 : PLACES_SHOWN_MAX + 1]]
-        if len(findings) > PLACES_SHOWN_MAX + 1:
-            lines.append(f"    and in {len(findings) - PLACES_SHOWN_MAX - 1:,} more places")
+        _, *others = dict.fromkeys(map(self._place, (first, *findings)))
+        lines += [f"    also {other}" for other in others[:PLACES_SHOWN_MAX]]
+        if len(others) > PLACES_SHOWN_MAX:
+            lines.append(f"    and in {len(others) - PLACES_SHOWN_MAX:,} more places")
         return lines
 
     def _path(self, finding: Finding) -> str:

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Protocol
 
 import gossip
+from gossip.flows.run.threshold import Threshold
 from gossip.operators.novelty import is_change
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import level_of
@@ -72,6 +73,9 @@ class RunReport:
         """Hashes of the secrets whose locations are not resolved yet."""
         self._received: set[int] | None = None
         """The occurrences that were passed on or suppressed, as 8-byte hashes; None if nobody will ask."""
+        self.threshold = Threshold()
+        self.roles: tuple[str, ...] = ()
+        """If there are any, only findings in files with these roles are reported."""
         self._min_confidence = config.min_confidence
         self._reporters = list(reporters)
         self._watcher = watcher
@@ -160,8 +164,8 @@ class RunReport:
             assert self._new is not None, "else there are no changes"
             new, losses = self._new(target, found)
             self.summary.add_losses(losses, target)
-            ids = {finding.finding_id for finding in new}
-            held = {finding.finding_id for finding in found} - ids
+            ids = {finding.secret_key for finding in new}
+            held = {finding.secret_key for finding in found} - ids
             if held:
                 self.summary.notes["held"] += len(held)
             self._withhold(found, new)
@@ -183,11 +187,15 @@ class RunReport:
         if finding.confidence < self._min_confidence:
             summary.suppressed["confidence"] += 1
             return False
+        if self.roles and finding.role not in self.roles:
+            summary.suppressed["role"] += 1
+            return False
+        self.threshold.add(finding)
         summary.findings += 1
         summary.unreachable += finding.unreachable
         self.levels[finding.level] += 1
         # Only 8 bytes are kept per secret. A collision (one in ten million, with a million secrets) skews a count.
-        secret = hash(finding.finding_id)
+        secret = hash(finding.secret_key)
         before = self._confidences.get(secret)
         if before is None or before < finding.confidence:
             self._confidences[secret] = finding.confidence

@@ -14,7 +14,7 @@ from gossip.flows.run.scan import Scan
 from gossip.flows.scan.execution import execute, has_bytewax
 from gossip.flows.scan.fetch_progress import fetching
 from gossip.flows.scan.options import ScanOptions
-from gossip.flows.scan.outputs import check_outputs, open_outputs
+from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
 from gossip.flows.scan.settings import baseline_of, config_of_scan, open_session, topic_of, use_stores
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
@@ -58,8 +58,7 @@ def run_scan(options: ScanOptions) -> int:
         scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
         verifying = _verifying(config, options, session, to) if options.verify else None
         outputs = open_outputs(config, options, session, to)
-        report = scan.report(outputs.reporters, known, outputs.bar)
-        report.summary.settings = options.settings.name if options.settings else ""
+        report = report_of(scan, options, outputs, known)
         _say_repeated(config, options)
         stopped = _run_and_close(scan, options, report, outputs.bar, profiles, verifying)
         if session is not None and stopped is None:
@@ -70,7 +69,7 @@ def run_scan(options: ScanOptions) -> int:
             verdicts = verifying.said if verifying else ""
             still_open = "" if stopped or report.summary.findings else _still_open(scan)
             say_summary(report, config, options, known, outputs.listing, verdicts=verdicts, still_open=still_open)
-        passes = options.exit_zero or not options.fails(report.levels)
+        passes = options.exit_zero or not report.threshold.reached
         return report.summary.exit_code(exit_zero=passes) if stopped is None else stopped
 
 

@@ -8,6 +8,7 @@ from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE
 from gossip.flows.settings.options import Configurable
 from gossip.schemas.options import KAFKA_HELP, KEY_HELP, LAKE_HELP, option
 from gossip.schemas.permits import Permits
+from gossip.schemas.roles import ROLES
 
 
 @dataclass(frozen=True, repr=False, eq=False)
@@ -72,6 +73,14 @@ class ScanOptions(Permits, Configurable):
         metavar="TIME",
     )
     same_paths: bool = option(False, "--same-paths", "With --share: local paths hold the same data on all machines.")
+    roles: tuple[str, ...] = option(
+        (),
+        "--role",
+        f"Report only findings in files with this role: {', '.join(ROLES)}. Repeatable.",
+        metavar="ROLE",
+        choices=ROLES,
+    )
+    pass_low: bool = option(False, "--pass-low", "Let low findings pass as hooks do, unless a fail-on level is set.")
     exit_zero: bool = option(False, "--exit-zero", "Exit with 0, not 1, when there are findings.")
     quiet: bool = option(False, "-q --quiet", "No progress bar and no summary.")
     no_progress: bool = option(False, "--no-progress", "No progress bar.")

@@ -10,24 +10,28 @@ from typing import TYPE_CHECKING, NamedTuple
 from gossip.connectors.disk.reading import leave_out_outputs
 from gossip.connectors.report.base import Options
 from gossip.flows.process.stdio import is_terminal
+from gossip.flows.run.threshold import Threshold
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.finding import Finding
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.report.today import Today
+    from gossip.flows.run.report import RunReport
+    from gossip.flows.run.scan import Scan
     from gossip.flows.run.session import Session
     from gossip.flows.scan.listing import ListReporter
     from gossip.flows.scan.options import ScanOptions
     from gossip.flows.scan.progress import ProgressBar
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.excerpts import SourceLines
-    from gossip.schemas.finding import Finding, SecretKey
-    from gossip.schemas.protocols import Reporter
+    from gossip.schemas.finding import SecretKey
+    from gossip.schemas.protocols import KnownSecrets, Reporter
     from gossip.schemas.summary import Summary
 
 
@@ -47,6 +51,15 @@ def open_outputs(config: ScanConfig, options: ScanOptions, session: Session | No
     reporters = _reporters(options, shown, bar, to, session, listing)
     leave_out_outputs()
     return Outputs(reporters, bar, listing)
+
+
+def report_of(scan: Scan, options: ScanOptions, outputs: Outputs, known: KnownSecrets | None) -> RunReport:
+    """Return the report that gives the chosen findings to the outputs, and knows whether they fail the scan."""
+    report = scan.report(outputs.reporters, known, outputs.bar)
+    report.summary.settings = options.settings.name if options.settings else ""
+    report.roles = options.roles
+    report.threshold = Threshold(options.fail_on, scan.rules.rules, pass_low=options.pass_low)
+    return report
 
 
 def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
@@ -74,11 +87,17 @@ def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
 def _report_options(config: ScanConfig, options: ScanOptions, session: Session | None) -> Options:
     """The settings that all outputs share. Only those for people look at the targets again, and load what it takes."""
     lake = session.state.lake if session else None
+    states: dict[SecretKey, Today] = {}
 
     def today(findings: Sequence[Finding], summary: Summary) -> Mapping[SecretKey, Today]:
         from gossip.flows.scan.today import today_of
 
-        return today_of(config.targets, lake, findings, summary)
+        # All outputs ask about the same findings when the scan has ended, so the targets are searched only once.
+        if not states:
+            for key, state in today_of(config.targets, lake, sorted(findings, key=Finding.sort_key), summary).items():
+                wanted = tuple(place for place in state.places if place.role in options.roles)
+                states[key] = state._replace(places=wanted or state.places)
+        return states
 
     def lines(findings: Sequence[Finding], summary: Summary) -> SourceLines:
         from gossip.flows.scan.source_lines import lines_of_scan

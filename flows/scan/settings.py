@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from gossip.flows.run.session import Session
     from gossip.flows.scan.options import ScanOptions
     from gossip.schemas.config import ScanConfig
+    from gossip.schemas.finding import Finding
 
 
 def config_of_scan(options: ScanOptions) -> ScanConfig:
@@ -85,7 +86,20 @@ def topic_of(config: ScanConfig, options: ScanOptions, known: KnownSecrets | Non
         return None
     if options.show_secrets:
         raise MisuseError("--show-secrets and --to exclude each other: events never hold secrets")
-    return event_topic(options.to, pairs, options.min_confidence, known)
+    return event_topic(options.to, pairs, options.min_confidence, _Unsent(options.roles, known))
+
+
+class _Unsent(NamedTuple):
+    """A `KnownSecrets` for the topic, which an incremental scan writes to without going through its report."""
+
+    roles: tuple[str, ...]
+    known: KnownSecrets | None
+
+    def covers(self, finding: Finding) -> bool:
+        """Whether `--role` or the baseline leaves the finding out."""
+        if self.roles and finding.role not in self.roles:
+            return True
+        return self.known is not None and self.known.covers(finding)
 
 
 @contextmanager

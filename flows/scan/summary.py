@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from gossip.connectors.git.detect import small_text
 from gossip.connectors.report.display import counted, shell_line, visible
 from gossip.connectors.report.formats import FORMATS, format_of
-from gossip.connectors.report.places import from_here
+from gossip.connectors.report.places import from_here, location
 from gossip.connectors.report.summary import Shown, summary_lines
 from gossip.connectors.report.terminal import columns_of, use_color
 from gossip.flows.process.command_line import command
@@ -230,13 +230,23 @@ def say_summary(  # noqa: PLR0913
     ]
     if "exclude" in options.typed and not summary.skipped[EXCLUDED] and _lists_all_paths(options, summary):
         lines.append("--exclude matched no path; give it one pattern each time, relative to the target")
-    if summary.exit_code(exit_zero=options.exit_zero) == EXIT_FINDINGS and not options.fails(report.levels):
-        lines.append(f"Passed: all findings are below the fail-on level, which is {options.fail_on}")
+    if not options.exit_zero:
+        lines += _passed(report)
     if next_steps is not None:
         lines += next_steps
     elif is_terminal(sys.stdout):
         lines += advice.next_step(summary, cut=listing is not None and listing.shown < len(rows))
     tell("".join(f"{line}\n" for line in lines))
+
+
+def _passed(report: RunReport) -> Iterator[str]:
+    """Say which findings do not fail the scan."""
+    threshold = report.threshold
+    if threshold.low:
+        yield threshold.low_line(location)
+    others = report.secrets.total() > len(threshold.low)
+    if others and report.summary.exit_code() == EXIT_FINDINGS and not threshold.reached:
+        yield f"Passed: all findings are below the fail-on level, which is {threshold.level}"
 
 
 def _lists_all_paths(options: ScanOptions, summary: Summary) -> bool:

@@ -25,10 +25,10 @@ class Configurable(Detection):
     baseline: str | None = option(
         None, "--baseline", "Ignore the secrets recorded in FILE; see gossip baseline.", metavar="FILE", also="hook"
     )
-    fail_on: Level = option(
-        "low",
+    fail_on: Level | None = option(
+        None,
         "--fail-on",
-        "Fail only for findings of this level and above. The others are still reported.",
+        "Fail only for findings of this level and above. Default: low, but hooks let low pass.",
         choices=LEVELS[::-1],
         also="hook",
     )
@@ -53,7 +53,7 @@ class Configurable(Detection):
 
     def fails(self, levels: Iterable[str]) -> bool:
         """Whether any of these levels of findings reaches `fail_on`."""
-        return any(level in LEVELS[: LEVELS.index(self.fail_on) + 1] for level in levels)
+        return any(level in LEVELS[: LEVELS.index(self.fail_on or "low") + 1] for level in levels)
 
 
 Options = TypeVar("Options", bound=Configurable)

@@ -209,3 +209,11 @@ def test_what_is_wrong_is_said_in_one_line(place: Place) -> None:
     assert "not the address of a topic" in line(gossip(*common, "--to", "leaks"), 2)
     assert "is for a topic" in line(gossip(*common, "--kafka-option", "security=tls"), 2)
     assert "events never hold secrets" in line(gossip(*common, "--to", place.kafka.url("x"), "--show-secrets"), 2)
+
+
+@pytest.mark.parametrize("state", [False, True])
+def test_only_the_chosen_roles_are_sent(place: Place, *, state: bool) -> None:
+    """With a state, the shards send the events and not the report."""
+    place.write(2)
+    (place.tree / "000.txt").rename(place.tree / "app.ini")
+    assert (place.scan("--role", "settings", state=state).code, place.paths()) == (1, {"app.ini": 1})

@@ -121,7 +121,7 @@ def test_a_push_is_refused_by_the_server(tmp_path: Path, rules: str) -> None:
     assert refused.remote == [
         "gossip: 1 secret in this push; it was refused",
         "",
-        "  conf/app.ini:1:7  token, high  GSP...(15)",
+        "  conf/app.ini:1:7  token, high, settings  GSP...(15)",
         f"    in commit {bad[:12]}, Ada Example, 2026-03-01",
         "",
         *advice("this push"),

@@ -51,13 +51,14 @@ def make_samples(root: Path) -> None:
     """Write the repository `repo`, in which commands run, and the other files beside it."""
     plain = {"plain.txt": secret(1), "weak.txt": f"{WEAK}\n", "large.txt": secret(2) + "text\n" * 400}
     _put(root / "folder", plain | {".gitignore": "large.txt\n"})
-    _put(root / "many", {"a.txt": "".join(f"sure_qwzrtpx{chr(97 + n // 26)}{chr(97 + n % 26)}\n" for n in range(101))})
+    _put(root / "many", {f"{n}.txt": f"sure_qwzrtpx{chr(97 + n // 26)}{chr(97 + n % 26)}\n" for n in range(101)})
     _put(root / "live", {f"{name}.txt": f"{name}_qwzrtpxkm\n" for name in _CHECKS})
     secrets = [WEAK.encode(), *map(plain_token, range(1, 20))]
     files = {
         "rules.toml": _RULES,
         "other.toml": "[[rules]]\nid = 'another'\nregex = 'GSPTOKEN[0-9]{6}Q|GSP[.]{3}'\nconfidence = 8\n",
         "live.toml": "".join(own_rule(name, *rest).replace("acme_", rf"\b{name}_") for name, rest in _CHECKS.items()),
+        "low.toml": "[[rules]]\nid = 'low'\nregex = 'WEAKTOKEN[0-9]{6}'\nconfidence = 2\n",
         "pair.toml": _PAIR,
         "watch.yaml": "rules: rules.toml\ntargets: [folder]\n",
         "live.yaml": "rules: live.toml\ntargets: [live]\n",

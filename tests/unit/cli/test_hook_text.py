@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from gossip.flows.hooks.options import HookOptions
 from gossip.flows.hooks.text import HookReporter
+from gossip.flows.run.threshold import Threshold
 from gossip.schemas.summary import Summary
 from tests.support.lake import finding
 
@@ -23,13 +24,13 @@ def lines(reporter: HookReporter, *paths: str) -> list[str]:
 def test_names_that_are_not_utf8(tmp_path: Path) -> None:
     """The command has their bytes. A file whose name only looks like such an escape keeps it."""
     (tmp_path / "\\xe8").touch()
-    reporter = HookReporter("commit", "", ":\n  update", str(tmp_path))
+    reporter = HookReporter(Threshold(), "commit", "", ":\n  update", str(tmp_path))
     assert lines(reporter, "\\xe9", "\\xe8")[-2] == "  update -- $'\\351' '\\xe8'"
 
 
 def test_a_secret_in_a_message() -> None:
     """Its name is no path, and the commit has to be reworded."""
-    said = lines(HookReporter("push", "src"), "<commit message>")
+    said = lines(HookReporter(Threshold(), "push", "src"), "<commit message>")
     assert said[2].startswith("  <commit message>:")
     assert said[-3].startswith("If it is real: revoke it, and reword the commit")
 
@@ -38,5 +39,5 @@ def test_a_file_above_the_size_limit() -> None:
     """It is named although the hook passes."""
     summary = Summary()
     summary.skip("oversized", "dump.sql")
-    said = HookReporter("commit").text(summary, HookOptions())
+    said = HookReporter(Threshold(), "commit").text(summary, HookOptions())
     assert said == "gossip: dump.sql was not scanned, because it exceeds max-file-size\n"

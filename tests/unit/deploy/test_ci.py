@@ -47,7 +47,7 @@ def test_the_action_is_one() -> None:
     steps = example["jobs"]["gossip"]["steps"]
     (ours,) = [step for step in steps if "/gossip/" in step.get("uses", "")]
     assert ours["uses"].partition("/gossip/")[2] == "deploy/github-action@VERSION"
-    assert set(ours["with"]) <= set(action["inputs"])
+    assert set(ours.get("with", ())) <= set(action["inputs"])
     assert example["permissions"] == {"actions": "read", "contents": "read", "security-events": "write"}
     assert {"pull_request", "merge_group", "push", "schedule", "workflow_dispatch"} == set(example[True])
 
@@ -84,7 +84,7 @@ def test_the_script_of_the_action(given: dict[str, str], options: list[str], cod
     (words,) = recorded(record)
     (folder,) = tmp_path.glob("temp/report.*")
     reports = ["--output", f"{folder}/gossip.annotations", "--output", f"{folder}/gossip.md"]
-    fixed = ["scan", "--format", "text", "--output", "out.sarif", *reports, "--no-progress"]
+    fixed = ["scan", "--format", "text", "--output", "out.sarif", *reports, "--no-progress", "--pass-low"]
     assert words == [*fixed, *options, variables["TARGET"]]
     assert (tmp_path / "out").read_text() == f"exit-code={code}\nscope=changes\n"  # a folder has no history
     assert not (tmp_path / "hit").exists()
@@ -114,7 +114,7 @@ def test_the_template_of_gitlab(base: str, tmp_path: Path) -> None:
     since = ["--no-settings", "--since", base] if base else []
     assert words == [
         *("scan", "--fail-on", "high", "--min-confidence", "0"),
-        *("--format", "text", "--no-progress", "--decode", "off", *since),
+        *("--format", "text", "--no-progress", "--pass-low", "--decode", "off", *since),
         *(word for file in files for word in ("--output", file)),
         ".",
     ]
