@@ -34,6 +34,12 @@ def git(*arguments: str) -> str:
     return subprocess.run(["git", *arguments], stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
+def stage(commit: str, parents: list[str]) -> None:
+    """Stage a commit on top of its first parent in the current folder, without writing its files."""
+    Path(".git/HEAD").write_text(f"{parents[0] if parents else 'ref: refs/heads/no-commit-yet'}\n")
+    git("read-tree", commit)
+
+
 def whole_hook_passes() -> bool:
     """Whether the whole hook says nothing about the staged change, and exits with 0."""
     with contextlib.redirect_stderr(io.StringIO()) as said:
@@ -48,8 +54,7 @@ def compare(repository: Path, commits: int | None = None) -> tuple[Counter[str],
         limit = [f"--max-count={commits}"] if commits else []
         for line in git("-C", str(repository), "rev-list", "--all", "--parents", *limit).splitlines():
             commit, *parents = line.split()
-            Path(".git/HEAD").write_text(f"{parents[0] if parents else 'ref: refs/heads/no-commit-yet'}\n")
-            git("read-tree", commit)
+            stage(commit, parents)
             early, whole = adds_no_secret([]), whole_hook_passes()
             counts["early" if early else "passed" if whole else "refused"] += 1
             wrong += [commit] if early and not whole else []
