@@ -19,7 +19,7 @@ from gossip.schemas.finding import FINDING_FIELDS, LINK, Finding, Part
 from gossip.schemas.ledger import DETAIL_CHARS_MAX, LOSS_NAMES_MAX, Event, RunRecord, ShardContext, Status, UnitRecord
 from gossip.schemas.live import CheckRow, Facts
 from gossip.schemas.summary import Loss, Summary
-from gossip.schemas.tables import FORMER_ID, KIND_FOUND, LEDGER, OCCURRENCES, RUNS, TABLES, arrow_schema
+from gossip.schemas.tables import FORMER_ID, KIND_FOUND, LEDGER, NAME_HASH, OCCURRENCES, RUNS, TABLES, arrow_schema
 from gossip.schemas.triage import Verdict
 
 _END, _ESCAPED_END = ": ", ":\\x20"
@@ -85,7 +85,8 @@ def occurrence_columns(units: Iterable[Accepted], stamp: Stamp) -> Columns:
 
 
 def _stored_facts(finding: Finding) -> list[str]:
-    return fact_texts((*finding.facts, (LINK, finding.link)) if finding.link else finding.facts)
+    more = (LINK, finding.link), (NAME_HASH, finding.name_hash)
+    return fact_texts((*finding.facts, *(fact for fact in more if fact[1])))
 
 
 def fact_texts(facts: Facts) -> list[str]:

@@ -16,14 +16,17 @@ RUNS = "runs"
 TRIAGE = "triage"
 LIVENESS = "liveness"
 
-TABLE_VERSION = 3
+TABLE_VERSION = 4
 """Format version of all tables. A reader accepts its own version and older ones, and refuses a newer one.
 
 Version 2 added `unreachable` to `occurrences`. Version 3 made finding ids survive rule changes; the earlier ids are in
-`former_id`. The table `triage` was added after version 1 and `liveness` after 3, so a lake may lack either.
+`former_id`. Version 4 added `role`. The table `triage` was added after version 1 and `liveness` after 3, so a lake may
+lack either.
 """
 
 FORMER_ID = "former_id"
+NAME_HASH = "name_hash"
+"""The entry of `facts` that holds `Finding.name_hash`."""
 
 META_TABLE = "gossip.table"
 META_VERSION = "gossip.version"
@@ -95,7 +98,7 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column("decode_path", "strings", "Transforms from the outermost to the innermost."),
     Column("container_path", "strings", "Members of archives from the outermost to the innermost."),
     Column("validation", "string", "`valid`, `invalid`, `indeterminate` or `none`."),
-    Column("facts", "strings", "Values from the validator, `location` in a document and `link`, each `name=value`."),
+    Column("facts", "strings", "Values from the validator, `location`, `link` and `name_hash`, each `name=value`."),
     Column("parts", "strings", "Components of a multi-part rule, each `rule_id@line:column=secret_hash`."),
     Column("tags", "strings", "Tags of the rule."),
     Column(  # new columns go last, because readers may select columns by position
@@ -103,6 +106,7 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
         "string",
         "Earlier id of the finding: from before format 3 of the lake, or from a rule that captured other text.",
     ),
+    Column("role", "string", "Role of the file; empty if the content is not a file. Null in rows before format 4."),
 )
 
 LEDGER_COLUMNS: tuple[Column, ...] = (

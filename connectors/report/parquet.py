@@ -41,7 +41,7 @@ def parquet_file(findings: list[Finding], summary: Summary, *, verified: bool = 
 
 
 def _with_liveness(table: Any, findings: list[Finding]) -> Any:
-    """Append the four liveness columns of the view `findings`, and sort live secrets first."""
+    """Add the four liveness columns of the view `findings`, and sort live secrets first."""
     import pyarrow as pa
 
     # The table has its targets in the order in which they were named, which is not that of the findings.
@@ -56,4 +56,6 @@ def _with_liveness(table: Any, findings: list[Finding]) -> Any:
         ("live_facts", pa.list_(pa.string()), [one and list(map(utf8, fact_texts(one.live_facts))) for one in said]),
     ):
         table = table.append_column(name, pa.array(values, kind))
+    # The role was added later, and readers may select the other columns by their positions.
+    table = table.select(sorted(table.column_names, key=lambda name: name == "role"))
     return table.take(pa.array(sorted(range(len(rows)), key=lambda at: rank_of(rows[at])), pa.int64()))

@@ -125,13 +125,13 @@ def shard(place: Path | Location, name: str = "lane-00", **options: Any) -> Comm
     return CommitShard(where, name, **options)  # type: ignore[arg-type]
 
 
-def age(place: Location) -> None:
-    """Make of a lake one of format 2: what its findings are called now is what they were called then."""
+def age(place: Location, version: int = 2) -> None:
+    """Give a lake format 2 or 3. Its findings keep their ids."""
     from deltalake import write_deltalake
 
     for name in (OCCURRENCES, LEDGER):
         table = place.table(name)
         if name == OCCURRENCES:
-            rows = table.dataset().to_table().drop_columns([FORMER_ID])
+            rows = table.dataset().to_table().drop_columns(["role", FORMER_ID] if version == 2 else ["role"])
             write_deltalake(table.delta, rows, mode="overwrite", schema_mode="overwrite")
-        table.delta.alter.set_table_properties({META_VERSION: "2"}, raise_if_not_exists=False)
+        table.delta.alter.set_table_properties({META_VERSION: str(version)}, raise_if_not_exists=False)

@@ -214,8 +214,8 @@ def make_delta(folder: Path, **configuration: str) -> Location:
 @pytest.mark.parametrize("action", [verify, compact, vacuum, shard, lambda where: query(where, "FROM ledger")])
 def test_newer_format_is_refused(tmp_path: Path, action: object) -> None:
     """Nothing reads or writes a lake of a later version; the message says what to do."""
-    where = make_delta(tmp_path, **{"gossip.table": LEDGER, "gossip.version": "4"})
-    with pytest.raises(NewerFormatError, match=r"format 4, and this Gossip knows up to 3; upgrade Gossip"):
+    where = make_delta(tmp_path, **{"gossip.table": LEDGER, "gossip.version": "5"})
+    with pytest.raises(NewerFormatError, match=r"format 5, and this Gossip knows up to 4; upgrade Gossip"):
         action(where)  # type: ignore[operator]
 
 

@@ -149,7 +149,7 @@ def test_parquet() -> None:
 
     table = pq.read_table(io.BytesIO(written("parquet")))
     at = datetime(2026, 3, 1, 12, tzinfo=UTC)
-    assert [tuple(row.values()) for row in table.select(["path", *table.column_names[-4:]]).to_pylist()] == [
+    assert [tuple(row.values()) for row in table.select(["path", *table.column_names[-5:-1]]).to_pylist()] == [
         ("e", "live", at, "timeout", [f"login={EVIL}", "id=7"]),
         ("d", "limited", at, None, []),
         ("b", None, None, None, None),

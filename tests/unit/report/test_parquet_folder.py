@@ -247,3 +247,18 @@ def test_without_hard_links_no_file_is_replaced(tmp_path: Path, monkeypatch: pyt
     for number, writer in enumerate((one, other, one), 1):
         writer.append([finding(number)])
     assert location.files() == {".gossip.lock": b"", FIRST: [1], SECOND: [2], THIRD: [3]}
+
+
+def test_a_folder_from_before_the_role(tmp_path: Path) -> None:
+    """Its rows are not written again, and old and new files can be read together."""
+    import duckdb
+
+    old, new = finding(1), finding(2, role="test")
+    ParquetFolder(str(tmp_path)).append([old])
+    (file,) = tmp_path.iterdir()
+    pq.write_table(pq.read_table(file).drop_columns(["role"]), file)
+    ParquetFolder(str(tmp_path)).append([old, new])
+    files = str(tmp_path / "*.parquet")
+    with duckdb.connect() as connection:
+        assert len(connection.read_parquet(files).fetchall()) == 2
+        assert connection.read_parquet(files, union_by_name=True).select("role").fetchall() == [(None,), ("test",)]
