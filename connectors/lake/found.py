@@ -1,6 +1,6 @@
-"""Lists the findings of a lake that match a filter: one row per finding, with all its occurrences.
+"""Lists the secrets of a lake that match a filter: one row per value in a target, with all its occurrences.
 
-There are two steps, both in DuckDB. The first computes what filters and sorting need for every finding, and numbers
+There are two steps, both in DuckDB. The first computes what filters and sorting need for every secret, and numbers
 those that match. The second computes the rest for the rows that are shown. So the first page of a large lake is as fast
 as its narrowest columns, and Python filters no rows.
 """
@@ -15,13 +15,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from itertools import groupby
 from operator import itemgetter
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Self
 
-from gossip.connectors.lake.views import FORMS, ROWS_PER_BATCH, Explained, connect, query
+from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, ROLE_SQL, rank_sql
+from gossip.connectors.lake.views import FORMS, KEYS, ROWS_PER_BATCH, SECRET_KEY, Explained, connect, query
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.finding import EXPIRES, LINK, LOCATION, SecretKey
+from gossip.schemas.finding import SecretKey
 from gossip.schemas.live import RANKS
+from gossip.schemas.roles import ROLE_RANKS
 from gossip.schemas.rows import encodable
 
 if TYPE_CHECKING:
@@ -31,16 +32,16 @@ ID_CHARS = 64
 ID_CHARS_MIN = 8
 """Shortest prefix of an id that may name a finding, if it is unique."""
 _LISTED_MAX = 1000
-"""Up to this many findings are passed by id to the second step, which then reads only their rows."""
+"""Up to this many secrets are passed by hash to the second step, which then reads only their rows."""
 
 _COLUMNS = """
 finding_id rule_id description level confidence status reason until decided_by decided_at state introduced first_seen
 last_seen removed_commit target secret_hash preview secret_bytes validation unreachable rule_fingerprint places paths
-target_id occurrences
+target_id role finding_ids rule_ids tags occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
-unreachable decode_path container_path location start end expires link
+unreachable decode_path container_path location start end expires link role name_hash rule_id
 """
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
@@ -49,18 +50,13 @@ _TIMES = frozenset({"until", "decided_at", "introduced", "first_seen", "last_see
 _ORDER = "introduced, rule_id, finding_id"
 AT_HEAD = "coalesce(at_head, CASE WHEN regexp_full_match(first_path, '<(commit|tag) .*>') THEN false END)"
 """SQL for whether a secret is in the files. The lake does not record that of one which only messages hold."""
-_URGENT_FIRST = f"""
-CASE coalesce(live, '') {" ".join(f"WHEN '{live}' THEN {rank}" for live, rank in RANKS.items())} END,
-list_position(['high', 'medium', 'low'], level), {AT_HEAD} IS false, {AT_HEAD} IS false AND unreachable,
+_EXPIRED = "coalesce(expires <= now(), false)"
+URGENT_FIRST = f"""
+{rank_sql("coalesce(live, '')", RANKS)}, level = 'low', NOT {HAS_FORMAT_SQL} OR {_EXPIRED},
+{AT_HEAD} IS false, {AT_HEAD} IS false AND unreachable, {rank_sql("role", ROLE_RANKS)}, {_EXPIRED}, level <> 'high',
 introduced DESC, first_path, first_line, finding_id
 """
-FACT_SQL = MappingProxyType(
-    {
-        name: f"coalesce(list_filter(facts, lambda fact: fact ^@ '{name}=')[1][{len(name) + 2}:], '')"
-        for name in (EXPIRES, LINK, LOCATION)
-    }
-)
-"""SQL for the values of some facts of an occurrence, by name. A fact that it lacks is empty."""
+"""SQL that orders the view `secrets` by what to do first, as `urgency` orders the rows of a scan."""
 VERDICT = "coalesce(live, 'unasked')"
 """SQL for the liveness of a finding's secret, as filters name it."""
 # Built as text: a MAP would refuse a duplicate name, and with it the whole list.
@@ -70,7 +66,7 @@ _FACTS = """
 """
 
 _FIRST = """
-SELECT tenant, occurrence_id, retracted, min(seq * 2147483648 + ordinal) AS moment FROM occurrences {of} GROUP BY ALL
+SELECT tenant, occurrence_id, retracted, min(moment) AS moment FROM found {of} GROUP BY ALL
 """
 """Picks the first row of an occurrence that was found under several policies. Few columns, to be cheap."""
 
@@ -78,7 +74,7 @@ _ONCE = "SELECT count(*) = count(DISTINCT occurrence_id) FROM occurrence_rows WH
 """True if no occurrence has several rows, as in most lakes; `_FIRST` is then skipped."""
 
 _PLACES = """
-SELECT n, {columns} FROM occurrences o JOIN wanted w USING (tenant, finding_id) {first}
+SELECT n, {columns} FROM occurrences o JOIN wanted w USING (tenant, target_id, secret_hash) {first}
 WHERE (NOT o.retracted OR (w.gone AND o.rule_fingerprint = w.mark)) {also}
 ORDER BY n, coalesce(try_cast(date AS TIMESTAMPTZ), seen_at), path, start, occurrence_id
 """
@@ -98,7 +94,7 @@ _ALSO = f"""
 WITH forms AS ({FORMS.format(secrets="(FROM occurrence_rows WHERE finding_id = $1)")})
 SELECT finding_id, rule_id, status, state FROM findings
 SEMI JOIN (SELECT tenant, target_id, form AS secret_hash FROM forms) USING (tenant, target_id, secret_hash)
-WHERE finding_id <> $1 AND state <> 'retracted' ORDER BY first_seen, rule_id, finding_id
+WHERE finding_id <> $1 AND (state <> 'retracted' OR finding_id = $2) ORDER BY first_seen, rule_id, finding_id
 """
 
 _SECRETS = """
@@ -125,6 +121,8 @@ class Wanted:
     """Globs, files or folders, of which at least one occurrence must match one."""
     authors: tuple[str, ...] = ()
     """Globs or parts of a committer's name or address, in any case. With `paths`, one occurrence must match both."""
+    roles: tuple[str, ...] = ()
+    """Roles of files. One occurrence must match these, `paths` and `authors`."""
     since: datetime | None = None
     """Introduced then or later."""
     until: datetime | None = None
@@ -139,16 +137,18 @@ class Wanted:
 
 
 class Findings:
-    """The findings that match a filter; they can be read once. Close it, or use it as a context manager."""
+    """The secrets that match a filter; they can be read once. Close it, or use it as a context manager."""
 
     def __init__(
         self, place: Location, wanted: Wanted, limit: int | None = None, *, urgent_first: bool = False
     ) -> None:
-        """Select the rows: oldest first, or live, high and new ones first. Raises as `views.query` does."""
+        """Select the rows: oldest first, or by what to do first. Raises as `views.query` does."""
         self._connection = connect(place)
         try:
-            order = _URGENT_FIRST if urgent_first else _ORDER
-            self.total = choose(self._connection, wanted, "tenant, finding_id, level AS grade, live AS said", order)
+            order = URGENT_FIRST if urgent_first else _ORDER
+            self.total = choose(
+                self._connection, wanted, f"{SECRET_KEY}, finding_id AS id, level AS grade, live AS said", order
+            )
         except BaseException:
             self._connection.close()
             raise
@@ -180,13 +180,13 @@ class Findings:
         )
         with Explained():
             reader = self._connection.sql(
-                f"SELECT n, {row}, {live} FROM (SELECT * FROM findings {of}) JOIN wanted USING (tenant, finding_id) "
+                f"SELECT n, {row}, {live} FROM (SELECT * FROM secrets {of}) JOIN wanted USING ({SECRET_KEY}) "
                 f"WHERE n <= {self.shown} ORDER BY n",
                 params=values or None,
             ).to_arrow_reader(ROWS_PER_BATCH)
         for number, text, said in _values(reader):
             found, texts = next(places)
-            assert found == number, "every finding has a place"
+            assert found == number, "every secret has a place"
             yield f'{text[:-1]},"occurrences":[{",".join(texts)}],{said[1:]}'
 
     def rows(self) -> Iterator[dict[str, Any]]:
@@ -197,7 +197,7 @@ class Findings:
         """Return the number of rows by level, ignoring the limit, and the first row's id. There must be a row."""
         with Explained():
             ((levels, first),) = self._connection.execute(
-                "SELECT histogram(grade), arg_min(finding_id, n) FROM wanted"
+                "SELECT histogram(grade), arg_min(id, n) FROM wanted"
             ).fetchall()
         return levels, first
 
@@ -217,19 +217,21 @@ class Findings:
             )
             return next(iter(found.to_arrow_table().to_pylist()), None)
 
-    def also(self, finding_id: str) -> list[dict[str, Any]]:
-        """Return `finding_id`, `rule_id`, `status` and `state` of other current findings of this secret and target."""
+    def also(self, finding_id: str, named: str) -> list[dict[str, Any]]:
+        """Return `finding_id`, `rule_id`, `status` and `state` of the other findings of a secret.
+
+        Retracted ones are left out, except for the one that the user has `named`.
+        """
         with Explained():
-            found: list[dict[str, Any]] = self._connection.sql(_ALSO, params=[finding_id]).to_arrow_table().to_pylist()
-        return found
+            return list(self._connection.sql(_ALSO, params=[finding_id, named]).to_arrow_table().to_pylist())
 
     def _among(self) -> tuple[str, str, list[str]]:
-        """Return two conditions and their values that restrict the tables to the shown findings, if these are few."""
+        """Return two conditions and their values that restrict the tables to the shown secrets, if these are few."""
         if self.shown > _LISTED_MAX:
             return "", "", []
         with Explained():
-            taken = self._connection.execute("SELECT finding_id FROM wanted WHERE n <= ?", [self.shown]).fetchall()
-        listed = f"finding_id IN ({', '.join(f'${n + 1}' for n in range(len(taken)))})"
+            taken = self._connection.execute("SELECT secret_hash FROM wanted WHERE n <= ?", [self.shown]).fetchall()
+        listed = f"secret_hash IN ({', '.join(f'${n + 1}' for n in range(len(taken)))})"
         return f"WHERE {listed}", f"AND o.{listed}", [row[0] for row in taken]
 
     def _placed(self, of: str, also: str, values: list[str]) -> Iterator[tuple[int, list[str]]]:
@@ -240,17 +242,17 @@ class Findings:
         return ((n, [text for _, text in pairs]) for n, pairs in groupby(_values(iter(batches)), key=itemgetter(0)))
 
 
-def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER) -> int:
-    """Create the table `wanted` of the matching findings, and return their number. Raises as `views.query` does.
+def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER, view: str = "secrets") -> int:
+    """Create the table `wanted` of the matching rows, and return their number. Raises as `views.query` does.
 
-    It has `columns` of the view `findings`, `gone` (retracted), `mark` (the last rule's fingerprint) and `n` (row
-    number).
+    It has `columns` of the view `secrets` or `findings`, `gone` (retracted), `mark` (the last rule's fingerprint) and
+    `n` (row number).
     """
-    conditions, values = _conditions(wanted)
+    conditions, values = _conditions(wanted, KEYS[view])
     with Explained():
         connection.execute(
             f"CREATE TEMP TABLE wanted AS SELECT {columns}, state = 'retracted' AS gone, rule_fingerprint AS mark, "
-            f"row_number() OVER (ORDER BY {order}) AS n FROM findings WHERE {' AND '.join(conditions) or 'true'}",
+            f"row_number() OVER (ORDER BY {order}) AS n FROM {view} WHERE {' AND '.join(conditions) or 'true'}",
             values,
         )
         # All rows are fetched, or DuckDB holds the connection for the rest.
@@ -259,7 +261,7 @@ def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER) -
 
 
 def places_of(connection: Any, columns: str, of: str = "", also: str = "", values: Iterable[str] = ()) -> Any:
-    """Return an Arrow table with `n` and `columns` for each occurrence of the findings in `wanted`, oldest first.
+    """Return an Arrow table with `n` and `columns` for each occurrence of the secrets in `wanted`, oldest first.
 
     `of` and `also` are SQL conditions, and `values` their parameters.
     """
@@ -303,7 +305,7 @@ def secrets_in(place: Location, targets: Iterable[str]) -> list[tuple[str, str]]
 
 def presences(place: Location) -> dict[SecretKey, bool | None]:
     """Return `at_head` of each secret, except for those known to be gone from the files. Raises GossipError."""
-    sql = f"SELECT target, secret_hash, bool_or(at_head) FROM findings WHERE {AT_HEAD} IS NOT false GROUP BY ALL"
+    sql = f"SELECT target, secret_hash, bool_or(at_head) FROM secrets WHERE {AT_HEAD} IS NOT false GROUP BY ALL"
     with closing(query(place, sql)) as answer:
         return {(target, secret_hash): at_head for target, secret_hash, at_head in answer.rows()}
 
@@ -334,8 +336,8 @@ def _iso(column: str) -> str:
     return f"strftime(make_timestamp(epoch_us({column})), '%Y-%m-%dT%H:%M:%S.%fZ')"
 
 
-def _conditions(wanted: Wanted) -> tuple[list[str], list[Any]]:
-    """Return SQL conditions on the view `findings`, and the values of their parameters in order."""
+def _conditions(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
+    """Return SQL conditions on a view with one row per `key`, and the values of their parameters in order."""
     conditions: list[str] = []
     values: list[Any] = []
 
@@ -343,25 +345,28 @@ def _conditions(wanted: Wanted) -> tuple[list[str], list[Any]]:
         values.extend(value for value in given for _ in range(times))
         return f"({' OR '.join([condition] * len(given))})"
 
+    def has_place(condition: str) -> str:
+        # Retracted occurrences count only for a row that has no others.
+        return f"({key}, state = 'retracted') IN (SELECT {key}, retracted FROM found WHERE {condition})"
+
     if wanted.rules:
-        conditions.append(_RULES.format(one_of("(rule_id = ? OR rule_id GLOB ?)", wanted.rules, 2)))
+        conditions.append(has_place(_RULES.format(one_of("(rule_id = ? OR rule_id GLOB ?)", wanted.rules, 2))))
+    if wanted.ids:
+        named = one_of("finding_id = ?", wanted.ids)
+        conditions.append(f"({key}) IN (SELECT {key} FROM occurrence_rows WHERE kind = 'found' AND {named})")
     if wanted.targets:
         conditions.append(one_of("(target = ? OR target GLOB ?)", wanted.targets, 2))
     for column, given in (
         ("level", wanted.levels),
         ("status", wanted.statuses),
         ("state", wanted.states),
-        ("finding_id", wanted.ids),
         (VERDICT, wanted.liveness),
     ):
         if given:
             conditions.append(one_of(f"{column} = ?", given))
-    if wanted.since is not None:
-        conditions.append("introduced >= ?")
-        values.append(wanted.since)
-    if wanted.until is not None:
-        conditions.append("introduced < ?")
-        values.append(wanted.until)
+    times = {"introduced >= ?": wanted.since, "introduced < ?": wanted.until}
+    conditions += (condition for condition, time in times.items() if time)
+    values += filter(None, times.values())
     at = []
     if wanted.paths:
         paths = tuple(path.rstrip("/") or path for path in wanted.paths)
@@ -370,7 +375,9 @@ def _conditions(wanted: Wanted) -> tuple[list[str], list[Any]]:
         who = "(contains(lower({0}), ?) OR lower({0}) GLOB ?)"
         authors = tuple(author.lower() for author in wanted.authors)
         at.append(one_of(f"({who.format('author')} OR {who.format('email')})", authors, 4))
+    if wanted.roles:
+        at.append(f"list_contains(?, {ROLE_SQL})")
+        values.append(list(wanted.roles))
     if at:
-        places = f"SELECT tenant, finding_id FROM occurrence_rows WHERE kind = 'found' AND {' AND '.join(at)}"
-        conditions.append(f"(tenant, finding_id) IN ({places})")
+        conditions.append(has_place(" AND ".join(at)))
     return conditions, values

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.expressions import FACT_SQL, ROLE_SQL
 from gossip.connectors.lake.found import ID_CHARS_MIN, Wanted, choose, id_range
 from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, merge_files, needs_compaction
 from gossip.connectors.lake.storage import LakeMissingError
@@ -16,18 +17,20 @@ from gossip.connectors.lake.views import Explained, connect, connect_rows
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Facts, Known, Liveness, SecretPlace, VerificationResult, iso
 from gossip.schemas.rows import liveness_columns
-from gossip.schemas.tables import LIVENESS
+from gossip.schemas.tables import LIVENESS, NAME_HASH
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
     from gossip.connectors.lake.table import LakeTable
 
-_PLACES = """
-SELECT o.secret_hash, finding_id, w.rule_id, w.confidence, o.preview, o.validation, o.facts, o.target, path, line,
+_PLACES = f"""
+SELECT o.secret_hash, finding_id, w.rule_id, o.preview, o.validation, o.facts, o.target, path, line,
        coalesce(object_id, '') AS object_id, start, "end", decode_path, container_path, target_id,
-       max(seen_at) OVER (PARTITION BY finding_id) AS seen_at
-FROM occurrences o JOIN wanted w USING (tenant, finding_id)
+       max(seen_at) OVER (PARTITION BY finding_id) AS seen_at, {FACT_SQL[NAME_HASH]} AS name_hash, tags,
+       if(w.level = 'low', o.confidence, w.confidence) AS confidence,
+       if(w.level = 'low', coalesce(role, ''), {ROLE_SQL}) AS role
+FROM found o JOIN wanted w USING (tenant, finding_id) LEFT JOIN presence USING (tenant, occurrence_id)
 WHERE NOT o.retracted AND w.rule_id IN (SELECT unnest($rules)) AND tenant = $tenant
 QUALIFY row_number() OVER (
   PARTITION BY finding_id
@@ -37,7 +40,10 @@ QUALIFY row_number() OVER (
 ) <= $most
 ORDER BY n, o.seen_at DESC, path, start
 """
-"""Each finding's occurrences that are likeliest to be readable still: files change, while blobs stay."""
+"""Each finding's occurrences that are likeliest to be readable still: files change, while blobs stay.
+
+Those of a `low` finding have their confidence and role as stored, from which verification tells if the role lowered it.
+"""
 
 _NAMED = """
 SELECT DISTINCT secret_hash, finding_id FROM occurrence_rows WHERE kind = 'found' AND secret_hash IN (
@@ -63,7 +69,7 @@ def secret_places(
     Raises the errors of `views.query`.
     """
     with closing(connect(place)) as connection:
-        choose(connection, wanted, "tenant, finding_id, rule_id, confidence, secret_hash")
+        choose(connection, wanted, "tenant, finding_id, rule_id, confidence, level, secret_hash", view="findings")
         with Explained():
             ((secrets,),) = connection.execute("SELECT count(DISTINCT secret_hash) FROM wanted").fetchall()
         rows = _rows(connection, _PLACES, {"rules": [*rules, ""], "tenant": tenant, "most": most})
@@ -71,8 +77,8 @@ def secret_places(
 
 
 def _lists(row: dict[str, Any]) -> dict[str, Any]:
-    paths = {name: tuple(row[name] or ()) for name in ("decode_path", "container_path")}
-    return paths | {"facts": _facts(row["facts"])}
+    lists = {name: tuple(row[name] or ()) for name in ("decode_path", "container_path", "tags")}
+    return lists | {"facts": _facts(row["facts"])}
 
 
 def _facts(texts: Sequence[str] | None) -> Facts:

@@ -1,6 +1,6 @@
-"""Computes the contents of a report: totals, top rules and targets, trends, losses, and every finding.
+"""Computes the contents of a report: totals, top rules and targets, trends, losses, and every secret.
 
-All numbers come from SQL over the views. The selected findings are computed once, into the table `wanted`.
+All numbers come from SQL over the views. The selected secrets are computed once, into the table `wanted`.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.found import AT_HEAD, FACT_SQL, VERDICT, Wanted, choose, places_of
+from gossip.connectors.lake.expressions import FACT_SQL
+from gossip.connectors.lake.found import AT_HEAD, URGENT_FIRST, VERDICT, Wanted, choose, places_of
 from gossip.connectors.lake.views import Explained
 from gossip.schemas.triage import KNOWN_STATES
 
@@ -92,7 +93,9 @@ SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, 
        CASE WHEN NOT at_head THEN 'removed' ELSE state END AS state,
        {introduced} AS introduced, {decided_at} AS decided, {until} AS until, validation, unreachable, reason,
        decided_by, {verdict} AS verdict, floor(epoch(live_at) / 60)::BIGINT AS asked, live_reason AS unclear,
-       array_to_string(live_facts, '; ') AS facts, said_by
+       array_to_string(live_facts, '; ') AS facts, said_by, role, strftime(expires, '%Y-%m-%dT%H:%M:%SZ') AS expires,
+       array_to_string([one FOR one IN rule_ids IF one <> rule_id], ', ') AS other_rules,
+       array_to_string([left(one, 12) FOR one IN finding_ids IF one <> finding_id], ' ') AS other_ids
 FROM wanted LEFT JOIN (
   SELECT tenant, secret_hash, rule_id AS said_by FROM live_secrets WHERE live <> 'unclear'
 ) USING (tenant, secret_hash) ORDER BY n
@@ -102,7 +105,7 @@ CASE WHEN path = '' AND object_id <> '' THEN '<blob ' || left(object_id, 8) || '
 line, "column", left(commit, 12) AS commit, author || CASE WHEN email = '' THEN '' ELSE ' <' || email || '>' END AS who,
 {date} AS date, presence,
 array_to_string(list_concat(container_path, list_filter([{location}], lambda one: one <> ''), decode_path), ' > ')
-AS inside, {link} AS link, {expires} AS expires, o.target, object_id
+AS inside, {link} AS link, o.role, {name_hash} AS name, o.target, object_id
 """
 
 
@@ -126,7 +129,7 @@ class Overview:
     """Content that was not scanned, by kind: `count`, and the first examples as (target, text)."""
     scanned: dict[str, Any]
     findings: Any
-    """Arrow table of all findings, oldest first."""
+    """Arrow table of all secrets, ordered by what to do first."""
     places: Any
     """Arrow table of their occurrences in the same order; a finding's column `places` says how many are its own."""
     verdicts: dict[str, int] = field(default_factory=dict)
@@ -151,6 +154,7 @@ def overview(
         connection,
         Wanted(targets=targets, states=KNOWN_STATES),
         f"* REPLACE ({AT_HEAD} AS at_head), {began} AS began, {ended} AS ended, {days} AS days",
+        URGENT_FIRST,
     )
     with Explained():
         condition = " OR ".join(["target = ? OR target GLOB ?"] * len(targets)) or "true"

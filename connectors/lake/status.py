@@ -37,7 +37,7 @@ LAST_RUN = """
 SELECT run_id, status, started_at, finished_at, documents, bytes, findings, losses, gossip_version
 FROM runs ORDER BY started_at DESC LIMIT 1
 """
-OPEN = "SELECT target_id, count(*) AS open FROM findings WHERE status = 'open' AND state <> 'retracted' GROUP BY ALL"
+OPEN = "SELECT target_id, count(*) AS open FROM secrets WHERE status = 'open' AND state <> 'retracted' GROUP BY ALL"
 
 Row = dict[str, Any]
 
@@ -59,7 +59,7 @@ def parked_units(lake: Location, unparked: Mapping[str, int]) -> dict[str, int]:
 
 
 def open_findings(lake: Location) -> dict[str, int]:
-    """Return the number of findings that `gossip findings` lists, by target id. Raises the lake's errors."""
+    """Return the number of secrets that `gossip findings` lists, by target id. Raises the lake's errors."""
     return {row["target_id"]: row["open"] for row in _rows(lake, OPEN)}
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.schemas.ledger import Event, RunRecord, ShardContext, Status, UnitRecord
 from gossip.schemas.live import CheckRow, VerificationResult
+from gossip.schemas.roles import ROLE_RANKS
 from gossip.schemas.rows import (
     Accepted,
     Stamp,
@@ -42,7 +43,9 @@ def scan_tables(
     known = {
         name: one for name, one in (states or {}).items() if one.presence and (one.places or one.presence != "files")
     }
-    current = {place.occurrence_id: place for one in known.values() for place in one.places}
+    # An occurrence may have several places today. It gets the one that the terminal shows.
+    places = sorted((place for one in known.values() for place in one.places), key=lambda place: ROLE_RANKS[place.role])
+    current = {place.occurrence_id: place for place in reversed(places)}
     findings = [current.get(finding.occurrence_id, finding) for finding in findings]
     events: defaultdict[str, list[Event]] = defaultdict(list)
     for one in findings:

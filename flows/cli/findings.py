@@ -10,6 +10,7 @@ import click
 from gossip.flows.cli.command import Group, typed_flags
 from gossip.flows.cli.options import lake_options, storage_option, text_or_json_option
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.roles import ROLES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -39,6 +40,14 @@ def _lake_and_storage_options(command: Callable[..., Any]) -> Callable[..., Any]
 @click.option("--level", "levels", multiple=True, type=click.Choice(["low", "medium", "high"]), help="Only this level.")
 @click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only findings in these targets.")
 @click.option("--path", "paths", multiple=True, metavar="GLOB", help="Only findings under this glob, file or folder.")
+@click.option(
+    "--role",
+    "roles",
+    multiple=True,
+    type=click.Choice(ROLES),
+    metavar="ROLE",
+    help=f"Only findings in a file of this role: {', '.join(ROLES)}.",
+)
 @click.option("--author", "authors", multiple=True, metavar="TEXT", help="Only findings by this author name or email.")
 @click.option(
     "--since",
@@ -63,7 +72,7 @@ def _lake_and_storage_options(command: Callable[..., Any]) -> Callable[..., Any]
 def findings(ctx: click.Context, /, **values: Any) -> None:
     """List the findings that scans with --state have saved, one row per secret.
 
-    Tables list working secrets first, then sort by level and newest first. Other formats list the oldest first.
+    Tables list the most urgent secrets first, as a scan does. Other formats list the oldest first.
 
     Exit codes: 0 no findings; 1 findings, regardless of --limit; 2 bad usage.
     """

@@ -21,7 +21,8 @@ def query(
 ) -> None:
     """Run one SELECT over the findings that scans with --state have saved.
 
-    The views are findings (one row per secret), occurrences (each place), ledger (what was scanned), runs and triage.
+    The views are secrets (one row per value in a target), findings (one per secret and rule), occurrences (each place),
+    ledger (what was scanned), runs and triage.
 
     The dialect is DuckDB's, with no access to files, network or settings. `DESCRIBE findings` lists the columns.
     """

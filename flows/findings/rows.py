@@ -19,6 +19,7 @@ from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import EXPIRES, LOCATION
 from gossip.schemas.git_messages import is_message
 from gossip.schemas.live import SecretPlace
+from gossip.schemas.roles import ROLE_RANKS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -54,10 +55,14 @@ def _head(target: str) -> RepositoryHead | None:
     return GitSource(Target("git", target, target)).head()
 
 
-def list_rows(records: Iterable[Mapping[str, Any]], lake: Location, values: Mapping[str, Any]) -> list[Row]:
-    """Convert findings to rows of the list. They get source lines if the options name a state with its tenant key."""
+def list_rows(records: Iterable[Mapping[str, Any]]) -> list[Row]:
+    """Convert the records of secrets to rows of the list."""
     current_path = CurrentPaths()
-    rows = [_row(record, current_path) for record in records]
+    return [_row(record, current_path) for record in records]
+
+
+def with_source_lines(rows: list[Row], lake: Location, values: Mapping[str, Any]) -> list[Row]:
+    """Return the rows with their source lines, if the options name a state with its tenant key."""
     folder = None if values["uri"] else values["state"] or usual_state()
     if not (rows and folder and is_state(folder)):
         return rows
@@ -80,7 +85,9 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
         for place in places
         if place["presence"] == "present"
     ]
-    shown = min(present, key=lambda place: (bool(place["commit"]), place["path"], place["line"]), default=places[0])
+    present.sort(key=lambda place: (bool(place["commit"]), place["path"], place["line"]))
+    shown = min(present or places, key=lambda place: (bool(place["unreachable"]), ROLE_RANKS[place["role"]]))
+    of_secret = {"rule_id": record["rule_id"], EXPIRES: max(place[EXPIRES] for place in places)}
     in_files = False if record["state"] == "open" and is_message(shown["path"]) else _IN_FILES.get(record["state"])
     remarks = [record["status"]] if record["status"] != "open" else []
     if in_files is False and not any(place["object_id"] for place in places):
@@ -88,7 +95,7 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
     if record["state"] == "reappeared" or (in_files is None and record["state"] != "open"):
         remarks.append(record["state"])
     return Row(
-        _secret_place({**record, **shown}),
+        _secret_place({**record, **shown, **of_secret}),
         record["level"],
         record["description"] or "",
         presence=presence_of(in_files=in_files, unreachable=record["unreachable"]),
@@ -104,5 +111,5 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
 
 def _secret_place(fields: dict[str, Any]) -> SecretPlace:
     fields["facts"] = tuple((name, fields[name]) for name in (LOCATION, EXPIRES) if fields[name])
-    fields |= {name: tuple(fields[name] or ()) for name in ("decode_path", "container_path")}
+    fields |= {name: tuple(fields[name] or ()) for name in ("decode_path", "container_path", "tags")}
     return SecretPlace(**{name: fields[name] for name in SecretPlace._fields if name in fields})

@@ -58,6 +58,8 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
     yield f"  finding    {row['finding_id']}"
     yield f"  secret     {row['preview']}  {row['secret_hash']}"
     yield f"  target     {row['target']}"
+    if row["role"]:
+        yield f"  role       {row['role']}"
     yield f"  status     {_status(row)}"
     if row["live"] is not None:
         yield from _verdict(row)
@@ -70,7 +72,7 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
     yield f"  seen       first {first}, last {last}"
     if row["validation"] in FORMS:
         yield f"  format     {FORMS[row['validation']]}"
-    if expires := expiry(row["occurrences"][0]["expires"], datetime.now(UTC)):
+    if expires := expiry(max(place["expires"] for place in row["occurrences"]), datetime.now(UTC)):
         yield f"  expiry     {expires}"
     yield f"  places     {row['places']}"
     for place in row["occurrences"]:
@@ -99,9 +101,8 @@ def _verdict(row: Mapping[str, Any]) -> Iterable[str]:
 
 def _place(place: Mapping[str, Any]) -> Iterable[str]:
     where = f"{place['path'] or place['object_id'] or '-'}:{place['line']}:{place['column']}"
-    remarks = [
-        text for text in (_PRESENCE.get(place["presence"] or ""), "unreachable" if place["unreachable"] else "") if text
-    ]
+    known = place["role"], _PRESENCE.get(place["presence"] or ""), "unreachable" if place["unreachable"] else ""
+    remarks = [text for text in known if text]
     yield f"    {where}{'  (' + ', '.join(remarks) + ')' if remarks else ''}"
     if place["container_path"]:
         yield f"      inside {' > '.join(place['container_path'])}"

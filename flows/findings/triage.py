@@ -13,7 +13,7 @@ from gossip.connectors.report.display import counted, utf8
 from gossip.connectors.report.listing import ROWS_MAX, Style, listed
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.findings.query import default_format
-from gossip.flows.findings.rows import list_rows
+from gossip.flows.findings.rows import list_rows, with_source_lines
 from gossip.flows.findings.text import finding_lines
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import say
@@ -30,11 +30,14 @@ if TYPE_CHECKING:
 
 TABLE_ROWS = 100
 """Default row limit of a table written to a file or a pipe."""
+_SCREEN_SECRETS = 200
+"""Most secrets that are read for one screen. It has fewer rows, but many secrets may be folded into each."""
 _ALL_STATES = (*KNOWN_STATES, "retracted")
 _CSV_COLUMNS = (
     "finding_id", "rule_id", "description", "level", "confidence", "status", "reason", "until", "decided_by",
     "decided_at", "state", "introduced", "first_seen", "last_seen", "removed_commit", "target", "preview",
-    "validation", "unreachable", "places", "authors", "occurrences", *Liveness._fields,
+    "validation", "unreachable", "places", "authors", "occurrences", *Liveness._fields, "role", "finding_ids",
+    "rule_ids",
 )  # fmt: skip
 
 
@@ -54,13 +57,15 @@ def list_findings(values: Mapping[str, Any]) -> int:
     on_terminal = chosen == "table" and out.is_terminal
     brief = limit is None and chosen == "table" and not values["everything"]
     if brief:
-        limit = ROWS_MAX if on_terminal else TABLE_ROWS
+        limit = _SCREEN_SECRETS if on_terminal else TABLE_ROWS
     try:
         with Findings(place, wanted, limit or None, urgent_first=chosen == "table") as found:
             total, shown = found.total, found.shown
             if chosen == "table":
-                rows, style = list_rows(found.rows(), place, values), Style.of(out, headings=True, ids=True)
-                text, shown = listed(rows, style, brief=brief and on_terminal)
+                one_screen = brief and on_terminal
+                rows = list_rows(found.rows())[: ROWS_MAX if one_screen else None]
+                style = Style.of(out, headings=True, ids=True)
+                text, shown = listed(with_source_lines(rows, place, values), style, brief=one_screen)
                 out.write(utf8(text))
             else:
                 for piece in (_csv if chosen == "csv" else _jsonl)(found):
@@ -130,6 +135,7 @@ def wanted_of(values: Mapping[str, Any]) -> Wanted:
         targets=values["targets"],
         paths=values["paths"],
         authors=values["authors"],
+        roles=values["roles"],
         since=None if values["since"] is None else moment(values["since"], "--since"),
         until=None if values["until"] is None else moment(values["until"], "--until", end=True),
         statuses=statuses,
@@ -190,7 +196,7 @@ def _login() -> str:
 
 @interruptible_queries()
 def show_finding(name: str, values: Mapping[str, Any]) -> None:
-    """Write the details of one finding to stdout. Raises MisuseError and lake errors."""
+    """Write the details of the secret of a finding to stdout. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import Findings, Wanted, resolve
     from gossip.connectors.report.base import Output
     from gossip.connectors.report.display import json_utf8
@@ -200,8 +206,8 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
     ((tenant, finding),) = resolve(place, [name])
     with Findings(place, Wanted(ids=(finding,))) as found:
         row = next(iter(found.rows()))
-        row["also"] = found.also(finding)
-        rows = list_rows([row] if values["fmt"] != "json" else [], place, values)
+        row["also"] = found.also(row["finding_id"], finding)
+        rows = with_source_lines(list_rows([row] if values["fmt"] != "json" else []), place, values)
         last_check = found.verification(tenant, row["secret_hash"]) if row["live"] else None
     references, checks = advice(Path(values["rules_file"]) if values["rules_file"] else None)
     row["references"] = list(references.get(row["rule_id"], ()))
@@ -213,7 +219,8 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
     if values["fmt"] == "json":
         out.write(json_utf8(row) + b"\n")
     else:
-        verify = _verify_command(values, "--finding", row["finding_id"][:12]) if row["rule_id"] in checks else ""
+        has_check = any(rule in checks for rule in row["rule_ids"])
+        verify = _verify_command(values, "--finding", finding[:12]) if has_check else ""
         lines = finding_lines(row, rows[0], out.columns, _finding_command("fix", finding, values), verify)
         out.write("".join(f"{line}\n" for line in lines).encode())
     out.commit()

@@ -13,8 +13,10 @@ from gossip.engine.live.form import check_of
 from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.requests import request_of
 from gossip.engine.live.routes import Refused, Route, Routes
-from gossip.schemas.finding import EXPIRES, LEVELS, Level, level_of
+from gossip.engine.placement import lowered, lowering
+from gossip.schemas.finding import EXPIRES, LEVEL_HIGH_MIN, LEVELS, Level, level_of
 from gossip.schemas.live import SecretPlace
+from gossip.schemas.roles import ROLES
 
 if TYPE_CHECKING:
     from gossip.engine.identity import TenantKey
@@ -37,6 +39,16 @@ class RuleCheck(NamedTuple):
     built_in: bool
     """True if the check is the unchanged one of a built-in rule. Its hosts are allowed without `--host`."""
     description: str = ""
+    lowered_in: frozenset[str] = frozenset()
+    """The roles of files in which the rule's findings are made `low`."""
+
+    def confidence_at(self, place: SecretPlace) -> int:
+        """Return the least confidence that a match can have had before the role of its file lowered it.
+
+        `--level` keeps a value from a provider that it may not belong to, and the role says nothing about that.
+        """
+        before = range(place.confidence, LEVEL_HIGH_MIN + 1) if place.role in self.lowered_in else ()
+        return next((one for one in before if lowered(one) == place.confidence), place.confidence)
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,7 +71,13 @@ def checks_by_rule(rules: RuleSet, built_in: RuleSet) -> dict[str, RuleCheck]:
     """Return the rules that have a check, keyed by their current and former ids."""
     own = {rule.id: rule.live for rule in built_in.rules}
     return {
-        name: RuleCheck(rule.id, check_of(rule.live), own.get(rule.id) == rule.live, rule.description)
+        name: RuleCheck(
+            rule.id,
+            check_of(rule.live),
+            own.get(rule.id) == rule.live,
+            rule.description,
+            frozenset(role for role in ROLES if lowering(rule, role, "", expression=False)),
+        )
         for rule in rules.rules
         if rule.live
         for name in (*rule.formerly, rule.id)
@@ -77,12 +95,13 @@ def candidates_of(
     for secret_hash, all_places in by_secret.items():
         checked = [place for place in all_places if place.rule_id in checks]
         usable = [place for place in checked if place.validation != "invalid" and not _has_expired(place, now)]
-        highest = max((place.confidence for place in usable), default=0)
+        rated = {(checks[place.rule_id].rule_id, checks[place.rule_id].confidence_at(place)) for place in usable}
+        highest = max((confidence for _, confidence in rated), default=0)
         if not usable or LEVELS.index(level_of(highest)) > LEVELS.index(level):
             left_out[BELOW_LEVEL if usable else NOT_VALID if checked else NO_CHECK] += 1
             continue
         # The secret must not reach the wrong provider, so only the rule with the highest confidence is used.
-        first, *others = sorted({checks[place.rule_id].rule_id for place in usable if place.confidence == highest})
+        first, *others = sorted(name for name, confidence in rated if confidence == highest)
         rule = checks[first]
         own = tuple(place for place in usable if checks[place.rule_id].check.digest == rule.check.digest)
         tied = any(checks[other].check.digest != rule.check.digest for other in others)

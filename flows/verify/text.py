@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import counted, json_utf8, utf8, visible
 from gossip.connectors.report.listing import Style, listed
-from gossip.connectors.report.rows import Row
+from gossip.connectors.report.rows import Row, urgency
 from gossip.connectors.report.terminal import columns_of, wrapped
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
@@ -71,7 +71,7 @@ def outcome_pieces(
 
 def _urgency(outcome: Outcome) -> tuple[object, ...]:
     place = outcome.candidate.places[0]
-    return LIVE_STATUSES.index(outcome.liveness.live), place.target, place.path, place.line, place.secret_hash
+    return LIVE_STATUSES.index(outcome.liveness.live), urgency(_row(outcome)), place.target, place.secret_hash
 
 
 def _record(outcome: Outcome) -> dict[str, object]:
@@ -89,6 +89,7 @@ def _record(outcome: Outcome) -> dict[str, object]:
         "path": place.path,
         "line": place.line,
         "revoke": None if revoking is None else revoking._asdict(),
+        "role": place.role,
     }
 
 
@@ -106,11 +107,9 @@ def _summary(outcomes: Sequence[Outcome], left_out: Counter[str]) -> dict[str, o
 
 
 def _row(outcome: Outcome) -> Row:
-    place = outcome.candidate.places[0]
-    rule = outcome.candidate.rule
-    return Row(
-        place._replace(rule_id=rule.rule_id), level_of(place.confidence), rule.description, live=outcome.liveness.live
-    )
+    places, rule = outcome.candidate.places, outcome.candidate.rule
+    level = level_of(max(place.confidence for place in places))
+    return Row(places[0]._replace(rule_id=rule.rule_id), level, rule.description, live=outcome.liveness.live)
 
 
 def summary_lines(

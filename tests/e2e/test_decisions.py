@@ -81,6 +81,9 @@ def test_a_decision_outlives_the_rule(change: str, tmp_path: Path) -> None:
     shown = gossip("findings", "show", name[:12], "--state", str(tmp_path / "state")).out.decode()
     assert "false since" in shown
     other = "" if all(same) else f"  found as   token  {now['1.txt']['finding_id'][:12]}  false, present\n"
+    if same == (True, False):  # the same value is one secret, which is shown under today's rule
+        assert f"  finding    {now['1.txt']['finding_id']}\n" in shown
+        other = f"  found as   {first['1.txt']['rule_id']}  {name[:12]}  false, retracted\n"
     assert other in shown
     assert ("found as" in shown) is bool(other)
     assert list(work.findings("--rule", "token")) == ["2.txt"]

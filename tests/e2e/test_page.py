@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.browser import asked_for, chromium, complaints, opened
 from tests.support.cli import gossip
-from tests.support.lake import digest
+from tests.support.lake import digest, finding, shard, unit
 from tests.support.pages import SHOWN, fill, page_of
 from tests.support.realgit import git
 
@@ -69,7 +69,7 @@ def shown(page: Chrome) -> list[int]:
 
 
 def test_numbers(page: Chrome) -> None:
-    """Headline, figures and the rows of what is open: the highest level first, then the newest."""
+    """Headline, figures and the rows of what is open: the most urgent first."""
     assert one(page, "h1").text == "4 open secrets"
     assert one(page, ".lead").text == ("In 2 targets, 1 still in the current files, 2 only in history.")
     assert dict(zip(texts(page, "dt"), texts(page, "dd"), strict=True)) == {
@@ -228,3 +228,26 @@ def test_all_outputs_name_the_same_place(browser: Chrome, tmp_path: Path) -> Non
     record = gossip("findings", "--state", "st", "--status", "present", cwd=tmp_path).records[0]
     for places in (record["occurrences"], gossip("scan", "app", cwd=tmp_path).findings):
         assert [place["link"] for place in places if place["line"] == 41] == [link]
+
+
+def test_roles_and_folded_rows(browser: Chrome, tmp_path: Path) -> None:
+    """Four values under one name share a row. The id of any finding of a secret opens its row."""
+    flood = [finding(n, path="README.md", role="documentation", name_hash="ab") for n in range(1, 5)]
+    generic = finding(6, secret=2, finding_id="f" * 64, rule_id="guess", tags=("generic",), role="test")
+    writer = shard(tmp_path / "lake")
+    writer.add(unit(1, [*flood, finding(5, role="code"), generic]))
+    writer.commit()
+    file = tmp_path / "r.html"
+    file.write_bytes(page_of(tmp_path / "lake"))
+    opened(browser, file.as_uri())
+    assert (shown(browser), texts(browser, "h1, .path small, .fold, #count")) == (
+        [5, 4],
+        ["5 open secrets", "documentation", "Show 3 similar values in this file", "1 to 2 of 2, and 3 folded"],
+    )
+    one(browser, ".fold button").click()
+    assert shown(browser) == [5, 4, 3, 2, 1]
+    choose(browser, "role", "test")
+    assert shown(browser) == [2]
+    opened(browser, f"{file.as_uri()}#id={'f' * 12}")
+    assert texts(browser, ".more aside p")[1] == "Also found by guess."
+    assert complaints(browser) == []

@@ -52,6 +52,7 @@ def test_verdicts_are_reported_kept_and_not_asked_for_twice(desk: Desk, provider
     assert [one.get("live") for one in ran.records[:-1]] == ["live", "limited", "unclear", "revoked"]
     (live,) = (one for one in found if (one["path"], one["line"]) == ("a", 4))
     assert ran.records[0] == {
+        "role": "code",
         "type": "verdict",
         **{name: live[name] for name in ("secret_hash", "rule_id", "preview", "target", "path", "line")},
         "live": "live",

@@ -26,7 +26,9 @@ _REASON = re.compile(
 )
 _ROUTE = re.compile(r'"(/[a-z]*)"')
 _VIEWS = frozenset(
-    f"{name}{rows}" for name in ("finding", "occurrence", "ledger", "run", "triage") for rows in ("s", "", "_rows")
+    f"{name}{rows}"
+    for name in ("secret", "finding", "occurrence", "ledger", "run", "triage")
+    for rows in ("s", "", "_rows")
 )
 _TRIED = ("0", "10", "0.5", "word")
 """Values that options are tried with: numbers within the usual bounds, and texts."""

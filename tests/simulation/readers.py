@@ -23,7 +23,9 @@ _THERE = "SELECT occurrence_id AS id FROM occurrences WHERE NOT retracted AND pr
 _STATES = """
 SELECT finding_id AS id FROM findings
 WHERE (state IN ('present', 'reappeared')) <> (
-  finding_id IN (SELECT finding_id FROM occurrences WHERE NOT retracted AND presence = 'present')
+  finding_id IN (SELECT finding_id FROM occurrences WHERE NOT retracted) AND (tenant, target_id, secret_hash) IN (
+    SELECT tenant, target_id, secret_hash FROM occurrences WHERE NOT retracted AND presence = 'present'
+  )
 )
 """
 

@@ -25,6 +25,7 @@ from gossip.connectors.report.page import charts
 from gossip.connectors.report.phrases import FORMS
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import REASONS, WORKING
+from gossip.schemas.roles import ROLES
 
 if TYPE_CHECKING:
     from jinja2 import Template
@@ -239,6 +240,7 @@ def _data(
         "kept": about.kept,
         "stated": about.kept or overview.totals["open"] > overview.totals["head_unknown"],
         "forms": dict(FORMS),
+        "roles": ROLES,
         "lake": about.lake_options,
         "targets": {visible(name): visible(short) for name, short in short_names(targets).items()},
         "references": {

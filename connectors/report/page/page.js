@@ -72,8 +72,11 @@ function show(changes) {
 }
 
 function draw() {
-  const { rows, counts } = findings.filter(state), pages = Math.max(1, Math.ceil(rows.length / PAGE));
-  const opened = state.id ? rows.findIndex((row) => findings.of.id(row) === state.id) : -1;
+  const { rows: matching, counts } = findings.filter(state);
+  const named = state.id ? matching.find((row) => findings.named(row, state.id)) : undefined;
+  if (named !== undefined) findings.unfolded.add(findings.likeness(named));
+  const { rows, hidden } = findings.fold(matching), folded = matching.length - rows.length;
+  const pages = Math.max(1, Math.ceil(rows.length / PAGE)), opened = rows.indexOf(named);
   const wanted = opened < 0 ? parseInt(state.page, 10) || 1 : Math.floor(opened / PAGE) + 1;
   const page = Math.min(Math.max(1, wanted), pages);
   const first = (page - 1) * PAGE, shown = rows.slice(first, first + PAGE);
@@ -83,12 +86,25 @@ function draw() {
     const sorted = state.sort.replace("-", "") === head.dataset.name;
     head.ariaSort = sorted ? (state.sort.startsWith("-") ? "descending" : "ascending") : null;
   }
-  $("rows").replaceChildren(...shown.map(drawRow));
+  $("rows").replaceChildren(...shown.flatMap((row) => [drawRow(row), ...drawFold(row, hidden.get(row))]));
   $("count").textContent = rows.length
     ? `${number(first + 1)} to ${number(first + shown.length)} of ${number(rows.length)}` : "No finding matches.";
+  if (folded) $("count").append(`, and ${number(folded)} folded`);
   $("before").disabled = page === 1;
   $("after").disabled = page === pages;
-  if (opened >= 0) toggle($("rows").children[opened - first], rows[opened]);
+  if (opened >= 0) toggle($("rows").querySelectorAll(".row")[opened - first], named);
+}
+
+/** The line that stands for the secrets which are folded into a row, if there are any. */
+function drawFold(row, count) {
+  if (!count) return [];
+  const unfold = () => {
+    findings.unfolded.add(findings.likeness(row));
+    show({ page: state.page });
+    $("rows").querySelector(`[data-id="${CSS.escape(findings.of.id(row))}"] button`).focus();
+  };
+  const button = el("button", { type: "button", onclick: unfold }, `Show ${number(count)} similar values in this file`);
+  return [el("tr", { role: "row", class: "fold" }, el("td", { role: "cell", colspan: columns().length }, button))];
 }
 
 function drawFilters(counts) {
@@ -100,6 +116,7 @@ function drawFilters(counts) {
   drawChoice("verdict", counts, "Any verdict", VERDICT);
   drawChoice("status", counts, "Any status", STATUS, "all");
   drawChoice("now", counts, "Anywhere", NOW);
+  drawChoice("role", counts, "Any role", Object.fromEntries(findings.data.roles.map((role) => [role, role])));
   drawChoice("rule", counts, "All rules");
   drawChoice("target", counts, "All targets");
   $("clear").hidden = ["q", ...FILTERS].every((name) => state[name] === DEFAULTS[name]);
@@ -126,7 +143,8 @@ function drawRow(row) {
     rule: text(of.rule(row), of.description(row)),
     secret: text(of.preview(row)),
     target: text(findings.data.targets[of.target(row)], of.target(row)),
-    path: el("span", { title: `${path}:${line}` }, text(path.slice(0, cut)), text(path.slice(cut)), `:${line}`),
+    path: el("span", { title: `${path}:${line}` }, text(path.slice(0, cut)), text(path.slice(cut)), `:${line}`,
+      of.role(row) && of.role(row) !== "code" && el("small", {}, of.role(row))),
     places: number(of.places(row)),
     date: day(findings.data.kept ? of.introduced(row) : place.date(at)),
     who: text((place.who(at) || "").replace(/ <.*/, ""), place.who(at)),
@@ -156,6 +174,7 @@ function drawPlaces(row) {
   const { place, first } = findings, list = el("ul", { "aria-label": "Places" }), end = first[row + 1];
   const draw = (at) => el("li", {},
     link(place.link(at), text(`${findings.path(row, at)}:${place.line(at)}:${place.column(at)}`)),
+    place.role(at) && text(place.role(at)),
     place.inside(at) && text(`inside ${place.inside(at)}`),
     text(joined([place.who(at), day(place.date(at)), place.commit(at)], "  ")),
     el("span", {}, { present: "in files", absent: "in history" }[place.presence(at)]));
@@ -198,13 +217,14 @@ function drawAdvice(row) {
   const { of } = findings, status = of.status(row), about = el("aside", {});
   const say = (...parts) => about.append(el("p", {}, ...parts));
   say(el("b", {}, text(of.description(row) || of.rule(row))));
+  if (of.other_rules(row)) say(text(`Also found by ${of.other_rules(row)}.`));
   if (of.verdict(row) !== "unasked") drawVerdict(row, say);
   if (of.decided_by(row)) {
     const until = of.until(row) && `until ${day(of.until(row))}`;
     say(text(joined([`${STATUS[status]} since ${day(of.decided(row))}`, until, `by ${of.decided_by(row)}`])));
     if (of.reason(row)) say(text(of.reason(row)));
   }
-  const form = findings.data.forms[of.validation(row)], expires = findings.place.expires(findings.first[row]);
+  const form = findings.data.forms[of.validation(row)], expires = of.expires(row);
   if (form) say(`It is ${form}.`);
   if (expires) say(text(`It ${new Date(expires) <= Date.now() ? "expired" : "expires"} on ${expires.slice(0, 10)}.`));
   if (of.unreachable(row)) say("Only in objects that no ref leads to.");
@@ -250,7 +270,7 @@ function prepare() {
   $("target").hidden = !several();
   $("verdict").hidden = !findings.data.live;
   $("q").addEventListener("input", () => show({ q: $("q").value }));
-  for (const name of ["verdict", "status", "now", "rule", "target"]) {
+  for (const name of ["verdict", "status", "now", "role", "rule", "target"]) {
     $(name).addEventListener("change", () => show({ [name]: $(name).value }));
   }
   $("filters").addEventListener("submit", (event) => event.preventDefault());
@@ -311,7 +331,6 @@ chooseTheme();
 follow();
 if ($("findings")) {
   unpack($("data").textContent).then((data) => {
-    if (data.live) DEFAULTS.sort = "-verdict";
     findings = new Rows(data);
     prepare();
     readAddress();

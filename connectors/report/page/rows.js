@@ -4,9 +4,11 @@
 const LEVELS = ["high", "medium", "low"];
 const URGENCY = { live: 3, limited: 2, unclear: 1, unasked: 1, revoked: 0 };
 const DEFAULTS = {
-  q: "", level: "", status: "open", now: "", rule: "", target: "", verdict: "", sort: "-level", page: "1", id: "",
+  q: "", level: "", status: "open", now: "", rule: "", target: "", verdict: "", role: "", sort: "", page: "1",
+  id: "",
 };
-const FILTERS = ["level", "status", "now", "rule", "target", "verdict"];
+const FILTERS = ["level", "status", "now", "rule", "target", "verdict", "role"];
+const FOLDED_MIN = 4;
 
 async function unpack(text) {
   const packed = atob(text), bytes = new Uint8Array(packed.length);
@@ -37,10 +39,47 @@ class Rows {
     this.first = new Int32Array(this.size + 1);
     for (let i = 0; i < this.size; i++) this.first[i + 1] = this.first[i] + this.of.places(i);
     this.keysOf = new Map();
-    /** All rows in the default order: live secrets first, then the highest level, then the newest. */
-    this.order = Array.from({ length: this.size }, (_, row) => row);
-    const [verdict, level, date] = ["verdict", "level", "date"].map((name) => this.keys(name));
-    this.order.sort((a, b) => verdict[b] - verdict[a] || level[b] - level[a] || date[b] - date[a]);
+    this.likenesses = new Array(this.size);
+    /** The groups of similar rows that the user has unfolded. */
+    this.unfolded = new Set();
+  }
+
+  /** The roles of all files that hold a secret. */
+  roles(row) {
+    const roles = [];
+    for (let at = this.first[row]; at < this.first[row + 1]; at++) {
+      if (!roles.includes(this.place.role(at))) roles.push(this.place.role(at));
+    }
+    return roles;
+  }
+
+  named(row, id) {
+    return this.of.id(row) === id || this.of.other_ids(row).split(" ").includes(id);
+  }
+
+  /** What rows must share to be folded: the file, the name, and all that says what to do about them. */
+  likeness(row) {
+    if (this.likenesses[row]) return this.likenesses[row];
+    const { of, place } = this, at = this.shown(row);
+    return (this.likenesses[row] = [
+      of.target(row), place.path(at), place.inside(at), place.name(at), of.rule(row), of.level(row), of.status(row),
+      of.verdict(row), this.now(row), Date.parse(of.expires(row)) <= Date.now(),
+    ].join("\n"));
+  }
+
+  /** Keep the first of many similar rows. `hidden` has the number of the others, by the row that was kept. */
+  fold(rows) {
+    const sizes = new Map(), hidden = new Map();
+    for (const row of rows) sizes.set(this.likeness(row), (sizes.get(this.likeness(row)) || 0) + 1);
+    const kept = rows.filter((row) => {
+      const key = this.likeness(row), size = sizes.get(key);
+      if (size >= FOLDED_MIN && !this.unfolded.has(key)) {
+        hidden.set(row, size - 1);
+        sizes.set(key, 0);
+      }
+      return size > 0;
+    });
+    return { rows: kept, hidden };
   }
 
   now(row) {
@@ -49,15 +88,16 @@ class Rows {
     return state === "open" ? "unknown" : "files";
   }
 
-  /** The place that the terminal names too: in the current files (uncommitted, then by path and line), else the first. */
+  /** The place that the terminal names too: one with the secret's role, in the current files or else the first. */
   shown(row) {
-    const { presence, commit, path, line } = this.place;
+    const { presence, commit, path, line, role } = this.place;
     const order = (a, b) => !commit(b) - !commit(a) || (path(a) > path(b)) - (path(a) < path(b)) || line(a) - line(b);
-    let best = this.first[row];
-    for (let at = best + 1; at < this.first[row + 1]; at++) {
-      if (presence(at) === "present" && (presence(best) !== "present" || order(at, best) < 0)) best = at;
+    let best = -1;
+    for (let at = this.first[row]; at < this.first[row + 1]; at++) {
+      if (role(at) !== this.of.role(row)) continue;
+      if (best < 0 || (presence(at) === "present" && (presence(best) !== "present" || order(at, best) < 0))) best = at;
     }
-    return best;
+    return Math.max(best, this.first[row]);
   }
 
   path(row, place = this.shown(row)) {
@@ -88,7 +128,7 @@ class Rows {
     return this.keysOf.get(name);
   }
 
-  /** Sort rows stably by a column. */
+  /** Sort rows stably by a column. Without one, they stay in the order of what to do first. */
   sorted(by, rows) {
     if (by === DEFAULTS.sort) return rows;
     const keys = this.keys(by.replace("-", "")), sign = by.startsWith("-") ? -1 : 1;
@@ -99,8 +139,9 @@ class Rows {
   search(text) {
     const found = new Uint8Array(this.size).fill(1), { findings, places } = this.data;
     for (const word of text.toLowerCase().split(/\s+/).filter(Boolean)) {
-      const own = ["id", "rule", "description", "preview", "target", "reason", "decided_by", "facts"]
-        .map((name) => holder(findings[name], word));
+      const own = [
+        "id", "other_ids", "rule", "other_rules", "description", "preview", "target", "reason", "decided_by", "facts",
+      ].map((name) => holder(findings[name], word));
       const there = ["path", "who", "commit", "inside"].map((name) => holder(places[name], word));
       for (let row = 0; row < this.size; row++) {
         if (!found[row] || own.some((holds) => holds(row))) continue;
@@ -116,13 +157,15 @@ class Rows {
   /** The rows that pass all filters, sorted; and how many rows each value of each filter would give. */
   filter(state) {
     const found = this.search(state.q), levels = state.level.split(",").filter(Boolean), rows = [];
-    const read = FILTERS.map((name) => (name === "now" ? (row) => this.now(row) : this.of[name]));
+    const computed = { now: (row) => this.now(row), role: (row) => this.roles(row) };
+    const read = FILTERS.map((name) => computed[name] || this.of[name]);
     const passes = FILTERS.map((name) => {
       if (name === "level") return (value) => !levels.length || levels.includes(value);
+      if (name === "role") return (roles) => !state.role || roles.includes(state.role);
       return (value) => !state[name] || state[name] === "all" || state[name] === value;
     });
     const counts = FILTERS.map(() => new Map());
-    for (const row of this.order) {
+    for (let row = 0; row < this.size; row++) {
       if (!found[row]) continue;
       let misses = 0, missed = -1;
       for (let at = 0; at < passes.length; at++) {
@@ -133,7 +176,7 @@ class Rows {
       for (let at = 0; at < passes.length; at++) {
         if (misses && at !== missed) continue;
         const value = read[at](row);
-        counts[at].set(value, (counts[at].get(value) || 0) + 1);
+        for (const one of Array.isArray(value) ? value : [value]) counts[at].set(one, (counts[at].get(one) || 0) + 1);
       }
     }
     const counted = Object.fromEntries(FILTERS.map((name, at) => [name, counts[at]]));

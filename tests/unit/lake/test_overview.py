@@ -85,21 +85,21 @@ def test_one_target(lake: Path) -> None:
 
 
 def test_findings_and_places(lake: Path) -> None:
-    """One row a finding, oldest first, followed by its places in the same order."""
+    """One row a secret, the most urgent first, followed by its places in the same order."""
     found = seen(lake)
     rows = found.findings.select(["id", "status", "state", "places"]).to_pylist()
     assert [tuple(row.values()) for row in rows] == [
+        (digest("finding", 7)[:12], "open", "open", 1),
+        (digest("finding", 5)[:12], "false", "open", 1),
+        (digest("finding", 4)[:12], "fixed", "open", 1),
+        (digest("finding", 3)[:12], "accepted", "open", 1),
         (digest("finding", 1)[:12], "open", "present", 2),
         (digest("finding", 2)[:12], "open", "removed", 1),
-        (digest("finding", 3)[:12], "accepted", "open", 1),
-        (digest("finding", 4)[:12], "fixed", "open", 1),
-        (digest("finding", 5)[:12], "false", "open", 1),
         (digest("finding", 6)[:12], "open", "removed", 1),
-        (digest("finding", 7)[:12], "open", "open", 1),
     ]
     first = datetime(1970, 1, 1, tzinfo=UTC)
-    days = [f"{first + timedelta(days=day):%m-%d}" for day in found.findings.column("introduced").to_pylist()[:6]]
-    assert days == ["10-10", "12-01", "12-02", "12-23", "12-24", "12-25"]
-    assert found.places.column("date").to_pylist()[:7] == [20371, 20412, 20423, 20424, 20445, 20446, 20447]
-    paths = ["src/app.py", "src/old.py", "b.ini", "src/file3.py", "src/file4.py", "src/file5.py", "src/file6.py"]
-    assert found.places.column("path").to_pylist() == [*paths, HOSTILE]
+    days = [f"{first + timedelta(days=day):%m-%d}" for day in found.findings.column("introduced").to_pylist()[1:]]
+    assert days == ["12-24", "12-23", "12-02", "10-10", "12-01", "12-25"]
+    assert found.places.column("date").to_pylist()[1:] == [20446, 20445, 20424, 20371, 20412, 20423, 20447]
+    paths = ["src/file5.py", "src/file4.py", "src/file3.py", "src/app.py", "src/old.py", "b.ini", "src/file6.py"]
+    assert found.places.column("path").to_pylist() == [HOSTILE, *paths]

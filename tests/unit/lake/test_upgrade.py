@@ -1,4 +1,4 @@
-"""A lake of format 2 becomes one of format 3."""
+"""A lake of format 2 or 3 becomes one of format 4."""
 
 from __future__ import annotations
 
@@ -12,8 +12,9 @@ import pytest
 from deltalake import write_deltalake
 
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.maintain import verify
+from gossip.connectors.lake.maintain import compact, verify
 from gossip.connectors.lake.table import LakeTable
+from gossip.connectors.lake.views import query
 from gossip.engine.identity import finding_id, tenant_id
 from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.tables import FORMER_ID, LEDGER, META_VERSION, OCCURRENCES, arrow_schema
@@ -69,16 +70,16 @@ def test_an_upgrade_is_whole_or_has_not_begun(old: Location, monkeypatch: pytest
             old.table(OCCURRENCES, create=True)
     assert (stands(old), columns(old)) == ((2, OLD, {None}), before)
     old.table(OCCURRENCES).upgrade()
-    assert (stands(old), columns(old)) == ((2, NEW, OLD), before + 1)
+    assert (stands(old), columns(old)) == ((2, NEW, OLD), before + 2)
     old.table(OCCURRENCES, create=True)
-    assert stands(old) == (3, NEW, OLD)
+    assert stands(old) == (4, NEW, OLD)
     old.table(LEDGER, create=True)
     assert verify(old).violations == ()
 
 
 def test_what_others_write_meanwhile_is_upgraded_too(old: Location, monkeypatch: pytest.MonkeyPatch) -> None:
     """Rows that an earlier Gossip adds while all are replaced are neither lost nor left with their old ids."""
-    late = [old.table(OCCURRENCES).dataset().to_table().drop_columns([FORMER_ID]).slice(0, 1)]
+    late = [old.table(OCCURRENCES).dataset().to_table().drop_columns([FORMER_ID, "role"]).slice(0, 1)]
     write = LakeTable.replace
 
     def replaced(table: LakeTable, rows: Any) -> None:
@@ -88,12 +89,12 @@ def test_what_others_write_meanwhile_is_upgraded_too(old: Location, monkeypatch:
 
     monkeypatch.setattr(LakeTable, "replace", replaced)
     table = old.table(OCCURRENCES, create=True)
-    assert (stands(old), table.dataset().count_rows()) == ((3, NEW, OLD), len(NUMBERS) + 1)
+    assert (stands(old), table.dataset().count_rows()) == ((4, NEW, OLD), len(NUMBERS) + 1)
 
 
 def test_an_earlier_gossip_that_never_rests(old: Location, monkeypatch: pytest.MonkeyPatch) -> None:
     """The upgrade gives up and says who is in its way."""
-    late = old.table(OCCURRENCES).dataset().to_table().drop_columns([FORMER_ID]).slice(0, 1)
+    late = old.table(OCCURRENCES).dataset().to_table().drop_columns([FORMER_ID, "role"]).slice(0, 1)
     upgrade = LakeTable.upgrade
 
     def upgraded(table: LakeTable) -> None:
@@ -125,7 +126,7 @@ def test_the_processes_of_a_run_upgrade_once(old: Location, tmp_path: Path) -> N
         worker.start()
     for worker in workers:
         worker.join()
-    assert ([worker.exitcode for worker in workers], files(old) - before, stands(old)) == ([0] * 4, 1, (3, NEW, OLD))
+    assert ([worker.exitcode for worker in workers], files(old) - before, stands(old)) == ([0] * 4, 1, (4, NEW, OLD))
 
 
 @pytest.mark.parametrize("name", ["secret_bytes", "tags"])
@@ -139,7 +140,7 @@ def test_a_column_that_a_format_adds(old: Location, name: str) -> None:
     table = old.table(OCCURRENCES, create=True)
     empty = pa.nulls(len(before), before.schema.field(name).type)
     assert table.dataset().to_table() == before.set_column(before.schema.get_field_index(name), name, empty)
-    assert (table.version, files(old)) == (3, written)
+    assert (table.version, files(old)) == (4, written)
 
 
 @pytest.mark.parametrize("table", [OCCURRENCES, LEDGER])
@@ -154,3 +155,29 @@ def test_columns_may_be_explained_anew(table: str, tmp_path: Path, monkeypatch: 
     writer.add(unit(0, [finding(0)]))
     writer.commit()
     assert [place.table(name).dataset().count_rows() for name in (OCCURRENCES, LEDGER)] == [1, 1]
+
+
+@pytest.mark.parametrize("steps", range(3))
+def test_format_3_gets_the_role(tmp_path: Path, steps: int) -> None:
+    """Two machines race for each step and may be killed after any. No row is rewritten, and all have a role."""
+    place, roles = location(str(tmp_path)), "SELECT role FROM occurrences ORDER BY seq"
+    writer = shard(place)
+    writer.add(unit(0, [finding(0, path="tests/a.py")]))
+    writer.commit()
+    age(place, 3)
+    before, late = files(place), place.table(OCCURRENCES)
+    for _ in range(steps):
+        for machine in [place.table(OCCURRENCES), place.table(OCCURRENCES)]:
+            machine.upgrade()
+    assert (list(query(place, roles).rows()), files(place)) == ([("test",)], before)
+    writer = shard(place)
+    late.upgrade()
+    writer.add(unit(1, [finding(1, role="ci")]))
+    writer.commit()
+    compact(place)
+    table = place.table(OCCURRENCES)
+    assert (table.version, [field.name for field in table.delta.schema().fields]) == (
+        4,
+        arrow_schema(OCCURRENCES).names,
+    )
+    assert (list(query(place, roles).rows()), verify(place).violations) == ([("test",), ("ci",)], ())
