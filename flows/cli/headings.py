@@ -56,7 +56,7 @@ HEADINGS = MappingProxyType(
         ),
         "explain": (_DETECTION, (_OTHER, "--format --no-settings")),
         "findings": (
-            ("Filters", "--level --status --live --liveness --rule --target --path --author --since --until"),
+            ("Filters", "--level --status --live --liveness --rule --target --path --role --author --since --until"),
             ("Output", "--all --limit --format --output --rules --exit-zero"),
             _SAVED,
         ),
