@@ -219,7 +219,8 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
         if unit.record is not None:
             named = dict(zip(unit.losses, result.losses, strict=True))
             result.findings = unit.record.findings + result.findings
-            all_placed = all(finding is not None and not finding.unreachable for finding in found)
+            # A later commit may bring the same blobs, and so the same unit, to a path that does not lower them.
+            all_placed = all(one is not None and not (one.unreachable or one.lowered) for one in found)
             result.record = placed_record(unit.record, result, gathered.plan.reach, all_placed=all_placed)
             result.record.losses = [named.get(loss, loss) for loss in unit.record.losses]
         results.append(result)

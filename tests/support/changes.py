@@ -24,10 +24,14 @@ Places = list[tuple[str, str]]
 """Path and secret."""
 
 
-def collected(rules: Path, kind: str, where: Path, losses: list[Loss] | None = None, **options: str) -> list[Finding]:
+def collected(
+    rules: Path | None, kind: str, where: Path, losses: list[Loss] | None = None, **options: str
+) -> list[Finding]:
     """The findings of one target. `losses` takes what could not be scanned; without it there must be nothing."""
     target = Target(kind, str(where), "t", tuple(sorted(options.items())))
-    config = ScanConfig((target,), bytes(32), rules=str(rules), cache_folder=default_cache_folder(), show_secrets=True)
+    config = ScanConfig(
+        (target,), bytes(32), rules=rules and str(rules), cache_folder=default_cache_folder(), show_secrets=True
+    )
     reporter = Collected()
     summary = Scan(config).run(reporter)
     if losses is None:
@@ -37,12 +41,12 @@ def collected(rules: Path, kind: str, where: Path, losses: list[Loss] | None = N
     return reporter.findings
 
 
-def _found(rules: Path, kind: str, where: Path, losses: list[Loss] | None = None, **options: str) -> Places:
+def _found(rules: Path | None, kind: str, where: Path, losses: list[Loss] | None = None, **options: str) -> Places:
     found = collected(rules, kind, where, losses, **options)
     return sorted((finding.path, finding.secret or "") for finding in found)
 
 
-def staged(rules: Path, writer: RepoWriter, tip: str, **options: str) -> Places:
+def staged(rules: Path | None, writer: RepoWriter, tip: str, **options: str) -> Places:
     """What `scan --staged` says of an index that holds the files of a commit."""
     index = writer.repo.index
     index.read_tree(writer.repo[tip].tree)
@@ -51,7 +55,7 @@ def staged(rules: Path, writer: RepoWriter, tip: str, **options: str) -> Places:
 
 
 def since(
-    rules: Path, writer: RepoWriter, base: str, tip: str, losses: list[Loss] | None = None, **options: str
+    rules: Path | None, writer: RepoWriter, base: str, tip: str, losses: list[Loss] | None = None, **options: str
 ) -> Places:
     """What `scan --since` says of a branch that is checked out."""
     writer.ref("refs/heads/change", tip)
@@ -61,13 +65,13 @@ def since(
     return found
 
 
-def pushed(rules: Path, writer: RepoWriter, base: str, tip: str, **options: str) -> Places:
+def pushed(rules: Path | None, writer: RepoWriter, base: str, tip: str, **options: str) -> Places:
     """What a hook says of a push on what the server has."""
     limits = {OBJECTS_MAX: "1000", BYTES_MAX: "1000000"}
     return _found(rules, "pushed", writer.root, **{TIPS: f"{tip}=refs/heads/change", HIDDEN: base, **limits, **options})
 
 
-def every_way(rules: Path, writer: RepoWriter, base: str, tip: str) -> dict[str, Callable[..., Places]]:
+def every_way(rules: Path | None, writer: RepoWriter, base: str, tip: str) -> dict[str, Callable[..., Places]]:
     """By name, the ways to scan the change from a commit on `main` to another one."""
     return {
         "staged": partial(staged, rules, writer, tip),

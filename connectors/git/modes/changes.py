@@ -24,6 +24,7 @@ from gossip.connectors.git.refs.selection import DETACHED
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.protocols import Before
+from gossip.schemas.roles import SAMPLE_ROLES, role_of
 from gossip.schemas.selection import PathTally, Selection
 from gossip.schemas.summary import Loss
 
@@ -50,6 +51,39 @@ BlobAt = tuple[bytes, bytes, bytes]
 """Blob id, path, commit id (empty: none)."""
 
 
+def _is_sample(path: bytes) -> bool:
+    return role_of(display_path(path)) in SAMPLE_ROLES
+
+
+class KnownBlobs:
+    """The blobs that a change need not scan again at another path.
+
+    A blob that is known only from tests, documentation and the like is scanned at its first other path, because its
+    findings may have passed as `low`.
+    """
+
+    def __init__(self, files: Iterable[File] = ()) -> None:
+        self._paths: dict[bytes, list[bytes]] = {}
+        for path, blob in files:
+            self.add(path, blob)
+
+    def add(self, path: bytes, blob: bytes) -> None:
+        """Remember a file. Roles are worked out only for the few blobs that come again."""
+        self._paths.setdefault(blob, []).append(path)
+
+    def covers(self, path: bytes, blob: bytes) -> bool:
+        """Whether the blob is known from a path at which its findings have at least the same level."""
+        return blob in self._paths and (not self._in_samples(blob) or _is_sample(path))
+
+    def only_moved(self, path: bytes, blob: bytes) -> bool:
+        """Whether the blob is known, and an earlier file at `path` covers all its known paths."""
+        return blob in self._paths and (self._in_samples(blob) or not _is_sample(path))
+
+    def _in_samples(self, blob: bytes) -> bool:
+        paths = self._paths[blob] = [min(self._paths[blob], key=_is_sample)]
+        return _is_sample(paths[0])
+
+
 def change_of_trees(
     trees: TreeReader, starts: Collection[bytes], ends: Collection[bytes], others: Iterable[bytes] = ()
 ) -> Before:
@@ -61,9 +95,9 @@ def change_of_trees(
 
 
 def _unmoved(gone: Iterable[File], came: Iterable[File]) -> Iterator[File]:
-    """Files that went away, less those that are at another path now."""
-    moved = {blob for _, blob in came}
-    return (file for file in gone if file[1] not in moved)
+    """Files that went away, less those that are at another path now and are not scanned again there."""
+    moved = KnownBlobs(came)
+    return (file for file in gone if not moved.only_moved(*file))
 
 
 def trees_of(store: ObjectStore, commits: Iterable[bytes]) -> list[bytes]:
@@ -133,7 +167,7 @@ class StagedChange:
         """The losses, complete once `blobs` is exhausted."""
 
     def blobs(self, paths: PathTally) -> Iterator[BlobAt]:
-        """The staged files whose blob no parent has at any path that is scanned."""
+        """The staged files whose blob no parent has at any path that is scanned. See `KnownBlobs`."""
         trees, self.losses = TreeReader(self._store, paths.selection), []
         quick = self._quick()
         compared = quick or Comparison(self._held(trees), self._repository.indexed)
@@ -145,11 +179,13 @@ class StagedChange:
         self._complete = None if self.losses else compared
         # Files that were only moved or copied are skipped.
         unknown = {blob for _, blob in new}.difference(map(itemgetter(1), compared.held), compared.left_out())
-        if paths.selection.by_path and (moved := {blob for _, blob in new} - unknown):
-            # The quick comparison does not have the paths of the folders that it leaves out.
-            origins = (file for file in (self._held(trees) if quick else compared.held) if file[1] in moved)
-            unknown |= moved.difference(blob for _, blob in scanned(trees, origins))
-        yield from ((blob, path, b"") for path, blob in new if blob in unknown)
+        if moved := {blob for _, blob in new} - unknown:
+            known = KnownBlobs(scanned(trees, (file for file in compared.held if file[1] in moved)))
+            if quick and not all(known.covers(*file) for file in new if file[1] in moved):
+                # The quick comparison does not have the paths of the folders that it leaves out.
+                known = KnownBlobs(scanned(trees, (file for file in self._held(trees) if file[1] in moved)))
+            new = [file for file in new if not known.covers(*file)]
+        yield from ((blob, path, b"") for path, blob in new)
         self.losses.extend(trees.losses)
 
     def before(self, selection: Selection) -> Before:
@@ -201,16 +237,16 @@ class CommittedChange:
         """The losses, complete once `blobs` is exhausted."""
 
     def blobs(self, paths: PathTally) -> Iterator[BlobAt]:
-        """Every new blob once, at its first place."""
+        """Every new blob at its first place, and once more if it leaves the samples. See `KnownBlobs`."""
         from gossip.connectors.git.history.walk import planned_commits
 
         trees = TreeReader(self._store, paths.selection)
         # A file that was only moved or copied is not new, so the blobs of the base trees count as seen.
-        seen = {blob for tree in self._starts() for _, blob in scanned(trees, files_of(trees, tree))}
+        seen = KnownBlobs(file for tree in self._starts() for file in scanned(trees, files_of(trees, tree)))
         for commit in planned_commits(self._store, self.graph):
             for path, blob in introduced(trees, commit.tree, commit.parents):
-                if paths.keeps(path) and blob not in seen:
-                    seen.add(blob)
+                if paths.keeps(path) and not seen.covers(path, blob):
+                    seen.add(path, blob)
                     yield blob, path, commit.name
         self.losses.extend((*self._repository.refs.losses, *self.graph.losses, *trees.losses))
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.history.graph import Graph, commits_at, read_frontier, tree_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
 from gossip.connectors.git.history.walk import planned_commits
-from gossip.connectors.git.modes.changes import BlobAt, change_of_trees, scanned, trees_of
+from gossip.connectors.git.modes.changes import BlobAt, KnownBlobs, change_of_trees, scanned, trees_of
 from gossip.connectors.git.modes.documents import open_object
 from gossip.connectors.git.modes.messages import payloads, read_messages
 from gossip.connectors.git.packs.formats import is_hex_id
@@ -144,38 +144,38 @@ class PushedSource:
         return change_of_trees(TreeReader(self._store, self._selection), *trees)
 
     def _blobs(self, paths: PathTally) -> Iterator[BlobAt]:
-        """Every new blob once, at its first place."""
+        """Every new blob at its first place, and once more if it leaves the samples. See `KnownBlobs`."""
         graph = self._graph
         trees = TreeReader(self._store, self._selection)
-        seen: set[bytes] = set()
-        old: set[bytes] | None = None
+        seen = KnownBlobs()
+        old: KnownBlobs | None = None
         for commit in planned_commits(self._store, graph):
             for path, blob in introduced(trees, commit.tree, commit.parents):
-                if not paths.keeps(path) or blob in seen:
+                if not paths.keeps(path) or seen.covers(path, blob):
                     continue
-                seen.add(blob)
+                seen.add(path, blob)
                 if not (self._quarantined and self._store.new(blob)):
                     # The blob was moved or copied, or is from a deleted branch. Only the base trees can tell which.
                     old = self._below(graph) if old is None else old
-                    if blob in old:
+                    if old.covers(path, blob):
                         continue
                 yield blob, path, commit.name
         for blob in graph.blobs:
-            if blob not in seen:
-                seen.add(blob)
+            if not seen.covers(b"", blob):
+                seen.add(b"", blob)
                 yield blob, b"", b""
         self._losses.extend((*graph.losses, *trees.taken()))
 
-    def _below(self, graph: Graph) -> set[bytes]:
+    def _below(self, graph: Graph) -> KnownBlobs:
         """The blobs of the parents of the new commits. Missing objects there can only cause more to be scanned."""
         trees = TreeReader(self._store, self._selection)
-        found: set[bytes] = set()
+        found: set[tuple[bytes, bytes]] = set()
         opened: set[bytes] = set()
         for name in sorted(graph.outside()):
             tree = tree_of(self._store, name)
             if tree is not None:
-                found.update(blob for _, blob in scanned(trees, introduced(trees, tree, (), opened)))
-        return found
+                found.update(scanned(trees, introduced(trees, tree, (), opened)))
+        return KnownBlobs(found)
 
     def messages(self, unit: ScanUnit) -> Iterator[MessageBatch | Loss]:
         """The texts of a unit of commits and tags, up to the byte limit. The rest of the unit becomes one loss."""

@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
+from random import Random
 from typing import NamedTuple
 
 import pytest
 
 from gossip.connectors.git.modes import changes
 from gossip.connectors.git.objects.store import ObjectStore
-from gossip.operators import novelty
+from gossip.engine.detect import values
 from gossip.schemas.summary import Loss
 from tests.support.changes import every_way, pushed, since, staged
 from tests.support.cli import TOKEN_RULES
 from tests.support.repo_base import RepoWriter
 from tests.support.repos import plain_token
+from tests.support.tokens import chars, github
 
 MAIN = "refs/heads/main"
 OLD, OTHER = (plain_token(number).decode() for number in (1, 2))
@@ -237,7 +239,7 @@ def test_a_file_with_many_secrets(tmp_path: Path, rules: Path, monkeypatch: pyte
 def test_work_grows_with_the_files(folder: str, tmp_path: Path, rules: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Many files with old secrets are edited, or moved too. Folders are parsed once, and files searched for their own."""
     count, calls = 60, Counter[str]()
-    for module, name in ((changes, "tree_entry"), (novelty, "stands_in")):
+    for module, name in ((changes, "tree_entry"), (values, "stands_at")):
         real = getattr(module, name)
         monkeypatch.setattr(module, name, lambda *given, real=real, name=name: calls.update([name]) or real(*given))
     before = {f"old/{n}": f"id=abcdefg{n:03}\nkey = {plain_token(n).decode()}\n" for n in range(count)}
@@ -247,4 +249,29 @@ def test_work_grows_with_the_files(folder: str, tmp_path: Path, rules: Path, mon
     tip = writer.commit(files(after | {"other": "pw=abcdefg999\n"}), (base,))
     assert since(rules, writer, base, tip) == [("other", "abcdefg999")]
     assert calls["tree_entry"] <= count + 2
-    assert calls["stands_in"] <= 2 * count
+    assert calls["stands_at"] <= 2 * count
+
+
+VALUE, TOKEN = chars(Random(1), 24), github(Random(1)).decode()
+SCORED, TEST, CONFIG = f'api_key = "{VALUE}"\n', "tests/a.yml", "web/a.yml"
+RAISED = [(CONFIG, VALUE)]
+ROLE_STORIES = {
+    "renamed": Story({TEST: SCORED}, {CONFIG: SCORED}, RAISED),
+    "copied": Story({TEST: SCORED}, {TEST: SCORED, CONFIG: SCORED}, RAISED),
+    "the line moves": Story({TEST: SCORED}, {TEST: "x\n", CONFIG: "x\n" + SCORED}, RAISED),
+    "it had no name": Story({TEST: VALUE}, {CONFIG: SCORED}, RAISED),
+    "one new blob at two paths": Story({}, {TEST: SCORED, CONFIG: SCORED}, [(TEST, VALUE), *RAISED]),
+    "into the tests": Story({CONFIG: SCORED}, {TEST: "x\n" + SCORED}),
+    "between samples": Story({TEST: SCORED}, {"docs/a.yml": "x\n" + SCORED}),
+    "it was in settings too": Story({TEST: SCORED, "b.yml": "y\n" + SCORED}, {CONFIG: SCORED}),
+    "a key that was never low": Story({TEST: TOKEN}, {CONFIG: TOKEN}),
+}
+
+
+@pytest.mark.parametrize("name", ROLE_STORIES)
+def test_a_value_that_was_low(name: str, tmp_path: Path) -> None:
+    """It may have passed a hook, so it is new in a file that does not lower it. `after` lists all files here."""
+    story, writer = ROLE_STORIES[name], RepoWriter.create(tmp_path / "repo")
+    base = writer.commit(files(story.before), ref=MAIN)
+    tip = writer.commit(files(story.after), (base,))
+    assert [scan() for scan in every_way(None, writer, base, tip).values()] == [list(story.new)] * 3
