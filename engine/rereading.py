@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.decode.content import Content, Text
+from gossip.engine.detect.values import CONTEXT_BYTES, Form, as_written
 from gossip.engine.identity import TenantKey, norm_hash
 from gossip.engine.live.model import SECRET, Companion, NoResponse
 from gossip.engine.live.near import REACH_BYTES, Near
@@ -42,6 +43,8 @@ class Reading(NamedTuple):
     """The reason why a companion is missing, if one is."""
     sure: bool = True
     """Whether the text shows that every companion belongs to this secret."""
+    written: Form | None = None
+    """The secret as it stands in the document, if that text can be searched for."""
 
     def __repr__(self) -> str:
         return "Reading(...)"
@@ -83,14 +86,15 @@ class Rereader:
             deque(held.taken_from(text.chunks, to_end=False), 0)
         for one in () if text.steps else here:
             place = one.place
-            if not place.decode_path and self._hash(secret := held.cut(place.start, place.end)) == place.secret_hash:
-                yield one, _reading(secret, one.companions, held.near(place.start, place.end), {})
+            if not place.decode_path and self.hash_of(secret := held.cut(place.start, place.end)) == place.secret_hash:
+                reading = _reading(secret, one.companions, held.near(place.start, place.end), {})
+                yield one, reading._replace(written=held.written(place.start, place.end, ()))
 
     def _matched(self, sought: list[Sought], matches: list[Match], held: _Excerpts) -> Iterator[tuple[Sought, Reading]]:
         rules = self._detector().rule_set.rules
         by_hash: defaultdict[str, dict[int, Match]] = defaultdict(dict)
         for match in matches:
-            by_hash[self._hash(match.secret)].setdefault(match.start, match)
+            by_hash[self.hash_of(match.secret)].setdefault(match.start, match)
         for one in sought:
             if found := by_hash.get(one.place.secret_hash):
                 match = found.get(one.place.start) or next(iter(found.values()))
@@ -98,14 +102,16 @@ class Rereader:
                 near = held.near(match.start, match.end)
                 if match.decode_path and one.companions:
                     near = near.decoded(match.secret)
-                yield one, _reading(match.secret, one.companions, near, parts)
+                reading = _reading(match.secret, one.companions, near, parts)
+                yield one, reading._replace(written=held.written(match.start, match.end, match.decode_path))
 
-    def _hash(self, secret: bytes) -> str:
+    def hash_of(self, secret: bytes) -> str:
+        """Return the hash of a secret, as findings have it."""
         return self._key.secret_hash(norm_hash(secret)).hex()
 
 
 def _around(one: Sought) -> tuple[int, int]:
-    reach = REACH_BYTES if one.companions else 0
+    reach = REACH_BYTES if one.companions else CONTEXT_BYTES
     return max(one.place.start - reach, 0), one.place.end + reach
 
 
@@ -156,6 +162,12 @@ class _Excerpts:
         number = bisect_right(self._starts, start) - 1
         first = self._starts[number] if number >= 0 else None
         return b"" if first is None else bytes(self._held[number][start - first : end - first])
+
+    def written(self, start: int, end: int, decode_path: tuple[str, ...]) -> Form | None:
+        """The form of the secret in a span, if that is held."""
+        low = max(start - CONTEXT_BYTES, 0)
+        text = self.cut(low, end + 1)
+        return as_written(text, start - low, end - low, decode_path) if len(text) >= end - low else None
 
     def near(self, start: int, end: int) -> Near:
         """A span with the text around it, if that is held."""

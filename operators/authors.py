@@ -47,6 +47,7 @@ class RedactedHead:
 
     def __init__(self, head: Head, maker: AuthorRedactingMaker) -> None:
         self._head = head
+        self.current_files = getattr(head, "current_files", None)
         self.commit, self.date = head.commit, head.date
         self.author, self.email = maker.author(head.author, head.email)
 

@@ -7,7 +7,7 @@ less often if commits are slow, and at the end.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
 from bytewax.operators import StatefulBatchLogic
 
-from gossip.engine.incremental.head import presence, unanswered
+from gossip.engine.incremental.head import ValuePaths, presence, searched_commit, unanswered
 from gossip.engine.incremental.order import TargetProgress
 from gossip.engine.incremental.records import shard_of
 from gossip.operators.failures import reported
@@ -23,8 +23,10 @@ from gossip.operators.pace import PacedLogic
 from gossip.operators.rounds import Assignments
 from gossip.operators.worker import Worker
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
+from gossip.schemas.live import SecretPlace
 from gossip.schemas.memory import News, Shard
 from gossip.schemas.observer import COMMIT
+from gossip.schemas.protocols import CurrentFiles
 from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
 
 COMMIT_INTERVAL = timedelta(seconds=1)
@@ -77,6 +79,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
     ) -> None:
         assert worker.memory is not None, "only an incremental scan commits"
         self._memory, self._rounds, self._heads = worker.memory, worker.rounds, worker.head
+        self._worker = worker
         self._clock, self._observer = worker.steady, worker.observer
         self._failed, self._took, self._assignments = failed, took, assignments
         self._shards: dict[int, tuple[int, Shard]] = {}
@@ -147,12 +150,27 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         """Add events to the mark that ends a scan, for occurrences that have entered or left the target's head."""
         head, record = self._heads(mark.target), mark.record
         if head is not None:
-            record.events, whole = presence(head, self._shard_of(record.target_id).seen(record.target_id))
-            if not whole:
+            shard = self._shard_of(record.target_id)
+            files = getattr(head, "current_files", None)
+            find = self._value_paths(files, searched_commit(shard.last_head(record))) if files else None
+            record.events, whole = presence(head, shard.seen(record.target_id), find)
+            # HEAD may have moved since the plan was made, and the next scan trusts the commit in the version.
+            if not whole or searched_commit(record.version) not in ("", head.commit):
                 record.version = ""  # no target has this version, so the next scan compares again
             if losses := unanswered(head):
                 self._progress[mark.target].lost = True
                 self._waiting.append(Result(mark.target, losses=losses))
+
+    def _value_paths(self, files: CurrentFiles, since: str) -> ValuePaths:
+        def find(
+            secrets: Mapping[str, Sequence[SecretPlace]], last_paths: Mapping[str, str], unsearched: Collection[str]
+        ) -> Mapping[str, str | None]:
+            from gossip.operators.presence import ValueFinder
+
+            finder = ValueFinder(self._worker.config, lambda: self._worker.tools.detector, files, secrets)
+            return finder.paths(since, last_paths, unsearched)
+
+        return find
 
     def _shard_of(self, target_id: str) -> Shard:
         number = shard_of(target_id, self._memory.shards)

@@ -111,7 +111,8 @@ class Event:
     `retracted` and `restored` withdraw or reinstate what the rule with `rule_fingerprint` found in the target, under
     the policy of the event's unit.
 
-    `present` and `absent` state whether the occurrence is in the head of the target, as of `commit`.
+    `present` and `absent` state whether the occurrence is in the head of the target, as of `commit`. A `present`
+    with a `path` says that the content is gone, but the file at that path has the same value.
     """
 
     kind: Literal["retracted", "restored", "present", "absent"]

@@ -69,8 +69,11 @@ class Shard(Protocol):
     def forget(self, target_id: str) -> None:
         """Drop the state of a target that gets no more units until it is planned again. Call it after a commit."""
 
+    def last_head(self, record: UnitRecord) -> str:
+        """Return the version of the last `head` unit of a record's target; empty if the rules have changed since."""
+
     def seen(self, target_id: str) -> Iterator[Seen]:
-        """Yield each occurrence of a target once, under all policies, including those not yet committed."""
+        """Yield each occurrence of a target once, under all policies, committed or not, the newest first."""
 
 
 class Outbox(Protocol):

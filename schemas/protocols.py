@@ -211,6 +211,33 @@ class Seen(NamedTuple):
     """Whether the lake records it as present; None if nothing is recorded yet."""
     match_id: bytes = b""
     """The part of its id that does not depend on its location; see `engine.identity.match_id`."""
+    secret_hash: str = ""
+    preview: str = ""
+    decode_path: tuple[str, ...] = ()
+    value_path: str = ""
+    """The file that had its value at the last scan, if the occurrence is present for that reason alone."""
+    retracted: bool = False
+
+
+class StoredFile(NamedTuple):
+    """A blob at a path, or without an id a file on disk."""
+
+    path: bytes
+    object_id: str = ""
+    committed: bool = False
+
+
+class CurrentFiles(Protocol):
+    """The files in which values are searched for. A `Head` may have them as its attribute `current_files`."""
+
+    def changed(self, since: str) -> Iterator[StoredFile]:
+        """Yield the files that differ from a commit, or all without one. Raises GossipError if some are missing."""
+
+    def at(self, path: str) -> Iterator[StoredFile]:
+        """Yield the files at a path, given in the form that findings show."""
+
+    def open(self, file: StoredFile) -> Iterator[Opened]:
+        """Yield the document of a current file, or of an earlier blob."""
 
 
 class Head(Protocol):

@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 
-from gossip.engine.identity import object_version_id, occurrence_id
+from gossip.engine.identity import lowered_version, object_version_id, occurrence_id
 from gossip.schemas import lazy
 from gossip.schemas.errors import GossipError
-from gossip.schemas.protocols import Document, Opened, Seen
+from gossip.schemas.protocols import Document, Opened, Seen, StoredFile
 from gossip.schemas.summary import Loss
 
 _ESCAPED = lazy.regex(rb"\\x([0-9a-f]{2})")
@@ -44,7 +44,8 @@ class ReadHead:
             return None
         inside = b"".join(b"\0" + name.encode("utf-8", "surrogateescape") for name in seen.container_path)
         length = max(1, seen.end - seen.start)
-        names = (object_version_id(version + inside) for version in versions)
+        names = [object_version_id(version + inside) for version in versions]
+        names += [lowered_version(name) for name in names]
         return any(occurrence_id(seen.match_id, name, seen.start, length).hex() == seen.occurrence_id for name in names)
 
     def _read(self, shown: str) -> tuple[bytes, ...] | None:
@@ -66,12 +67,27 @@ class ReadHead:
 
 
 class DiskHead(ReadHead):
-    """A `ReadHead` over local files."""
+    """A `ReadHead` over local files, and their `CurrentFiles`."""
 
     def __init__(self, root: bytes, *, folder: bool = True) -> None:
         from gossip.connectors.disk.reading import open_file
 
-        def open_path(path: bytes) -> Iterator[Opened]:
-            return open_file(os.path.join(root, path) if folder else root, path, follow=not folder)
+        self._full: Callable[[bytes], bytes] = lambda path: os.path.join(root, path) if folder else root
+        super().__init__(lambda path: open_file(self._full(path), path, follow=not folder))
 
-        super().__init__(open_path)
+    @property
+    def current_files(self) -> DiskHead:
+        """The files in which values are searched for."""
+        return self
+
+    def changed(self, since: str) -> Iterator[StoredFile]:
+        """Yield nothing. A folder has no earlier content from which a value could be read, so none is searched for."""
+        return iter(())
+
+    def at(self, path: str) -> Iterator[StoredFile]:
+        """Yield the files that a displayed path may stand for. A pipe is left out, because it cannot be read twice."""
+        return (StoredFile(raw) for raw in raw_paths(path) if os.path.isfile(self._full(raw)))
+
+    def open(self, file: StoredFile) -> Iterator[Opened]:
+        """Yield the document of a file."""
+        return self._open(file.path)

@@ -25,7 +25,7 @@ from gossip.connectors.git.modes.changes import INDEX, CommittedChange, StagedCh
 from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
 from gossip.connectors.git.modes.history import Plan, WholeHistory
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.repository import Repository, Surroundings
+from gossip.connectors.git.repository import Checkout, Repository, Surroundings
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import MisuseError, PermanentError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES, MessageBatch, is_message
@@ -196,7 +196,11 @@ class GitSource:
         """HEAD's files and those of the checkout."""
         from gossip.connectors.git.modes.head import RepositoryHead
 
-        return RepositoryHead(self._repository, self._store())
+        def checkout() -> Checkout:
+            return self._history.checkout if self._mode == "history" else Checkout([], [])
+
+        reopen = None if self._mode == "checkout" else self.reopen
+        return RepositoryHead(self._repository, self._store(), self._files, checkout, reopen)
 
     def content_key(self, unit: ScanUnit) -> bytes:
         """The ids of the unit's objects, or the names, sizes and times of its checkout files."""

@@ -21,7 +21,7 @@ from gossip.engine.incremental.policies import LedgerRow, Running, Standing, sta
 from gossip.engine.incremental.records import Records, shard_of
 from gossip.engine.incremental.target import TargetMemory
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.ledger import KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
+from gossip.schemas.ledger import KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
 from gossip.schemas.memory import LedgerState, News, Shard
 from gossip.schemas.protocols import Seen
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
@@ -116,23 +116,34 @@ class LakeMemory:
         return {name for (name,) in self.found(target_id, shard_of(target_id, self.shards), ("occurrence_id",))}
 
     def seen(self, target_id: str, shard: int, buffered: Columns) -> Iterator[Seen]:
-        """Yield each occurrence of a target once, whatever the policy, with its last known presence."""
+        """Yield each occurrence of a target once, the newest first, with its last known presence."""
         named = ("occurrence_id", "finding_id", "path", "object_id", "start", "end", "container_path")
-        columns = (*named, "rule_fingerprint", "secret_hash", "kind", "seq", "ordinal")
+        columns = (
+            *named,
+            "rule_fingerprint",
+            "secret_hash",
+            "preview",
+            "decode_path",
+            "date",
+            "kind",
+            "seq",
+            "ordinal",
+        )
         tenant, item = tenant_id(self.context.tenant.encode()), bytes.fromhex(target_id)
         later = zip(*(buffered[name] for name in columns), strict=True)
-        presence: dict[str, tuple[tuple[int, int], bool]] = {}
+        presence: dict[str, tuple[tuple[int, int], bool, str]] = {}
         found: dict[str, tuple[Any, ...]] = {}
-        for *where, kind, seq, ordinal in chain(self.found(target_id, shard, columns), later):
+        for *where, date, kind, seq, ordinal in chain(self.found(target_id, shard, columns), later):
             if kind == KIND_FOUND:
-                found[where[0]] = tuple(where)
+                found[where[0]] = (date or "", *where)
             elif kind in (KIND_PRESENT, KIND_ABSENT):
-                event = ((seq, ordinal), kind == KIND_PRESENT)
+                event = ((seq, ordinal), kind == KIND_PRESENT, where[2] or "")
                 presence[where[0]] = max(presence.get(where[0], event), event)
-        for name, (*place, container, mark, secret) in sorted(found.items()):
-            present = presence[name][1] if name in presence else None
+        for _, *place, container, mark, secret, preview, steps in sorted(found.values(), reverse=True):
+            _, present, value_path = presence.get(place[0], (None, None, ""))
             match = match_id(tenant, item, bytes.fromhex(mark), bytes.fromhex(secret))
-            yield Seen._make((*place, tuple(container or ()), present, match))
+            value = secret, preview or "", tuple(steps or ()), value_path
+            yield Seen._make((*place, tuple(container or ()), present, match, *value, False))
 
     def shard(self, number: int) -> LakeShard:
         """Open a shard for writing. Creates the lake if there is none."""
@@ -201,6 +212,8 @@ class LakeShard:
         # A plan's `rules` mark only triggers the marks above, which are more specific.
         if record.kind == KIND_RULES or self.commits.written.is_done(record.unit_id, record.policy):
             return None
+        if record.kind == KIND_HEAD:
+            target.head = record.version
         record.findings = target.news.named(target.claim(record))
         if any(finding.former_id for finding in record.findings):
             self._memory.verdicts.invalidate()
@@ -222,9 +235,16 @@ class LakeShard:
         self._targets.pop(target_id, None)
         self.commits.written.forget(self._units.pop(target_id, []))
 
+    def last_head(self, record: UnitRecord) -> str:
+        """The version of the last `head` mark of a record's target; empty if the rules have changed since."""
+        return (self._targets.get(record.target_id) or self._load(record)).head
+
     def seen(self, target_id: str) -> Iterator[Seen]:
         """Each occurrence of a target once, as the lake has it after the next commit."""
-        return self._memory.seen(target_id, self._number, self.commits.buffered(target_id))
+        target = self._targets.get(target_id)
+        for one in self._memory.seen(target_id, self._number, self.commits.buffered(target_id)):
+            valid = target is None or bytes.fromhex(one.occurrence_id) in target.owners
+            yield one if valid else one._replace(retracted=True)
 
     def _load(self, record: UnitRecord) -> TargetMemory:
         memory, target_id = self._memory, record.target_id

@@ -86,13 +86,17 @@ class TargetNews:
         fresh = []
         for finding in findings:
             occurrence = bytes.fromhex(finding.occurrence_id)
-            if occurrence not in self._reported and self._before(finding) is None:
+            if occurrence not in self._reported and self._before(finding) is None and not self._demoted(finding):
                 fresh.append(finding)
             self._reported.add(occurrence)
         reported = [finding for finding in fresh if finding.secret_hash not in self.decided]
         settled = {finding.secret_hash for finding in fresh} & self.decided - self._counted
         self._counted |= settled
         return News(reported, len(settled))
+
+    def _demoted(self, finding: Finding) -> bool:
+        """Whether a lowered occurrence was reported before at its full level, as when its file moves into the tests."""
+        return finding.lowered and self._occurrence(finding, bytes.fromhex(finding.version_id)) in self._reported
 
     def _before(self, finding: Finding) -> StoredPlace | None:
         """The place that another rule, or an earlier version of this one, found here. Prefers the same secret."""
@@ -106,7 +110,7 @@ class TargetNews:
                 found = found or place
         return found
 
-    def _occurrence(self, place: StoredPlace, version: bytes) -> bytes:
+    def _occurrence(self, place: StoredPlace | Finding, version: bytes) -> bytes:
         """The occurrence id of a place in `version`. It is a known id only if the place was found in that version."""
         match = match_id(
             self._tenant, self._item, bytes.fromhex(place.rule_fingerprint), bytes.fromhex(place.secret_hash)
@@ -182,9 +186,10 @@ class TargetMemory:
         self.owners: dict[bytes, str] = {}
         """The unit that owns each valid occurrence."""
         self._learn(stands, {(row.policy, row.unit) for row in rows}, occurrences)
-        self._opening, self._closing = (
-            ([], []) if last_end(rows, stands) else change_marks(records, stands, occurrences(RULE_COLUMNS))
-        )
+        end = last_end(rows, stands)
+        self.head = end.version if end else ""
+        """The version of the last `head` mark, committed or not."""
+        self._opening, self._closing = ([], []) if end else change_marks(records, stands, occurrences(RULE_COLUMNS))
 
     def marks_before(self, record: UnitRecord) -> list[UnitRecord]:
         """The rule-change marks that must be written before this record. Each is returned only once."""

@@ -1,21 +1,28 @@
-"""Checks whether an occurrence is still present in a repository's HEAD."""
+"""Checks whether an occurrence is still present in a repository's HEAD, and lists the current files."""
 
 from __future__ import annotations
 
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from blake3 import blake3
+
 from gossip.connectors.disk.presence import DiskHead, raw_paths
-from gossip.connectors.git.history.graph import author_of, parse_commit
-from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, tree_entry
+from gossip.connectors.git.history.graph import author_of, parse_commit, tree_of
+from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, introduced, tree_entry
 from gossip.connectors.git.packs.entries import parse_entries
 from gossip.engine.findings import display_path
 from gossip.schemas.errors import PermanentError
+from gossip.schemas.protocols import StoredFile
+from gossip.schemas.roles import ROLE_RANKS, role_of
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
     from gossip.connectors.git.objects.store import ObjectStore
-    from gossip.connectors.git.repository import Repository
-    from gossip.schemas.protocols import Seen
+    from gossip.connectors.git.repository import Checkout, Repository
+    from gossip.schemas.protocols import CurrentFiles, Opened, Seen
+    from gossip.schemas.selection import Selection
 
 
 class RepositoryHead:
@@ -24,7 +31,16 @@ class RepositoryHead:
     Raises PermanentError if HEAD cannot be resolved or its commit is missing. Trees are read on demand.
     """
 
-    def __init__(self, repository: Repository, store: ObjectStore) -> None:
+    def __init__(
+        self,
+        repository: Repository,
+        store: ObjectStore,
+        selection: Selection,
+        checkout: Callable[[], Checkout],
+        reopen: Callable[[bytes, str], Iterator[Opened]] | None,
+    ) -> None:
+        """`reopen` opens blobs and files. It is None if only the files on disk are scanned."""
+        self._selection, self._checkout, self._reopen = selection, checkout, reopen
         name = repository.head()
         self._store = store
         self.commit = name.hex() if name else ""
@@ -34,7 +50,7 @@ class RepositoryHead:
 
     @cached_property
     def _trees(self) -> TreeReader:
-        return TreeReader(self._store)
+        return TreeReader(self._store, self._selection)
 
     @cached_property
     def _author(self) -> tuple[str, str, str]:
@@ -55,44 +71,97 @@ class RepositoryHead:
         """Author date, ISO 8601."""
         return self._author[2]
 
+    @property
+    def staged(self) -> str:
+        """A digest of the files that only the index has; empty if there are none."""
+        files = self._checkout().replaced
+        return blake3(b"\0".join(blob + path for path, blob in files)).hexdigest() if files else ""
+
+    @property
+    def current_files(self) -> CurrentFiles | None:
+        """The files in which values are searched for."""
+        return self if self._reopen else self._disk
+
+    def changed(self, since: str) -> Iterator[StoredFile]:
+        """Yield the uncommitted files, then those of HEAD that the commit `since` lacks. See `CurrentFiles`."""
+        for files in self._uncommitted.values():
+            yield from files
+        base = tree_of(self._store, bytes.fromhex(since)) if since and self._commit else None
+        new = introduced(self._trees, parse_commit(self._commit).tree, (base,)) if base else self._files
+        yield from (StoredFile(path, blob.hex(), committed=True) for path, blob in new)
+        folders = (loss for loss in self._checkout().losses if not self._selection.excludes(f"{loss.where}/".encode()))
+        if losses := [*self._trees.losses, *folders]:
+            raise PermanentError(f"{losses[0].where}: {losses[0].detail}")
+
+    def at(self, path: str) -> Iterator[StoredFile]:
+        """Yield the uncommitted files at a path, then HEAD's."""
+        for raw in raw_paths(path):
+            yield from self._uncommitted.get(raw, ())
+            if self._commit and (blob := self._blob_at(raw)):
+                yield StoredFile(raw, blob, committed=True)
+
+    def open(self, file: StoredFile) -> Iterator[Opened]:
+        """Yield the document of a blob, a message or a file of the checkout."""
+        return self._reopen(file.path, file.object_id) if self._reopen else iter(())
+
+    @cached_property
+    def _uncommitted(self) -> dict[bytes, list[StoredFile]]:
+        checkout = self._checkout()
+        files = {path: [StoredFile(path)] for path in checkout.paths}
+        for path, blob in checkout.replaced:
+            files.setdefault(path, []).append(StoredFile(path, blob.hex()))
+        return files
+
     def holds(self, seen: Seen) -> bool | None:
-        """Whether HEAD has the blob at any path, so that a renamed file still counts.
+        """Whether HEAD has the blob at any path, so that a renamed file still counts, or the index has it.
 
         A match of the path alone must still be at that path. An occurrence in a file is looked up in the checkout.
         """
         if not seen.object_id:
             return self._disk is not None and self._disk.holds(seen)
-        return self.path_of(seen.object_id, seen.path, by_content=seen.end > seen.start) is not None
+        if self.path_of(seen.object_id, seen.path, by_content=seen.end > seen.start) is not None:
+            return True
+        return any(StoredFile(raw, seen.object_id) in self._uncommitted.get(raw, ()) for raw in raw_paths(seen.path))
 
     def path_of(self, blob: str, path: str, *, by_content: bool = True) -> str | None:
         """The path in HEAD of a blob that was found at `path`, or None. Only a match `by_content` follows a rename."""
         if not self._commit:
             return None
-        if any(self._has(raw, blob) for raw in raw_paths(path)):
+        # A blob below an unreadable tree counts as present. That loss is reported elsewhere.
+        if any(self._blob_at(raw) in (blob, None) for raw in raw_paths(path)):
             return path
-        moved = self._blobs.get(bytes.fromhex(blob)) if by_content else None
-        return None if moved is None else display_path(moved)
+        moved = self._paths.get(bytes.fromhex(blob), []) if by_content else []
+        paths = (display_path(raw) for raw in moved if not self._selection.excludes(raw))
+        return min(paths, key=lambda one: ROLE_RANKS[role_of(one)], default=None)
 
     @cached_property
-    def _blobs(self) -> dict[bytes, bytes]:
-        """The first path of every blob in HEAD. Read only when a blob is no longer at its old path."""
-        files = sorted(files_of(self._trees, parse_commit(self._commit).tree), reverse=True)
-        return {blob: path for path, blob in files}
+    def _files(self) -> list[tuple[bytes, bytes]]:
+        return sorted(files_of(self._trees, parse_commit(self._commit).tree)) if self._commit else []
 
-    def _has(self, path: bytes, blob: str) -> bool:
-        """Whether the blob is at the path. True if a tree on the way is unreadable; that loss is reported elsewhere."""
+    @cached_property
+    def _paths(self) -> dict[bytes, list[bytes]]:
+        """The paths of every blob in HEAD. Read only when a blob is no longer at its old path."""
+        paths: dict[bytes, list[bytes]] = {}
+        for path, blob in self._files:
+            paths.setdefault(blob, []).append(path)
+        return paths
+
+    def _blob_at(self, path: bytes) -> str | None:
+        """The id at a path: empty if there is no file, and None if a tree on the way is unreadable."""
         *folders, name = path.split(b"/")
         tree = parse_commit(self._commit).tree
         for part in folders:
             entries = self._entries(tree, path)
             if entries is None:
-                return True
+                return None
             entry = entries.get(part)
             if entry is None or not entry.is_tree:
-                return False
+                return ""
             tree = entry.id
         entries = self._entries(tree, path)
-        return entries is None or (name in entries and entries[name].id.hex() == blob)
+        if entries is None:
+            return None
+        return entries[name].id.hex() if name in entries and not entries[name].is_link else ""
 
     def _entries(self, tree: bytes, where: bytes) -> dict[bytes, TreeEntry] | None:
         if tree not in self._folders:
