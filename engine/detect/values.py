@@ -21,9 +21,9 @@ _VALUE_BYTES_MIN, _WORD_BYTES_MAX = 8, 15
 _ANCHOR_BYTES = 16
 _HASHED_BYTES_MAX = 256
 """The longest value that is sought by its hash if its beginning is unknown."""
-_EDGE = rb"(?:(?<!\w)|(?<=\\[nrt])|(?<=%[0-9A-Fa-f]{2})|(?<= -p))"
+_BEGINS = lazy.regex(rb"(?<!\w)|(?<=\\[nrt])|(?<=%[0-9A-Fa-f]{2})|(?<= -p)")
 """A value may follow a sign, an escape or the option `-p`, but not a part of a word."""
-_BEGINS, _WORD = lazy.regex(_EDGE), lazy.regex(rb"\w")
+_WORD, _SPACE = lazy.regex(rb"\w"), lazy.regex(rb"\s")
 _NAME_BEFORE = lazy.regex(rb"\w+[^\w\r\n]+\Z")
 
 
@@ -124,12 +124,11 @@ def hashes_in(data: bytes, preview: str, hash_of: Callable[[bytes], str]) -> Ite
     """Yield the hashes of the distinctive texts that fit a preview. This finds a secret whose value is not known."""
     shown, _, digits = preview.removesuffix(")").rpartition("...(")
     size = int(digits) if digits.isdecimal() else 0
-    if shown.strip("."):
-        value = b"%s.{%d}" % (re.escape(shown.encode()).replace(rb"\.", b"."), size - len(shown))
-    elif _VALUE_BYTES_MIN <= size <= _HASHED_BYTES_MAX:
-        value = rb"\S{%d}" % size
-    else:
+    prefix = shown.partition(".")[0].encode()  # a dot may stand for any byte
+    if size < _VALUE_BYTES_MIN or (size > _HASHED_BYTES_MAX and not prefix):
         return
-    for found in re.finditer(rb"(?s)%s(?=(%s)(?!\w))" % (_EDGE, value), data):
-        if is_distinctive(found[1]):
-            yield hash_of(found[1])
+    for edge in _BEGINS.finditer(data):
+        start, end = edge.start(), edge.start() + size
+        fits = data.startswith(prefix, start) if prefix else not _SPACE.search(data, start, end)
+        if fits and not _WORD.match(data, end) and is_distinctive(data[start:end]):
+            yield hash_of(data[start:end])
