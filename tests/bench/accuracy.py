@@ -33,7 +33,7 @@ COMMANDS["detect-secrets"] = ("detect-secrets", "scan", "--all-files", "--no-ver
 COMMANDS["credsweeper"] = ("credsweeper", "--path", DATA, "--save-json", OUT, "--no-stdout")
 
 
-def found_by(name: str, data: Path, folder: Path) -> tuple[str, float] | None:
+def found_by(name: str, data: Path, folder: Path, options: tuple[str, ...] = ()) -> tuple[str, float] | None:
     """What a scanner writes about a folder, and its seconds; None where it is not installed."""
     out, taken = folder / f"{name}.json", folder / f"{name}.seconds"
     if name == "gossip" or not taken.exists():
@@ -41,7 +41,7 @@ def found_by(name: str, data: Path, folder: Path) -> tuple[str, float] | None:
         found = shutil.which(program, path=sysconfig.get_path("scripts")) or shutil.which(program)
         if found is None:
             return None
-        command = [found, *(part.replace(OUT, str(out)).replace(DATA, str(data)) for part in arguments)]
+        command = [found, *(part.replace(OUT, str(out)).replace(DATA, str(data)) for part in arguments), *options]
         started = time.perf_counter()
         # In the folder, for detect-secrets looks at nothing outside of the one it runs in.
         done = subprocess.run(command, cwd=data, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS)
@@ -60,18 +60,13 @@ def row(name: str, labels: list[Label], hits: list[Hit], seconds: str) -> str:
     return f"| {name} | {got.precision:.3f} | {got.recall:.3f} | {got.f1:.3f} | {seconds} |"
 
 
-def at_least_medium(hits: list[Hit]) -> list[Hit]:
-    """What a scan reports with `--min-level medium`."""
-    return [hit for hit in hits if hit.confidence >= MEDIUM]
-
-
 def table(corpus: Path, unseen: Path | None, folder: Path) -> None:
     """Print it, row by row."""
     labels = read_creddata((corpus / "labels.csv").read_text("utf-8"), "labels.csv")
     print("| | precision | recall | F1 | seconds |\n|---|---|---|---|---|")
     if unseen is not None:
-        judged = at_least_medium(read_hits(unseen.read_text("utf-8"), str(unseen)))
-        print(row("gossip, unseen repositories, medium", labels, judged, ""))
+        judged = read_hits(unseen.read_text("utf-8"), str(unseen))
+        print(row("gossip, unseen repositories", labels, judged, ""))
     for name in COMMANDS:
         ran = found_by(name, corpus / "data", folder)
         if ran is None:
@@ -80,10 +75,7 @@ def table(corpus: Path, unseen: Path | None, folder: Path) -> None:
         for hit in read_hits(ran[0], name):
             path = hit.path.removeprefix(f"{corpus}/")
             hits.append(hit._replace(path=path if path.startswith("data/") else f"data/{path}"))
-        what = "all levels"
-        if name == "gossip":
-            hits, what = at_least_medium(hits), "shipped weights, medium"
-        print(row(f"{name}, {what}", labels, hits, f"{ran[1]:.1f}"), flush=True)
+        print(row(f"{name}, all levels", labels, hits, f"{ran[1]:.1f}"), flush=True)
 
 
 def main() -> None:
