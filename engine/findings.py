@@ -20,10 +20,10 @@ from gossip.engine.identity import (
 )
 from gossip.engine.placement import lowered, lowering
 from gossip.engine.redact import preview
+from gossip.engine.roles import role_of
 from gossip.engine.structure.assignments import as_cut
 from gossip.engine.validators.private_key import as_saved
 from gossip.schemas.finding import Finding, Part, level_of
-from gossip.schemas.roles import role_of
 from gossip.schemas.units import Place, RedactedMatch
 
 if TYPE_CHECKING:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gossip.engine.roles import role_of
 from gossip.schemas.finding import LEVEL_MEDIUM_MIN
-from gossip.schemas.roles import SAMPLE_ROLES, role_of
+from gossip.schemas.roles import SAMPLE_ROLES
 
 if TYPE_CHECKING:
     from gossip.engine.rules.model import Rule

@@ -18,7 +18,6 @@ from gossip.operators.content import scan_unit
 from gossip.schemas.errors import GossipError
 from gossip.schemas.git_messages import is_message
 from gossip.schemas.protocols import BEFORE, Document
-from gossip.schemas.roles import role_of
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import ScanUnit
 
@@ -155,7 +154,7 @@ class _Comparison:
         known = self._lowered.get((_key(finding), path))
         if known is not None:
             return known
-        return bool(lowering(self._rules[finding.rule_id], role_of(path), path, expression=False))
+        return bool(lowering(self._rules[finding.rule_id], path, (), expression=False))
 
     def _paths(self, objects: set[str]) -> list[set[str]]:
         """Return the paths of `objects` at each tip of the change."""

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any
 
+from gossip.engine.roles import NAMESPACES, PATTERNS
 from gossip.schemas.finding import EXPIRES, FORMLESS_TAGS, KEY_TAGS, LINK, LOCATION
-from gossip.schemas.roles import NAMESPACES, PATTERNS
 from gossip.schemas.tables import NAME_HASH
 
 

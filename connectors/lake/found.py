@@ -41,7 +41,7 @@ target_id role finding_ids rule_ids tags occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
-unreachable decode_path container_path location start end expires link role name_hash rule_id
+unreachable decode_path container_path location start end expires link role name_hash rule_id value_path
 """
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""

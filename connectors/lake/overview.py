@@ -104,8 +104,10 @@ _PLACES = """
 CASE WHEN path = '' AND object_id <> '' THEN '<blob ' || left(object_id, 8) || '>' ELSE path END AS path,
 line, "column", left(commit, 12) AS commit, author || CASE WHEN email = '' THEN '' ELSE ' <' || email || '>' END AS who,
 {date} AS date, presence,
-array_to_string(list_concat(container_path, list_filter([{location}], lambda one: one <> ''), decode_path), ' > ')
-AS inside, {link} AS link, o.role, {name_hash} AS name, o.target, object_id
+array_to_string(list_concat(
+  container_path, list_filter([{location}], lambda one: one <> ''), decode_path,
+  if(value_path IS NULL, [], ['the value is now in ' || value_path])
+), ' > ') AS inside, {link} AS link, o.role, {name_hash} AS name, o.target, object_id
 """
 
 

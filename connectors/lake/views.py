@@ -63,7 +63,8 @@ FROM history WHERE kind IN ('retracted', 'restored') GROUP BY ALL
 
 _PRESENCE_VIEW = """
 SELECT tenant, occurrence_id, arg_max(kind, moment) AS presence, arg_max(commit, moment) AS presence_commit,
-       max(moment) AS presence_moment, max(seen_at) AS presence_seen
+       max(moment) AS presence_moment, max(seen_at) AS presence_seen,
+       nullif(arg_max(coalesce(path, ''), moment), '') AS value_path
 FROM history WHERE kind IN ('present', 'absent') GROUP BY ALL
 """
 """The last known presence of each occurrence in its target's head."""
@@ -109,7 +110,7 @@ WHERE o.kind = 'found'
 """Occurrences without their presence in the head, which would double the cost."""
 
 _OCCURRENCES_VIEW = f"""
-SELECT f.* EXCLUDE (moment, role), p.presence, p.presence_commit, {ROLE_SQL} AS role
+SELECT f.* EXCLUDE (moment, role), p.presence, p.presence_commit, {ROLE_SQL} AS role, p.value_path
 FROM found f LEFT JOIN presence p USING (tenant, occurrence_id)
 """
 

@@ -53,7 +53,8 @@ def values_told(row: Row) -> str:
     levels = Counter(one.level for one in rows)
     counts = ", ".join(f"{levels[level]:,} {level}" for level in LEVELS if levels[level])
     mixed = f" ({counts})" if len(levels) > 1 else ""
-    return f"one of {len(rows):,} values{mixed} on {_lines(one.place.line for one in rows)}"
+    lines = [one.place.line for one in rows]
+    return f"one of {len(rows):,} values{mixed}" + (f" on {_lines(lines)}" if all(lines) else "")
 
 
 def _lines(numbers: Iterable[int]) -> str:

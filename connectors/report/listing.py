@@ -144,7 +144,7 @@ class _Block:
         place = self._place
         path = place.path or f"<blob {place.object_id[:BLOB_SHORT_CHARS]}>"
         file = "!".join((path if _target(place)[0] else from_here(place.target), *place.container_path))
-        *above, last = folded(f"{file}:{place.line}", self._room)
+        *above, last = folded(f"{file}:{place.line}" if place.line else file, self._room)
         name = f"id {place.finding_id[:_ID_CHARS]}" if self._style.ids else ""
         rule = "" if self._kind == place.rule_id else visible(place.rule_id)
         role = visible(role_told(place.role))

@@ -8,9 +8,9 @@ from functools import cache, cached_property
 from typing import Any, Literal
 
 from gossip.engine.identity import TAG_RULE, derive, policy_hash, rules_digest, var
+from gossip.engine.roles import ROLES_VERSION
 from gossip.engine.scorer.model import scorer_version
 from gossip.schemas.finding import has_format
-from gossip.schemas.roles import ROLES_VERSION
 
 GENERIC_TAG = "generic"
 """A match of a rule with this tag is dropped if another rule finds overlapping bytes."""

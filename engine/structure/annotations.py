@@ -17,9 +17,9 @@ _TYPED_FIELD = lazy.regex(
 _OPTION = lazy.regex(rb'[^",\s]*')
 """A default that is one of several options in a tag, as in `env:"TOKEN,default=..."`."""
 _STRING = rb""""[^"\n]*+"|'[^'\n]*+'"""
-_ARGUMENTS = rb"(?:%s|[^()\"'])*+" % _STRING
+_ARGUMENTS = rb"(?:%s|[^()\"'])*" % _STRING
 _ANNOTATED_FIELD = lazy.regex(
-    rb"[\"']" + _ARGUMENTS + rb"\)+\]?(?:\s*(?:@[\w.:]+(?:\(" + _ARGUMENTS + rb"\))?|#?\[[^\n]*\]|//[^\n]*)){0,8}+"
+    rb"[\"']" + _ARGUMENTS + rb"\)+\]?(?:\s*(?:@[\w.:]++(?:\(" + _ARGUMENTS + rb"\))?|#?\[[^\]\n]*+\]|//[^\n]*+)){0,8}"
     rb"\s*(?:[\w<>\[\]?.()]+[ \t]+){0,5}?\$?(\w+)[?!]?\s*(?:[:;={,)]|\(\))"
 )
 """From the quote that closes the default: the rest of its annotation, other annotations, and the field's name."""

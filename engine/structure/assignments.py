@@ -44,7 +44,7 @@ _SHORT_HASH = lazy.regex(rb"[0-9A-F]{4}")
 """The hash that a workbook stores of the password that protects a sheet (ECMA-376, part 4, `sheetProtection`)."""
 _ESCAPED_MARK = lazy.regex(rb"%([2-7][0-9A-F])")
 _LINE_START = lazy.regex(rb"(?:\xef\xbb\xbf)?[\s#+-]*(?:(?i:export|env|arg|set) )?")
-_WHOLE = lazy.regex(rb"""(?=\S*?[0-9!#%*?@^~+])(?:[^\s"'`\\]|\\[^\s"'`nr])++(?=[ \t]*\r?\Z|[ \t]+#)""")
+_WHOLE = lazy.regex(rb"""(?=\S*?[0-9!#%*?@^~+])(?:[^\s"'`\\]|\\[^\s"'`nr])+(?=[ \t]*\r?\Z|[ \t]+#)""")
 """A word with a digit or a symbol that fills the rest of its line."""
 _NEXT_NAMED = lazy.regex(
     rb"[;,&|](?:amp;)?(?:[A-Z]?[a-z_.-]{3,}[A-Za-z_]*|[A-Z_]{3,}|[Uu]id|db|id)=|</\w+>|<br|&(?:quot|lt|gt);"

@@ -116,7 +116,7 @@ EXAMPLES = MappingProxyType(
         ),
         "query": (
             ("List the columns of a view.", "query --state ~/.gossip 'DESCRIBE findings'"),
-            ("Count the findings.", "query --state ~/.gossip 'SELECT count(*) FROM findings'"),
+            ("Count the secrets.", "query --state ~/.gossip 'SELECT count(*) FROM secrets'"),
             (
                 "Export every place where a secret was found.",
                 "query --state ~/.gossip 'FROM occurrences' -o all.parquet",

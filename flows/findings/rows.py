@@ -11,6 +11,7 @@ from gossip.connectors.git.detect import is_repository
 from gossip.connectors.report.rows import Row, with_lines
 from gossip.connectors.report.today import commit_time, presence_of
 from gossip.connectors.state.folder import is_state, open_state
+from gossip.engine.roles import role_of
 from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import given_key
 from gossip.flows.run.lake_names import usual_state
@@ -80,11 +81,7 @@ def with_source_lines(rows: list[Row], lake: Location, values: Mapping[str, Any]
 
 def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
     places = record["occurrences"]
-    present = [
-        place | {"path": current_path(record["target"], place["path"], place["object_id"])}
-        for place in places
-        if place["presence"] == "present"
-    ]
+    present = [_today(place, record["target"], current_path) for place in places if place["presence"] == "present"]
     present.sort(key=lambda place: (bool(place["commit"]), place["path"], place["line"]))
     shown = min(present or places, key=lambda place: (bool(place["unreachable"]), ROLE_RANKS[place["role"]]))
     of_secret = {"rule_id": record["rule_id"], EXPIRES: max(place[EXPIRES] for place in places)}
@@ -107,6 +104,14 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
         status=", ".join(_STATUS_WORDS.get(remark, remark) for remark in remarks),
         live=record["live"] or "",
     )
+
+
+def _today(place: dict[str, Any], target: str, current_path: CurrentPaths) -> dict[str, Any]:
+    """Return a present occurrence under its current path. If only its value is there, the line is unknown."""
+    if path := place["value_path"]:
+        return place | {"path": path, "role": role_of(path), "line": 0, "link": "", "container_path": (), LOCATION: ""}
+    path = current_path(target, place["path"], place["object_id"])
+    return place | {"path": path, "role": role_of(path, tuple(place["container_path"] or ()))}
 
 
 def _secret_place(fields: dict[str, Any]) -> SecretPlace:

@@ -104,6 +104,8 @@ def _place(place: Mapping[str, Any]) -> Iterable[str]:
     known = place["role"], _PRESENCE.get(place["presence"] or ""), "unreachable" if place["unreachable"] else ""
     remarks = [text for text in known if text]
     yield f"    {where}{'  (' + ', '.join(remarks) + ')' if remarks else ''}"
+    if place["value_path"]:
+        yield f"      now in {place['value_path']}, where no rule matches it"
     if place["container_path"]:
         yield f"      inside {' > '.join(place['container_path'])}"
     if place["location"]:

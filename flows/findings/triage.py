@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.report.display import counted, utf8
+from gossip.connectors.report.folding import fold
 from gossip.connectors.report.listing import ROWS_MAX, Style, listed
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.findings.query import default_format
@@ -63,7 +64,7 @@ def list_findings(values: Mapping[str, Any]) -> int:
             total, shown = found.total, found.shown
             if chosen == "table":
                 one_screen = brief and on_terminal
-                rows = list_rows(found.rows())[: ROWS_MAX if one_screen else None]
+                rows = fold(list_rows(found.rows()))[: ROWS_MAX if one_screen else None]
                 style = Style.of(out, headings=True, ids=True)
                 text, shown = listed(with_source_lines(rows, place, values), style, brief=one_screen)
                 out.write(utf8(text))

@@ -95,12 +95,20 @@ def _changes(diff: bytes, *, with_moved: bool) -> Iterator[_Change]:
     """Yield the staged files whose content is not known to be in HEAD, given the output of `git diff --raw -z`."""
     fields = diff.split(b"\0")[:-1]
     rows = [(path, *line.split()) for line, path in zip(fields[::2], fields[1::2], strict=True)]
-    moved = set() if with_moved else {old for _, _, _, old, _, _ in rows}
+    origins = {} if with_moved else {old: path for path, _, _, old, _, _ in rows}
     for path, old_mode, mode, old, new, status in rows:
         if status not in {b"A", b"D", b"M", b"T"}:
             raise _UnprovenError
-        if status != b"D" and mode != _SUBMODULE and new not in moved:
+        if status != b"D" and mode != _SUBMODULE and (new not in origins or _leaves_samples(origins[new], path)):
             yield _Change(path, b"" if status != b"M" or old_mode.endswith(_SUBMODULE) else old, new)
+
+
+def _leaves_samples(old: bytes, new: bytes) -> bool:
+    """Whether a file moves out of the tests, the documentation or the like, where its secrets may have been `low`."""
+    from gossip.engine.roles import role_of
+    from gossip.schemas.roles import SAMPLE_ROLES
+
+    return role_of(os.fsdecode(old)) in SAMPLE_ROLES and role_of(os.fsdecode(new)) not in SAMPLE_ROLES
 
 
 def _is_quiet(change: _Change, screen: Screen, objects: _Git) -> bool:

@@ -214,7 +214,7 @@ def _still_open(scan: Scan) -> str:
     except (GossipError, OSError) as err:
         return f"The open findings of earlier scans could not be counted: {visible(str(err))}"
     others = f" in this target, and {total - own:,} in others" if own < total else ""
-    return f"Still open from earlier scans: {counted(own, 'finding')}{others}" if total else ""
+    return f"Still open from earlier scans: {counted(own, 'secret')}{others}" if total else ""
 
 
 def _after(session: Session, report: RunReport, *, quiet: bool) -> None:

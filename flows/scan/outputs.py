@@ -94,7 +94,7 @@ def _report_options(config: ScanConfig, options: ScanOptions, session: Session |
 
         # All outputs ask about the same findings when the scan has ended, so the targets are searched only once.
         if not states:
-            for key, state in today_of(config.targets, lake, sorted(findings, key=Finding.sort_key), summary).items():
+            for key, state in today_of(config, lake, sorted(findings, key=Finding.sort_key), summary).items():
                 wanted = tuple(place for place in state.places if place.role in options.roles)
                 states[key] = state._replace(places=wanted or state.places)
         return states

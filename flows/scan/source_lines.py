@@ -65,7 +65,7 @@ class LineReader:
 
     def __call__(self, place: SecretPlace) -> Excerpt | None:
         """Return the masked line of an occurrence."""
-        if not place.preview:  # the rule has matched the file's name
+        if not (place.preview and place.line):  # the rule has matched the file's name, or only the file is known
             return None
         document = place.target, place.target_id, place.path, place.object_id
         if document != self._document:

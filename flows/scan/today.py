@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.report.today import UNCOMMITTED, Today, by_secret, commit_time, presence_of
 from gossip.engine.findings import display_path
+from gossip.engine.roles import role_of
 from gossip.flows.run.detector import build_detector
 from gossip.operators.selection import selection_of
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import LOCATION
-from gossip.schemas.roles import role_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -11,8 +11,6 @@ from gossip.schemas.finding import LEVELS, Level
 from gossip.schemas.options import option
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from gossip.flows.settings.files import Applied
 
 _FILTERS = (*PATH_FIELDS, "max_file_size", "enabled_rules", "disabled_rules", "min_confidence", "archives", "messages")
@@ -50,10 +48,6 @@ class Configurable(Detection):
         names = (*_FILTERS, "decode") if self.decode == "off" else _FILTERS
         defaults = {name: DETECTION_OPTIONS[name].default for name in names}
         return {name: value for name, value in defaults.items() if getattr(self, name) != value}
-
-    def fails(self, levels: Iterable[str]) -> bool:
-        """Whether any of these levels of findings reaches `fail_on`."""
-        return any(level in LEVELS[: LEVELS.index(self.fail_on or "low") + 1] for level in levels)
 
 
 Options = TypeVar("Options", bound=Configurable)

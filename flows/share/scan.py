@@ -24,7 +24,7 @@ from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import held_state
-from gossip.flows.scan.outputs import check_outputs, open_outputs
+from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
 from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
@@ -114,7 +114,7 @@ class SharedScan(Service):
         config, options = self._poller.config, self._options
         self._join()  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
-        report = self._report = self._scan.report(outputs.reporters, known)
+        report = self._report = report_of(self._scan, options, outputs, known)
         self._delivery = Delivery(self._scan, report)
         self.take_signals()
         try:
@@ -129,7 +129,7 @@ class SharedScan(Service):
             say_summary(report, config, options, known, outputs.listing, self._next_steps(parked))
         if parked is None and self.stopped is not None:
             return EXIT_SIGNAL + self.stopped
-        return report.summary.exit_code(exit_zero=options.exit_zero or not options.fails(report.levels))
+        return report.summary.exit_code(exit_zero=options.exit_zero or not report.threshold.reached)
 
     def _join(self) -> None:
         config, detector = self._poller.config, self._detector

@@ -13,10 +13,10 @@ from gossip.engine.live.form import check_of
 from gossip.engine.live.model import NoResponse, Request
 from gossip.engine.live.requests import request_of
 from gossip.engine.live.routes import Refused, Route, Routes
-from gossip.engine.placement import lowered, lowering
+from gossip.engine.placement import lowered
 from gossip.schemas.finding import EXPIRES, LEVEL_HIGH_MIN, LEVELS, Level, level_of
 from gossip.schemas.live import SecretPlace
-from gossip.schemas.roles import ROLES
+from gossip.schemas.roles import SAMPLE_ROLES
 
 if TYPE_CHECKING:
     from gossip.engine.identity import TenantKey
@@ -39,15 +39,15 @@ class RuleCheck(NamedTuple):
     built_in: bool
     """True if the check is the unchanged one of a built-in rule. Its hosts are allowed without `--host`."""
     description: str = ""
-    lowered_in: frozenset[str] = frozenset()
-    """The roles of files in which the rule's findings are made `low`."""
+    depends_on_role: bool = False
 
     def confidence_at(self, place: SecretPlace) -> int:
         """Return the least confidence that a match can have had before the role of its file lowered it.
 
         `--level` keeps a value from a provider that it may not belong to, and the role says nothing about that.
         """
-        before = range(place.confidence, LEVEL_HIGH_MIN + 1) if place.role in self.lowered_in else ()
+        is_lowered = self.depends_on_role and place.role in SAMPLE_ROLES
+        before = range(place.confidence, LEVEL_HIGH_MIN + 1) if is_lowered else ()
         return next((one for one in before if lowered(one) == place.confidence), place.confidence)
 
 
@@ -76,7 +76,7 @@ def checks_by_rule(rules: RuleSet, built_in: RuleSet) -> dict[str, RuleCheck]:
             check_of(rule.live),
             own.get(rule.id) == rule.live,
             rule.description,
-            frozenset(role for role in ROLES if lowering(rule, role, "", expression=False)),
+            rule.depends_on_role,
         )
         for rule in rules.rules
         if rule.live

@@ -88,7 +88,7 @@ def test_role(repo):
     none = gossip("scan", "--role", "code", "--state", "../state", cwd=repo)
     assert (none.code, none.error_lines[-2:]) == (
         0,
-        ["Still open from earlier scans: 2 findings", "Left out by --role: 2 places"],
+        ["Still open from earlier scans: 2 secrets", "Left out by --role: 2 places"],
     )
     assert gossip("scan", "--role", "tset", cwd=repo).code == 2
 

@@ -71,3 +71,32 @@ def test_a_blob_moves_into_the_tests(tmp_path: Path) -> None:
     project.scan()
     project.commit({"config/a.yml": None, "tests/a.yml": SCORED})
     assert (project.scan(), project.states()) == ([], {24: "present"})
+
+
+def test_findings_names_the_file_that_has_the_value(tmp_path: Path) -> None:
+    """The file in which the rule matched is gone."""
+    project = Project(tmp_path)
+    project.commit({"old.yml": SCORED})
+    project.commit({"old.yml": None, "new.py": b"use(%s)" % RAW})
+    project.scan()
+    listed = gossip("findings", "--state", str(project.state), "-f", "table").out.decode().splitlines()
+    assert ("in files" in listed[1], listed[2].split()[0]) == (True, "new.py")
+
+
+@pytest.mark.parametrize(("form", "rest"), [("DB_PASSWORD={}\n", ")"), ("redis://:{}@db.acme.net\n", "@x7")])
+def test_a_baseline_covers_a_value_that_was_cut(form: str, rest: str, tmp_path: Path) -> None:
+    """Earlier releases recorded it without its last symbol, or up to its first `@`."""
+    (tmp_path / "a").write_text(form.format(VALUE))
+    assert gossip("baseline", "create", "--baseline", "known", "a", cwd=tmp_path).code == 0
+    (tmp_path / "a").write_text(form.format(VALUE + rest))
+    assert [one["secret"] for one in gossip("scan", "--show-secrets", "a", cwd=tmp_path).findings] == [VALUE + rest]
+    assert gossip("scan", "--baseline", "known", "a", cwd=tmp_path).code == 0
+
+
+def test_explain_gives_the_role(tmp_path: Path) -> None:
+    """It reports the confidence that a scan gives."""
+    (tmp_path / "a.md").write_bytes(SCORED)
+    assert gossip("explain", "a.md:1", cwd=tmp_path).out.decode().strip().splitlines()[-2:] == [
+        "  lowered   the value has no provider's format, and the file's role is documentation",
+        "  a finding, confidence 3 of 10",
+    ]

@@ -176,7 +176,7 @@ def test_the_state_of_the_environment(demo: Path) -> None:
     assert "<title>2 open secrets" in (demo.parent / "a.html").read_text()
     assert on_terminal("gossip scan .", demo, **home).lines[:2] == [
         "Found no new secrets",
-        "Still open from earlier scans: 2 findings",
+        "Still open from earlier scans: 2 secrets",
     ]
     wide = on_terminal("gossip query 'SELECT rule_id, finding_id FROM findings ORDER BY 1'", demo, **home)
     assert wide.lines[0] == "rule_id     aws-access-key-id"
@@ -204,7 +204,7 @@ def test_targets_of_a_state_have_distinct_names(tmp_path: Path) -> None:
     again = gossip("scan", ".", "--state", state, cwd=tmp_path / "c/app")
     assert (again.code, again.error_lines[2]) == (
         0,
-        "Still open from earlier scans: 2 findings in this target, and 3 in others",
+        "Still open from earlier scans: 2 secrets in this target, and 3 in others",
     )
 
 

@@ -16,9 +16,9 @@ from gossip.engine.detect.detector import Detector
 from gossip.engine.detect.gates.candidate import Candidate
 from gossip.engine.detect.gates.table import Gate
 from gossip.engine.limits import BINARY_SNIFF_BYTES
+from gossip.engine.roles import role_of
 from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.loader import load_builtin
-from gossip.schemas.roles import role_of
 from tests.eval.sources import SOURCES, Labelled, digest
 
 MEDIUM = 4

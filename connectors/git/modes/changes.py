@@ -22,9 +22,10 @@ from gossip.connectors.git.packs.entries import parse_entries
 from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.refs.selection import DETACHED
 from gossip.engine.findings import display_path
+from gossip.engine.roles import role_of
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.protocols import Before
-from gossip.schemas.roles import SAMPLE_ROLES, role_of
+from gossip.schemas.roles import SAMPLE_ROLES
 from gossip.schemas.selection import PathTally, Selection
 from gossip.schemas.summary import Loss
 

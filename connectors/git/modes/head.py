@@ -12,9 +12,10 @@ from gossip.connectors.git.history.graph import author_of, parse_commit, tree_of
 from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, introduced, tree_entry
 from gossip.connectors.git.packs.entries import parse_entries
 from gossip.engine.findings import display_path
+from gossip.engine.roles import role_of
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.protocols import StoredFile
-from gossip.schemas.roles import ROLE_RANKS, role_of
+from gossip.schemas.roles import ROLE_RANKS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

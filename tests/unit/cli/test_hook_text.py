@@ -25,7 +25,7 @@ def test_names_that_are_not_utf8(tmp_path: Path) -> None:
     """The command has their bytes. A file whose name only looks like such an escape keeps it."""
     (tmp_path / "\\xe8").touch()
     reporter = HookReporter(Threshold(), "commit", "", ":\n  update", str(tmp_path))
-    assert lines(reporter, "\\xe9", "\\xe8")[-2] == "  update -- $'\\351' '\\xe8'"
+    assert lines(reporter, "\\xe9", "\\xe8")[-2] == "  update -- '\\xe8' $'\\351'"
 
 
 def test_a_secret_in_a_message() -> None:

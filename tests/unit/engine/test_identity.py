@@ -66,6 +66,7 @@ VECTORS: dict[str, Vector] = {
         ),
     ),
     "object_version_id": (identity.object_version_id(BLOB), context("gossip/object-version/v1", sized(BLOB))),
+    "lowered_version": (identity.lowered_version(b"v"), context("gossip/object-version/v1", sized(b"lowered\0v"))),
     "norm_hash": (identity.norm_hash(b"hunter2"), context("gossip/norm-hash/v1", sized(b"hunter2"))),
     "secret_hash": (
         identity.secret_hash(fixed(3), fixed(4)),

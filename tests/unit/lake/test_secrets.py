@@ -17,12 +17,13 @@ from gossip.connectors.lake.liveness import secret_places
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.status import open_findings
 from gossip.connectors.lake.views import query
+from gossip.engine.roles import NAMESPACES, PATTERNS, role_of
 from gossip.engine.rules.cache import cached_builtin
 from gossip.flows.findings.rows import list_rows
 from gossip.flows.verify.candidates import candidates_of, checks_by_rule
 from gossip.schemas.finding import FORMLESS_TAGS, KEY_TAGS, Finding, has_format
 from gossip.schemas.ledger import Event
-from gossip.schemas.roles import NAMESPACES, PATTERNS, ROLE_RANKS, role_of
+from gossip.schemas.roles import ROLE_RANKS
 from tests.support.lake import START, digest, finding, shard, unit
 
 GENERIC = ("generic",)
@@ -133,7 +134,7 @@ def test_sql_and_python_agree() -> None:
 def test_a_role_does_not_keep_a_secret_from_verification() -> None:
     """Only the first match was `high` before its file was known."""
     rules = cached_builtin(None)
-    check = checks_by_rule(rules, rules)["slack-webhook-url"]._replace(rule_id="token", lowered_in=frozenset({"test"}))
+    check = checks_by_rule(rules, rules)["slack-webhook-url"]._replace(rule_id="token", depends_on_role=True)
     cases = enumerate([(3, "test"), (2, "test"), (3, "code")])
     places = [finding(n, confidence=confidence, role=role).secret_place() for n, (confidence, role) in cases]
     candidates, left_out = candidates_of(places, {"token": check}, "high", START)

@@ -35,6 +35,7 @@ STEP = "flow.held.matches"
 MATCH = RedactedMatch(
     3, b"\1" * 32, "GSPT...(20)", 1, 21, 2, 3, 4, 5, b"\2" * 2, "ab" * 20, (7, 8), 9, "valid", (("account", "x"),),
     ("base64",), ("a\udcff.zip", "b"), (Part("other", "cd", "", 1, 2, 3, 4),), None, (6, 7), b"\3" * 2,
+    name_hash="0a", expression=True, cut_hash="0b",
 )  # fmt: skip
 TOTALS = Totals(
     units=1,
@@ -201,7 +202,7 @@ def test_secrets_and_losses_are_never_stored(case: Case, changes: dict[str, Any]
 
 
 def test_the_stored_form_of_matches(case: Case) -> None:
-    """Format 1 is written and read as it is given here. A change needs another format number."""
+    """Format 1 is written and read as it is given here. Earlier snapshots lack its last three fields."""
     snapshot = {
         "format": 1,
         "state": '{"unit":"unit","totals":{"units":1,"documents":2,"bytes":3,"skipped":{"binary":4},'
@@ -211,8 +212,8 @@ def test_the_stored_form_of_matches(case: Case) -> None:
         '"version_id":["0202"],"object_id":["abababababababababababababababababababab"],"pending":[[7,8]],'
         '"confidence":[9],"validation":["valid"],"facts":[[["account","x"]]],"decode_path":[["base64"]],'
         '"container_path":[["a\\udcff.zip","b"]],"parts":[[["other","cd","",1,2,3,4]]],"characters":[[6,7]],'
-        '"unix_hash":["0303"]}}',
-        "checksum": "6b54856aed4b6122ac7e496419367e9b",
+        '"unix_hash":["0303"],"name_hash":["0a"],"expression":[true],"cut_hash":["0b"]}}',
+        "checksum": "ce53c32e438bbc97f18bed447290c1a3",
     }
     worker, unit = replace(case.worker(), scope="scope"), replace(case.unit, id="unit")
     record = replace(case.result.record, unit_id="unit")
@@ -220,3 +221,9 @@ def test_the_stored_form_of_matches(case: Case) -> None:
     assert case.kept == {"unit": snapshot}
     (result,) = case.run(Recall(unit), worker=worker)
     assert (result.redacted_matches, result.totals, case.scans) == ([MATCH], TOTALS, [])
+    earlier = snapshot["state"].partition(',"name_hash"')[0] + "}}"
+    overwrite(
+        case.recovery, STEP, "unit", snapshot | {"state": earlier, "checksum": "6b54856aed4b6122ac7e496419367e9b"}
+    )
+    (result,) = case.run(Recall(unit), worker=worker)
+    assert (result.redacted_matches, case.scans) == ([MATCH._replace(name_hash="", expression=False, cut_hash="")], [])

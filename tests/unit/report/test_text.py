@@ -77,6 +77,7 @@ def test_debug() -> None:
     assert stream.getvalue().decode() == (
         "HIGH    example-token  Example service token\n"
         "  at       repo/src/app.py:3:9\n"
+        "  role     settings\n"
         "  secret   exmp… (20 bytes)\n"
         "  commit   cdcdcdcdcdcd  Zoë Ünal <zoe@example.org>  2026-03-01T12:00:00+01:00\n"
         "  format   well-formed, which does not mean that it works\n"
