@@ -78,7 +78,7 @@ class _ScannedText:
     """One text, and the spans of its matches."""
 
     def __init__(self, text: Text, data: bytes, detectors: Sequence[Detector], hashes: Hashes) -> None:
-        self._data, self._hashes = data, hashes
+        self._data, self._hashes, self._origin = data, hashes, text.origin
         self._places: dict[tuple[str, int], tuple[Span, bool]] = {}
         """By hash and offset in the stored bytes: the span in this text, and whether the secret is encoded there."""
         spans = set()
@@ -95,13 +95,19 @@ class _ScannedText:
 
     def line(self, place: SecretPlace) -> Excerpt | None:
         found = self._places.get((place.secret_hash, place.start))
-        # A finding in the lake may come from a rule that is not at hand.
-        if found is None and self._hashes.of(self._data[place.start : place.end]) != place.secret_hash:
+        # The place may come from a search for the value, or from a rule that is not at hand.
+        own, encoded = found or ((self._offset(place.start), self._offset(place.end)), False)
+        if found is None and self._hashes.of(self._data[own[0] : own[1]]) != place.secret_hash:
             return None
-        own, encoded = found or ((place.start, place.end), False)
         first, last = (
             bisect_right(self._reaches, own[0] - REACH_BYTES),
             bisect_left(self._spans, (own[1] + REACH_BYTES,)),
         )
         mask = MASK if encoded else mask_of(place.preview)
         return masked_line(self._data, own, self._spans[first:last], self._hashes.has, mask)
+
+    def _offset(self, stored: int) -> int:
+        """Return the offset in this text that corresponds to one in the stored bytes."""
+        if (origin := self._origin) is None:
+            return stored
+        return bisect_left(range(len(self._data)), stored, key=lambda at: origin(at, at + 1)[0])
