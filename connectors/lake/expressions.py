@@ -36,7 +36,7 @@ HAS_FORMAT_SQL = f"({_has_tag(KEY_TAGS)} OR NOT ({_has_tag(FORMLESS_TAGS)}))"
 """SQL for `has_format(tags)`."""
 
 _WHOLE_PATH = "'/' || path || if(len(container_path) > 0, '/' || array_to_string(container_path, '/'), '')"
-_ROLE_CASES = " ".join(f"WHEN regexp_matches(whole, {_literal(text)}) THEN '{role}'" for role, text in PATTERNS.items())
+_ROLE_CASES = " ".join(f"WHEN regexp_matches(whole, {_literal(text)}) THEN '{role}'" for role, text in PATTERNS)
 # The list of one item gives the path a name, so that it is computed once and not for each pattern.
 ROLE_SQL = f"""coalesce(role, list_transform(
   [regexp_replace({_WHOLE_PATH}, {_literal(NAMESPACES)}, '/', 'g')], lambda whole: CASE {_ROLE_CASES} ELSE 'code' END

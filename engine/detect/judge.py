@@ -29,8 +29,8 @@ class Judged(NamedTuple):
     confidence: int
     validation: Validation
     facts: tuple[tuple[str, str], ...]
-    name: bytes
-    expression: bool
+    name: bytes = b""
+    expression: bool = False
 
 
 Witness = Callable[[Candidate, Gate | None], None]

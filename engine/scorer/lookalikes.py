@@ -32,7 +32,11 @@ _FORMS = {
         r"[&*]?[a-z]\w*\.[A-Z]\w*(?:\{\}?|\(\)?)\z|\[\]\w+[({]",
         r"[A-Z]?[a-z_]{3,}(?:[A-Z][a-z]+)*(?:[(\[]|<[A-Za-z_]+>)(?:[\w.,]*[)\](]|\d*\z)",
         r"[A-Za-z_][\w.]*\[\w+(?:[+-]\d)?\]\z|(?:[a-z0-9]{2,8}-){0,3}[A-Z]{2,}(?:_[A-Z]{2,})+\z",
-        # An expression of Razor
+        # A type with a width, a negative number, a macro, and an expression in brackets
+        r"[*&_]*(?i:u?int|u?char|varchar|float|bytes|string|[uif])(?:8|16|32|64|128|25[56])(?:_t)?\z|-0x[0-9a-f]+\z",
+        r"_[A-Z]{2,}\([A-Z_]+\z|\(+[a-z_]{3,}(?:\[\w*\]\z|\.[a-z_]{3})",
+        # A slice, and an expression of Razor
+        r"[a-z_]{3,}(?:[A-Z][a-z]+)*\[[\w+*-]*:[\w+*-]*\]\z",
         r"@[A-Z][a-z]{3,}(?:[A-Z][a-z]+)*(?:\[\"|\.[A-Z][a-z]{2})",
         # A call that is cut at its first comma, and a number with separators
         r"[a-z_]{4,}(?:[A-Z][a-z]+)*\([&*]?[A-Za-z_.]+\z|0x[0-9a-fA-F]{1,4}(?:_[0-9a-fA-F]{4}){1,3}\z",
@@ -57,6 +61,8 @@ _FORMS = {
     "symbol": (r"(?i:fk|idx|ix|uniq|uq)_\w+\z",),
     "address": (
         r"\[?0x[0-9a-fA-F]{40}\z|[a-z]{2,10}1(?:[02-9ac-hj-np-z]{20})?[02-9ac-hj-np-z]{38}\z",
+        # An image or a link of Markdown, a mapping of ports, and a port before a query
+        r"!?\[[\w .-]+\]\(|\d{2,5}(?::\d{2,5}|[#?])\z",
         r"addr1\w{50}|[GC][A-D][A-Z2-7]{54}\z|eip155:|did:[a-z]+:",
         r"[\w./:-]+@sha256:|[\w.+-]+@[a-z0-9.-]+\.(?:com|org|net|io|dev|edu)\z",
         r"[a-z][a-z0-9+.-]*://|[au]rn:|projects/[\w-]+/|/subscriptions/|alias/|@Microsoft\.KeyVault",
@@ -130,6 +136,7 @@ _SIGNING = lazy.regex(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]
 _EXPIRY = lazy.regex(rb"(?i)(?:\A|[?&;~]|\\u0026)(?:e|exp|expires?|deadline)=\d{10}")
 _SCHEMA_CALL = lazy.regex(rb"""(?i)(?:index|table|column|constraint|foreign_?key)\w*\( ?["']\Z""")
 _RESULT = lazy.regex(rb" +[^\s#]")
+_WORDS = lazy.regex(rb"(?: [A-Za-z]+){3}")
 _KEYWORD_BYTES_MAX = 15
 
 
@@ -152,6 +159,8 @@ def _is_sequence(value: bytes) -> bool:
 
 def by_place(entry: Entry) -> str:
     """Return the kind of look-alike that an entry is by its name or line, or an empty string."""
+    if entry.before.endswith((b"=<", b": <")) and b"\n" in entry.glue:  # the line after `PASSWORD=<password>`
+        return "reference"
     if _GOES_ON.match(entry.after) or (entry.name.startswith(b"$") and entry.glue.isspace()):
         return "reference"
     if (_MORE_VALUES.match(entry.after) and _NAMES.match(entry.before) and b"=" in entry.glue) or (
@@ -180,12 +189,14 @@ def by_place(entry: Entry) -> str:
 
 
 def _is_code(entry: Entry) -> bool:
-    """Whether a value is a function, a shell command, a keyword of a parser, a name in a schema or that of a test."""
+    """Whether a value is a function, a shell command, a keyword of a parser, a name in a schema, or what passes."""
     name, value, glue, before, after = entry
     if b"," in glue:
         compared = before.endswith(b"cmp(") and len(value) <= _KEYWORD_BYTES_MAX
         listed = value.isalpha() and value.isupper() and name.isalpha() and after.startswith((b'",', b"',"))
         return listed or (compared and read_name(name).kind.startswith("any")) or bool(_SCHEMA_CALL.search(before))
-    if name == b"PASS" and glue.startswith(b":"):
+    if (name == b"PASS" and glue.startswith(b":")) or (name == b"pass" and glue == b" " and _WORDS.match(after)):
         return b" " in value or bool(_RESULT.match(after))
+    if name.lower().endswith((b"startswith", b"endswith")):
+        return len(value) <= _KEYWORD_BYTES_MAX
     return (glue == b"=`" and b" " in value) or (glue.endswith(b"= ") and bool(_CALLED.match(after)))

@@ -11,9 +11,10 @@ from gossip.schemas import lazy
 
 _TAGGED_FIELD = lazy.regex(rb"\b(\w+)[ \t]+[\w.*\[\]]+[ \t]+`[^`]*\Z")
 _TYPED_FIELD = lazy.regex(
-    rb"""(?i)\b(\w{0,40}(?:password|secret|token|key))["']?(?:, :|[: ])[\w ().=?]{0,80},?[ .@\[]default\W{2,4}\Z"""
+    rb"""(?i)\b(\w{0,40}(?:password|secret|token|key))["']?"""
+    rb"(?:(?:, :|[:( ])[\w ().=?]{0,80},?[ .@\[]default|: annotated\[.*\])\W{2,4}\Z"
 )
-"""A field of a schema, whose type stands between its name and its default: SQL, Protobuf, Prisma, Zod, Rails."""
+"""A field of a schema, whose type stands between its name and its default: SQL, Protobuf, Prisma, Zod, Pydantic."""
 _OPTION = lazy.regex(rb'[^",\s]*')
 """A default that is one of several options in a tag, as in `env:"TOKEN,default=..."`."""
 _STRING = rb""""[^"\n]*+"|'[^'\n]*+'"""

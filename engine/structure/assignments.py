@@ -43,6 +43,8 @@ _ADJECTIVE = lazy.regex(rb"[a-z-]{2,}(?:[ai]ble|ed|ing|less|ive|al|ous|ful|ly|[a
 _SHORT_HASH = lazy.regex(rb"[0-9A-F]{4}")
 """The hash that a workbook stores of the password that protects a sheet (ECMA-376, part 4, `sheetProtection`)."""
 _ESCAPED_MARK = lazy.regex(rb"%([2-7][0-9A-F])")
+_BRACED = lazy.regex(rb"(?<==)\{((?=[^{}]*[0-9])(?=[^{}]*[A-Z])[^\s{}_.\[]{10,})\}")
+"""ODBC and JDBC quote a password with braces. The variable of a template rarely has this form."""
 _LINE_START = lazy.regex(rb"(?:\xef\xbb\xbf)?[\s#+-]*(?:(?i:export|env|arg|set) )?")
 _WHOLE = lazy.regex(rb"""(?=\S*?[0-9!#%*?@^~+])(?:[^\s"'`\\]|\\[^\s"'`nr])+(?=[ \t]*\r?\Z|[ \t]+#)""")
 """A word with a digit or a symbol that fills the rest of its line."""
@@ -89,7 +91,9 @@ def assigned(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -
     meaning = read_name(name)
     if not meaning.kind or before.endswith((b'href="', b'href="#')) or text.startswith(b"::", start - 1):
         return []
-    if start and text[start - 1] in QUOTES:
+    if before.endswith(b";") and meaning.kind == "password" and (braced := _BRACED.match(text, start)):
+        start, end = braced.span(1)
+    elif start and text[start - 1] in QUOTES:
         end = closing(text, start)
         if text.startswith(b"{", start) and meaning.telling and (held := _held(text, start, end)):
             return [placed(name, text, held)]
@@ -105,9 +109,8 @@ def assigned(text: bytes, start: int, name: bytes, glue: bytes, before: bytes) -
             if unwrapped(text, (start, end)) == (start, end):
                 return [(Entry(name, text[start:end], glue, before, _after(text, end)), (start, whole))]
     span = unwrapped(text, (start, end))
-    if glue == b" is " and _ADJECTIVE.fullmatch(text, *span):
-        return []
-    if b"Protection " in before and _SHORT_HASH.fullmatch(text, *span):
+    describes = glue == b" is " and _ADJECTIVE.fullmatch(text, *span)
+    if describes or (b"Protection " in before and _SHORT_HASH.fullmatch(text, *span)):
         return []
     if _RECORD.search(glue):
         return [placed(name, text, span)]

@@ -66,7 +66,7 @@ _NO_SECRET = lazy.regex(
     r"\b(?:(?:continuation|cursor|idempotency|page|pagination|paging|next|resume|sync|client request|cancellation"
     r"|from|to|buy|sell|quote|reward|collateral|debug|request verification|csrfmiddleware|xsec) ?token"
     r"|(?:idempoten\w+|dedup\w*|cache|partition|sort|row|foreign|object|socket|websocket"
-    r"|item|list|cit\w+|alert|incident|group|order|translation|restore|resource|reblog|lock) ?keys?"
+    r"|item|list|cit\w+|alert|incident|group|order|translation|restore|resource|reblog|lock|path) ?keys?"
     r"|(?:existing|pull) secrets?)\Z|\A(?:application|image|audio|video) (?:x|vnd) "
 )
 """Tokens and keys that identify a page, a request, a form, a coin or a stored item; and media types."""

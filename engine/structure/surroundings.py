@@ -13,6 +13,7 @@ _NAME_REACH_BYTES = 80
 _NAME_REVERSED = lazy.regex(rb"""[ \t"'`\\]*(?:[A-Za-z]+ ?["']? ?)??>?[:=]{1,2}[ \t"'`\\\]]*([\w.-]+)""")
 """`name = "` or `name: Bearer `, read backwards from the value."""
 _OPERAND = lazy.regex(rb"[!&*$(]*[A-Za-z_]")
+_VARIABLE = lazy.regex(rb"[!&*$(]*_*(?:(?:[A-Z]?[a-z]{2,}+|[A-Z]{3,}+)[0-9]{0,4}+_*+)+(?:\Z|[.(\[])")
 _STRING = lazy.regex(rb"""(["'`])(?:\\.|(?!\1)[^\\])*\1""")
 _NOT_CODE = lazy.regex(rb"""["'`#]|//|/\*|\A\s*(?:\*|--)""")
 
@@ -30,11 +31,13 @@ def name_before(text: bytes, start: int) -> bytes:
 def is_expression(entry: Entry) -> bool:
     """Whether an entry is written like a statement that assigns a variable, outside any string and comment.
 
-    `name=value` and `name: value` alone on a line are not: in source code, they are settings in a multi-line string.
+    A line that nothing ends may be a setting in a string or a comment of several lines. It counts as a statement only
+    if it has spaces around `=`, and the value begins like the name of a variable.
     """
     glue = entry.glue
     if not glue.rstrip().endswith((b"=", b":", b"=>")) or not _OPERAND.match(entry.value):
         return False
-    if not (glue.endswith((b"= ", b"=> ")) or entry.after.lstrip().startswith((b";", b",", b")", b"}"))):
+    ended = b":=" in glue or entry.after.lstrip().startswith((b";", b",", b")", b"}"))
+    if not (ended or (glue.endswith((b"= ", b"=> ")) and _VARIABLE.match(entry.value))):
         return False
     return not _NOT_CODE.search(_STRING.sub(b"", entry.before + glue))

@@ -11,7 +11,7 @@ import pytest
 
 from tests.support.cli import command, environment, scan
 
-TOKEN = b"GSPTOKEN%06dQ"
+TOKEN = b"GSPTOKEN%06dQ"  # gossip:allow
 
 
 def found(*arguments: str | bytes) -> list[tuple[str, int, int]]:

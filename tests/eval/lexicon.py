@@ -1,7 +1,11 @@
-"""Words, and the runs of three letters that they are made of: what tells them from random strings."""
+"""Words, and the runs of three letters that they are made of: what tells them from random strings.
+
+`python -m tests.eval.lexicon` prints a new table of triples for the weights.
+"""
 
 from __future__ import annotations
 
+import json
 import re
 import sysconfig
 from collections import Counter
@@ -14,6 +18,7 @@ from typing import Any
 from zxcvbn.frequency_lists import FREQUENCY_LISTS
 
 from gossip.engine.rules.loader import load_builtin
+from gossip.engine.scorer.model import shipped_triples
 from gossip.engine.structure.names import WORD
 
 TRIPLE_MIN = 3
@@ -103,7 +108,12 @@ def lexicon(repositories: Iterable[Path]) -> dict[str, Any]:
     other = {word for word, count in counts.items() if count >= KNOWN_MIN * (1 if len(word) > 3 else 3)}
     other |= {word for word in named if len(word) > 3}
     return {
-        "triples": triples(),
+        # Filters of other rules use them too, so they do not follow the installed versions of Python and Django.
+        "triples": shipped_triples(),
         "usual": " ".join(sorted(usual)),
         "other": " ".join(sorted(other.union(english()) - usual)),
     }
+
+
+if __name__ == "__main__":
+    print(json.dumps(triples()))

@@ -154,7 +154,10 @@ def make(forms: Any, root: Path) -> None:
     ]
     # A key store opens with the password that it was made with, so a weak one is no stand-in.
     stores = kind("of a store", "p", ("key store password", "trust store password", "keystore pass"), disguised)
+    flag = forms.Form("default of a flag", "r", ('main.go\nvar t = flag.String("token", "§", "usage")\n',))
     for seed in SEEDS:
-        forms.make(root / str(seed), seed, forms.FORMS, forms.SECRETS + secrets + forms.LOOKALIKES, forms.PLAIN)
+        forms.make(
+            root / str(seed), seed, [*forms.FORMS, flag], forms.SECRETS + secrets + forms.LOOKALIKES, forms.PLAIN
+        )
     forms.make(root / "stores", 0, forms.PLAIN[:14], [stores], ())
     write_logins(root / "logins", words, lambda rng: rng.choice((numbered(rng, words), chosen(rng, words, "db"))))

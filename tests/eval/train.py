@@ -37,9 +37,9 @@ GROUPS_MIN = 3
 """Facts of fewer repositories or forms are left out: they would not hold elsewhere, and would copy text into the weights."""
 REGULARISATION = 0.4
 WEIGHT_MIN = 0.04
-SHARES = {"corpus": 1.0, "wild": 1.0, "wild-2": 1.0, "forms": 0.5}
+SHARES = {"corpus": 2.4, "wild": 1.0, "wild-2": 1.0, "forms": 0.5}
 """What an entry of each source counts."""
-SECRET_SHARES = {"corpus": 1.5, "wild": 4.0, "wild-2": 4.0, "forms": 1.5}
+SECRET_SHARES = {"corpus": 0.9, "wild": 4.0, "wild-2": 4.0, "forms": 1.5}
 """A secret counts so many times more. The wild ones are few, and the only real ones that nobody has rewritten."""
 SAMPLE_SHARE = 0.3
 """What a false alarm in a test or the like counts. Its role lowers it, and elsewhere the same string is a password."""

@@ -31,6 +31,19 @@ def test_a_weak_password_counts_only_on_a_remote_host(rule, host):
     assert (weak, strong) == ([(rule, "tileroot")] if host.startswith(("db7", "10.")) else [], [(rule, STRONG)])
 
 
+@pytest.mark.parametrize(
+    ("form", "value"),
+    [
+        ("postgres://shop:§@db.acme.net/shop", f"{STRONG}@x7"),
+        ("postgres://shop:§@db.acme.net/shop", f"{STRONG}/x7"),
+        ("jdbc:sqlserver://db.acme.net;user=sa;password={§};", f"{STRONG};x7"),
+    ],
+)
+def test_separators_in_a_password(form, value):
+    """People do not always escape them."""
+    assert [secret for _, secret in found(form.replace("§", value))] == [value]
+
+
 def test_an_encoded_url():
     """Its scheme still shows that the text is worth decoding."""
     url = f"postgres://shop:{STRONG}@db.acme.net/shop"

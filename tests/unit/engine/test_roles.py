@@ -16,7 +16,7 @@ PATHS = {
     "generated": "a.min.js dist/a.js a.pb.go a_pb2.py yarn.lock assets/vendor-Bx1.js",
     "ci": ".github/workflows/test.yml .gitlab-ci.yml Jenkinsfile .circleci/config.yml",
     "settings": """.env .env.production application-test.yml environments/test/main.tf dist/.env Dockerfile settings.py
-        example.com.conf etc/a home/test/.netrc""",
+        example.com.conf etc/a home/test/.netrc apps/docs/.env.production terraform/test/a.tf services/vendor/a.yml""",
     "code": "a.go latest/a.py contest.py src/main/java/com/example/demo/Db.java notes.txt Documents/a.xlsx 2024/01/a",
     "": "- 0/17 0/17#key",
 }
@@ -49,6 +49,8 @@ def test_messages_and_members():
         ("a.js", "f({ password: §, user })", True),
         ("a.c", "// password = §", False),
         ("a.c", 'f("user=a;password=§;")', False),
+        ("a.py", 's = """\npassword = §\n"""', False),
+        ("a.go", "password = otter47", True),  # gossip:allow
         ("a.go", "s := `\nDB_PASSWORD=§\n`", False),
     ],
 )

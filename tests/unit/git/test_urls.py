@@ -105,7 +105,7 @@ def test_where_logins_come_from() -> None:
     assert tried("http://[::1]:80/a", GOSSIP_GIT_TOKEN="mine", GOSSIP_GIT_USER="me") == [
         ("GOSSIP_GIT_TOKEN", "me", "mine")
     ]
-    assert tried("https://me:w%40rd@example.org/a") == [("the URL", "me", "w@rd")]
+    assert tried("https://me:w%40rd@example.org/a") == [("the URL", "me", "w@rd")]  # gossip:allow
 
 
 def test_credential_helpers(tmp_path: Path) -> None:

@@ -117,7 +117,7 @@ def test_the_order_of_urgency(tmp_path: Path) -> None:
 def test_sql_and_python_agree() -> None:
     """The paths are made of the words in the patterns, so that new patterns are covered too."""
     rng = random.Random(1)
-    words = sorted({*re.findall(r"\w+", " ".join((NAMESPACES, *PATTERNS.values()))), "設定", "it's"})
+    words = sorted({*re.findall(r"\w+", " ".join((NAMESPACES, *(text for _, text in PATTERNS)))), "設定", "it's"})
     paths = ["", "-", "<commit message>", "0/17#key", "src/main/java/com/example/test/Db.java", "envs/test/a.yml"]
     paths += ("".join(rng.choice("//..-_") + word for word in rng.sample(words, 3))[1:] for _ in range(3000))
     tags = sorted({*KEY_TAGS, *FORMLESS_TAGS, "cloud"})

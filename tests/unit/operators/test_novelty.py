@@ -246,7 +246,7 @@ def test_work_grows_with_the_files(folder: str, tmp_path: Path, rules: Path, mon
     after = {path.replace("old", folder): text.replace("id=", "pw=") for path, text in before.items()}
     writer = RepoWriter.create(tmp_path / "repo")
     base = writer.commit(files(before), ref=MAIN)
-    tip = writer.commit(files(after | {"other": "pw=abcdefg999\n"}), (base,))
+    tip = writer.commit(files(after | {"other": "pw=abcdefg999\n"}), (base,))  # gossip:allow
     assert since(rules, writer, base, tip) == [("other", "abcdefg999")]
     assert calls["tree_entry"] <= count + 2
     assert calls["stands_at"] <= 2 * count
