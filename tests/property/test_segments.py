@@ -14,6 +14,7 @@ from gossip.engine.rules.compiler import compile_rules
 from gossip.engine.rules.model import Allowlist, Rule, RuleSet
 from gossip.engine.rules.patterns import PatternError, byte_form, compile_bytes, read_pattern
 from gossip.engine.rules.syntax.forms import widths
+from gossip.engine.structure.surroundings import name_before
 from tests.property import regexes
 
 if TYPE_CHECKING:
@@ -115,8 +116,10 @@ def naive(rules: list[Rule], data: bytes) -> list[Match]:
         for found in compile_bytes(byte_form(rule.regex or "")).finditer(data):
             start, end = secret_span(found)
             lines = (*place(data, start), *place(data, end))
-            characters = character(data, start), character(data, end)
-            matches.append(Match(number, start, end, *found.span(), data[start:end], *lines, characters=characters))
+            characters, name = (character(data, start), character(data, end)), name_before(data, start)
+            matches.append(
+                Match(number, start, end, *found.span(), data[start:end], *lines, characters=characters, name=name)
+            )
     return sorted(matches, key=lambda m: (m.start, m.end, m.rule))
 
 
