@@ -65,7 +65,7 @@ _FORMS = {
         r"!?\[[\w .-]+\]\(|\d{2,5}(?::\d{2,5}|[#?])\z",
         r"addr1\w{50}|[GC][A-D][A-Z2-7]{54}\z|eip155:|did:[a-z]+:",
         r"[\w./:-]+@sha256:|[\w.+-]+@[a-z0-9.-]+\.(?:com|org|net|io|dev|edu)\z",
-        r"[a-z][a-z0-9+.-]*://|[au]rn:|projects/[\w-]+/|/subscriptions/|alias/|@Microsoft\.KeyVault",
+        r"[a-z][a-z0-9+.-]*://|//[a-z0-9.-]+\.[a-z]{2,6}/|[au]rn:|projects/[\w-]+/|/subscriptions/|alias/|@Microsoft\.KeyVault",
         r"(?:~|\.{1,2})?/[a-z._-]{2,}/[a-z]{2}|(?:~|\.{1,2})/[a-z.]{3}|[A-Z]:\\\\?[A-Za-z ]+\\",
         r"[\w./-]+\.(?:pem|crt|key|p12|pfx|jks|json|ya?ml|txt|png|jpe?g|svg|pdf|csv|html|js|gz|zip|com|org|net|io)\z",
     ),
@@ -123,6 +123,7 @@ _CALLED = lazy.regex(rb" \(\w+(?:, |\);)")
 _KEY = lazy.regex(rb"""\\*["']\s*(?::|=>)""")
 """The text after a string that is itself a key."""
 _NAME_BYTES_MIN = 3
+_DIGITS = b"0123456789"
 _KIND = lazy.regex(rb"""["'](?:[A-Z]\w*::)+\Z|\barn:\S*\Z""")
 """The text before the last part of a resource name, such as `"AWS::IAM::AccessKey"`."""
 _PASSWORD_BYTES_MAX, _MARKS_MAX = 160, 4
@@ -173,7 +174,8 @@ def by_place(entry: Entry) -> str:
         return "symbol"
     if entry.value.startswith(b"pk_") and entry.before.endswith((b"?", b"&")):
         return "public"
-    if len(entry.value) > _NAME_BYTES_MIN and entry.name.endswith(entry.value):
+    renumbered = entry.name[-1:].isdigit() and entry.name.rstrip(_DIGITS) == entry.value.rstrip(_DIGITS)
+    if renumbered or (len(entry.value) > _NAME_BYTES_MIN and entry.name.endswith(entry.value)):
         return "name"
     if not entry.value.isascii() and _CONTROL.search(entry.before + entry.after):
         return "binary"
@@ -194,6 +196,7 @@ def _is_code(entry: Entry) -> bool:
     if b"," in glue:
         compared = before.endswith(b"cmp(") and len(value) <= _KEYWORD_BYTES_MAX
         listed = value.isalpha() and value.isupper() and name.isalpha() and after.startswith((b'",', b"',"))
+        listed = listed or (name == b"PASS" and before.rstrip(b" '\"").endswith(b","))  # a status in a row of values
         return listed or (compared and read_name(name).kind.startswith("any")) or bool(_SCHEMA_CALL.search(before))
     if (name == b"PASS" and glue.startswith(b":")) or (name == b"pass" and glue == b" " and _WORDS.match(after)):
         return b" " in value or bool(_RESULT.match(after))

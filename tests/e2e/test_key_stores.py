@@ -92,7 +92,9 @@ def test_reports(tmp_path: Path) -> None:
     """The list at 80 columns, and SARIF."""
     write(tmp_path, FILES)
     blocks = on_terminal("gossip scan .", tmp_path).text.split("\n\n")[:-1]
-    assert [" ".join(block.split()) for block in blocks] == [f"MEDIUM Key store {place}:1 {RULE}" for place in FOUND]
+    assert [" ".join(block.split()) for block in blocks] == [
+        f"MEDIUM Key store {place}:1 settings, {RULE}" for place in FOUND
+    ]
     results = json.loads(gossip("scan", "-q", "-f", "sarif", ".", cwd=tmp_path).out)["runs"][0]["results"]
     located = [result["locations"][0]["physicalLocation"] for result in results]
     assert [(one["artifactLocation"]["uri"], one["region"]) for one in located] == [
@@ -111,6 +113,8 @@ def test_changes(tmp_path: Path) -> None:
     git(local, "commit", "-q", "--no-verify", "-m", "a")
     assert places(scan("--since", "origin/main", str(local))) == FOUND
     for said in (refused.err, git(local, "push", "origin", "main", may_fail=True).err):
-        assert [line for line in said.splitlines() if RULE in line] == [f"  {at}:1:1  {RULE}, medium" for at in FOUND]
+        assert [line for line in said.splitlines() if RULE in line] == [
+            f"  {at}:1:1  {RULE}, medium, settings" for at in FOUND
+        ]
     git(local, "mv", "conf", "moved")
     assert git(local, "commit", "-q", "-m", "b") == Did(0, "")
