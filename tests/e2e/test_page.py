@@ -216,7 +216,9 @@ def test_all_outputs_name_the_same_place(browser: Chrome, tmp_path: Path) -> Non
     gossip("report", "--state", "st", "-o", "b.html", cwd=tmp_path)
     for name in ("a.html", "b.html"):
         opened(browser, (tmp_path / name).as_uri() + "#sort=state")
-        assert [text.replace("\n", "") for text in texts(browser, ".row .path")] == [place for _, place in wanted]
+        assert [text.replace("\n", "") for text in texts(browser, ".row .path")] == [
+            f"{place}settings" for _, place in wanted
+        ]
         assert texts(browser, ".row .state") == ["In files", "In history", "Unreachable"]
         assert (
             one(browser, ".lead").text
