@@ -44,7 +44,7 @@ _MEDIA = frozenset(b"avif eot gif ico jpeg jpg mov mp3 mp4 ogg otf png psd ttf w
 """Extensions of files that are not inflated only to find that they are binary."""
 
 
-class Sighting(NamedTuple):
+class ValuePlace(NamedTuple):
     """The first place of a value in a current file."""
 
     file: StoredFile
@@ -84,8 +84,8 @@ class ValueFinder:
         found: dict[str, str | None] = {}
 
         def search(files: Iterable[StoredFile], wanted: set[str]) -> None:
-            for secret, sighting in self._sighted(files) if wanted else ():
-                found.setdefault(secret, display_path(sighting.file.path))
+            for secret, value_place in self._places_in(files) if wanted else ():
+                found.setdefault(secret, display_path(value_place.file.path))
                 wanted.discard(secret)
                 if not wanted:
                     return
@@ -97,12 +97,12 @@ class ValueFinder:
         found.update(self._by_hash(last_paths))
         return dict.fromkeys(self.unknown) | found
 
-    def sightings(self) -> dict[str, list[Sighting]]:
+    def places(self) -> dict[str, list[ValuePlace]]:
         """Return the places of the secrets in all current files, one for each path."""
-        found: defaultdict[str, dict[bytes, Sighting]] = defaultdict(dict)
-        for secret, sighting in self._sighted(self._files.changed("")):
+        found: defaultdict[str, dict[bytes, ValuePlace]] = defaultdict(dict)
+        for secret, value_place in self._places_in(self._files.changed("")):
             if len(found[secret]) < _FILES_MAX:
-                found[secret].setdefault(sighting.file.path, sighting)
+                found[secret].setdefault(value_place.file.path, value_place)
         return {secret: list(by_path.values()) for secret, by_path in found.items()}
 
     @cached_property
@@ -139,7 +139,7 @@ class ValueFinder:
     def _search(self) -> ValueSearch:
         return ValueSearch(self._forms)
 
-    def _sighted(self, files: Iterable[StoredFile]) -> Iterator[tuple[str, Sighting]]:
+    def _places_in(self, files: Iterable[StoredFile]) -> Iterator[tuple[str, ValuePlace]]:
         if not self._search.bytes_max:
             return
         unreadable = False
@@ -173,7 +173,7 @@ class ValueFinder:
                     elif isinstance(item, Gap):
                         self.unknown.update(former)
 
-    def _in_text(self, file: StoredFile, text: Text) -> Iterator[tuple[str, Sighting]]:
+    def _in_text(self, file: StoredFile, text: Text) -> Iterator[tuple[str, ValuePlace]]:
         found: dict[str, tuple[Span, Spot, Form]] = {}
         overlap = self._search.bytes_max + 2 * CONTEXT_BYTES
         for part in segments(text.chunks, SEGMENT_BYTES + overlap, overlap):
@@ -184,7 +184,7 @@ class ValueFinder:
         for secret, (span, spot, form) in found.items():
             steps = (text.steps_at(span[0]) if text.steps_at else text.steps) + form.decode_path
             stored = text.origin(*span) if text.origin else span
-            yield secret, Sighting(file, stored, text.spot(*span) if text.spot else spot, steps, text.container)
+            yield secret, ValuePlace(file, stored, text.spot(*span) if text.spot else spot, steps, text.container)
 
     def _by_hash(self, last_paths: Mapping[str, str]) -> Iterator[tuple[str, str]]:
         """Yield the secrets that cannot be read again and are still in a file that had them, each with its path."""

@@ -1,4 +1,4 @@
-"""What the line around a secret says: the name that it is assigned to, and whether it may be a variable."""
+"""Reads from the line of a secret the name that it is assigned to, and whether it may be a variable."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.lake.location import Location
     from gossip.engine.detect.detector import Detector
-    from gossip.operators.presence import Sighting
+    from gossip.operators.presence import ValuePlace
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.finding import Finding, SecretKey
     from gossip.schemas.summary import Summary
@@ -114,22 +114,22 @@ class _Repository:
                 self._moved(by_path[secret].get(display_path(one.file.path), newest_first[secret][0]), one)
                 for one in seen
             ]
-            for secret, seen in finder.sightings().items()
+            for secret, seen in finder.places().items()
         }
         return {(self._name, secret): places.get(secret, []) for secret in finder.unknown.union(places)}
 
-    def _moved(self, finding: Finding, sighting: Sighting) -> Finding:
+    def _moved(self, finding: Finding, value_place: ValuePlace) -> Finding:
         """Return an occurrence at the place that its value has now. Like a renamed one, it keeps its ids and commit."""
-        file, path = sighting.file, display_path(sighting.file.path)
+        file, path = value_place.file, display_path(value_place.file.path)
         place = finding._replace(
-            **sighting.spot._asdict(),
+            **value_place.spot._asdict(),
             path=path,
-            role=role_of(path, sighting.container_path),
+            role=role_of(path, value_place.container_path),
             object_id=file.object_id,
-            start=sighting.span[0],
-            end=sighting.span[1],
-            decode_path=sighting.decode_path,
-            container_path=sighting.container_path,
+            start=value_place.span[0],
+            end=value_place.span[1],
+            decode_path=value_place.decode_path,
+            container_path=value_place.container_path,
             facts=tuple(fact for fact in finding.facts if fact[0] != LOCATION),
             parts=(),
             name_hash="",
