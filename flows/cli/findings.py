@@ -44,7 +44,7 @@ def _lake_and_storage_options(command: Callable[..., Any]) -> Callable[..., Any]
     "--role",
     "roles",
     multiple=True,
-    type=click.Choice(ROLES),
+    type=click.Choice(ROLES, case_sensitive=False),
     metavar="ROLE",
     help=f"Only findings in a file of this role: {', '.join(ROLES)}.",
 )
