@@ -72,8 +72,8 @@ static int may_be_phrase(Text text, Py_ssize_t at) {
 static int may_fill_line(Text text, Py_ssize_t start, Py_ssize_t end) {
     Py_ssize_t last = end;
     while (last < text.size && !Py_ISSPACE(text.at[last]) && !among(text.at[last], QUOTES)) last++;
-    Py_ssize_t next = past(text, last, PY_CTF_SPACE, "");
-    int fills = last > end && (next == text.size || text.at[next] == '#');
+    Py_ssize_t next = past(text, last, 0, " \t");
+    int fills = last > end && (next == text.size || among(text.at[next], "#\r"));
     return fills && holds_any(text, start, last, "0123456789!#%*?@^~+");
 }
 

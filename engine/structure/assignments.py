@@ -45,8 +45,8 @@ _SHORT_HASH = lazy.regex(rb"[0-9A-F]{4}")
 _ESCAPED_MARK = lazy.regex(rb"%([2-7][0-9A-F])")
 _BRACED = lazy.regex(rb"(?<==)\{((?=[^{}]*[0-9])(?=[^{}]*[A-Z])[^\s{}_.\[]{10,})\}")
 """ODBC and JDBC quote a password with braces. The variable of a template rarely has this form."""
-_LINE_START = lazy.regex(rb"(?:\xef\xbb\xbf)?[\s#+-]*(?:(?i:export|env|arg|set) )?")
-_WHOLE = lazy.regex(rb"""(?=\S*?[0-9!#%*?@^~+])(?:[^\s"'`\\]|\\[^\s"'`nr])+(?=[ \t]*\r?\Z|[ \t]+#)""")
+_LINE_START = lazy.regex(rb"(?:\xef\xbb\xbf|.*\r)?[\s#+-]*(?:(?i:export|env|arg|set) )?")
+_WHOLE = lazy.regex(rb"""(?=\S*?[0-9!#%*?@^~+])(?:[^\s"'`\\]|\\[^\s"'`nr])+(?=[ \t]*(?:\r|\Z)|[ \t]+#)""")
 """A word with a digit or a symbol that fills the rest of its line."""
 _NEXT_NAMED = lazy.regex(
     rb"[;,&|](?:amp;)?(?:[A-Z]?[a-z_.-]{3,}[A-Za-z_]*|[A-Z_]{3,}|[Uu]id|db|id)=|</\w+>|<br|&(?:quot|lt|gt);"

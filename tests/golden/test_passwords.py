@@ -50,7 +50,9 @@ def test_an_encoded_url():
     assert found(b64encode(url.encode()).decode()) == [("postgres-connection-url", STRONG)]
 
 
-@pytest.mark.parametrize("form", ["API_TOKEN={}", "  accessKey: {} # main", "db.password = {}\r"])
+@pytest.mark.parametrize(
+    "form", ["API_TOKEN={}", "  accessKey: {} # main", "db.password = {}\r", "A=1\rDB_PASSWORD={}\rB=2"]
+)
 @pytest.mark.parametrize("symbol", ").,;}]|")
 def test_symbols_belong_to_a_setting(form, symbol):
     """This holds at its beginning and at its end."""
