@@ -338,6 +338,7 @@ class PollingPlanner(Planner):
             self._unreachable(followed, err)
             return
         if found == followed.fingerprint and self._is_valid(followed):
+            self._rounds.note_read(followed.index, time.time())
             followed.due = self._clock() + followed.interval * self._jitter()
             return
         followed.fingerprint = found
@@ -363,6 +364,7 @@ class PollingPlanner(Planner):
             followed.fingerprint, followed.failures = None, followed.failures + 1
         else:
             followed.failures = 0
+            self._rounds.note_read(followed.index, time.time())
             self._note_committed(followed)
         followed.due = self._clock() + followed.wait * self._jitter()
 

@@ -48,7 +48,7 @@ class Rounds:
     def __init__(self, targets: int, clones: frozenset[int] = frozenset()) -> None:
         self.clones = clones
         self._begun, self._scanned, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(5))
-        self._stop = shared_counters(1)
+        self._stop, self._read_at = shared_counters(1), shared_counters(targets)
 
     @classmethod
     def single(cls, targets: int) -> Rounds:
@@ -97,6 +97,14 @@ class Rounds:
     def lost(self, target: int) -> bool:
         """Whether the target's last round left something unread."""
         return bool(self._lost[target])
+
+    def note_read(self, target: int, when: float) -> None:
+        """Record a poll that found the target unchanged, or the end of a round that lost nothing. For its planner."""
+        self._read_at[target] = int(when)
+
+    def read_at(self, target: int) -> int:
+        """The Unix time at which this cluster last knew the target to be scanned in full; 0 if it never did."""
+        return self._read_at[target]
 
     def call(self, target: int) -> None:
         """Request a poll of the target now. Only one process may call this."""

@@ -3,7 +3,17 @@
 from __future__ import annotations
 
 import mmap
+import pickle
+import threading
+from collections.abc import Callable
+from io import BytesIO
 from struct import calcsize
+from typing import Generic, TypeVar
+
+X = TypeVar("X")
+
+LOG_BYTES_MAX = 32 << 20
+"""The size of a shared log. Only the part that is written takes memory."""
 
 
 def shared_bytes(size: int) -> memoryview:
@@ -14,3 +24,30 @@ def shared_bytes(size: int) -> memoryview:
 def shared_counters(count: int) -> memoryview:
     """An array of shared 64-bit counters, all zero. Reads and writes are atomic, so a single writer needs no lock."""
     return shared_bytes(calcsize("q") * max(count, 1)).cast("q")[:count]
+
+
+class SharedLog(Generic[X]):
+    """Records that one process appends. Each process passes each of them to `apply` once, when it catches up."""
+
+    def __init__(self, apply: Callable[[X], None]) -> None:
+        self._apply, self._lock = apply, threading.Lock()
+        self._memory, self._written, self._read = shared_bytes(LOG_BYTES_MAX), shared_counters(1), 0
+
+    def append(self, record: X) -> bool:
+        """Add a record, or return False if the log is full."""
+        data, start = pickle.dumps(record), self._written[0]
+        if start + len(data) > len(self._memory):
+            return False
+        self._memory[start : start + len(data)] = data
+        self._written[0] = start + len(data)
+        return True
+
+    def catch_up(self) -> None:
+        """Apply the records that this process has not seen yet."""
+        if self._read != self._written[0]:
+            with self._lock:
+                end = self._written[0]
+                unread = BytesIO(self._memory[self._read : end])
+                while unread.tell() < end - self._read:
+                    self._apply(pickle.load(unread))  # noqa: S301 - the memory is private to this process and its forks
+                self._read = end

@@ -142,6 +142,12 @@ class Finding(NamedTuple):
     """Whether the role or the language of the file has made this occurrence `low`."""
     cut_hash: str = ""
     """`secret_hash` of the beginning of the secret, if earlier releases ended it at a symbol."""
+    first_occurrence: bool = False
+    """Whether this occurrence has made its secret new in the target, or open again. Set only with a state."""
+    backfill: bool = False
+    """Whether it was found by the first scan of its target, or by a scan after the rules changed. Only with a state."""
+    reopened: str = ""
+    """Why a secret that was marked as fixed is open again; else empty."""
 
     def to_record(self) -> dict[str, Any]:
         """Return a flat mapping: `type`, the documented fields in order, then `link`, liveness and `secret` if set."""
@@ -201,7 +207,7 @@ class Finding(NamedTuple):
 
 _NO_COLUMNS = (
     "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK,
-    "name_hash", "lowered", "cut_hash",
+    "name_hash", "lowered", "cut_hash", "first_occurrence", "backfill", "reopened",
 )  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""

@@ -21,7 +21,7 @@ from gossip.schemas.ledger import KIND_CHANGE, KIND_HEAD, KIND_RULES, Event, Uni
 from gossip.schemas.memory import News
 from gossip.schemas.tables import KIND_FOUND, KIND_RESTORED, KIND_RETRACTED
 
-COLUMNS = ("occurrence_id", "unit_id", "policy_hash", "rule_fingerprint", "kind")
+COLUMNS = ("occurrence_id", "unit_id", "policy_hash", "rule_fingerprint", "kind", "secret_hash")
 """The occurrence columns that are needed to tell which findings are new."""
 
 
@@ -45,7 +45,7 @@ class StoredPlace(NamedTuple):
         return 2 * shared >= finding.end - finding.start > 0 or (self.start, self.end) == (finding.start, finding.end)
 
 
-PLACE_COLUMNS = StoredPlace._fields[1:]
+PLACE_COLUMNS = StoredPlace._fields[2:]
 """Further columns, needed if the rules have changed."""
 
 
@@ -62,6 +62,9 @@ class TargetNews:
         """The hashes of secrets that have a triage decision."""
         self._counted: set[str] = set()
         """The hashes of triaged secrets that this scan has already counted."""
+        self.secrets: set[str] = set()
+        """The hashes of the secrets that the target is known to have."""
+        self.backfill = False
 
     def know(self, occurrence: bytes, place: StoredPlace | None) -> None:
         """Register a stored occurrence as known. `place` is needed only if rules rescan known content."""
@@ -92,7 +95,12 @@ class TargetNews:
         reported = [finding for finding in fresh if finding.secret_hash not in self.decided]
         settled = {finding.secret_hash for finding in fresh} & self.decided - self._counted
         self._counted |= settled
-        return News(reported, len(settled))
+        return News([self._marked(finding) for finding in reported], len(settled))
+
+    def _marked(self, finding: Finding) -> Finding:
+        first = finding.secret_hash not in self.secrets
+        self.secrets.add(finding.secret_hash)
+        return finding._replace(first_occurrence=first, backfill=self.backfill)
 
     def _demoted(self, finding: Finding) -> bool:
         """Whether a lowered occurrence was reported before at its full level, as when its file moves into the tests."""
@@ -187,6 +195,7 @@ class TargetMemory:
         """The unit that owns each valid occurrence."""
         self._learn(stands, {(row.policy, row.unit) for row in rows}, occurrences)
         end = last_end(rows, stands)
+        self.news.backfill = end is None
         self.head = end.version if end else ""
         """The version of the last `head` mark, committed or not."""
         self._opening, self._closing = ([], []) if end else change_marks(records, stands, occurrences(RULE_COLUMNS))
@@ -207,12 +216,13 @@ class TargetMemory:
         units: dict[str, str] = {}  # interns the unit ids
         # Places are needed only after a rule change, when known content can yield different matches.
         columns = COLUMNS if stands.settled else COLUMNS + PLACE_COLUMNS
-        for occurrence, unit, policy, fingerprint, kind, *place in occurrences(columns):
+        for occurrence, unit, policy, fingerprint, kind, secret, *place in occurrences(columns):
             if kind != KIND_FOUND:
                 continue
             name = bytes.fromhex(occurrence)
             if policy != stands.policy or (policy, unit) in recorded:
-                self.news.know(name, StoredPlace(fingerprint, *place) if place else None)
+                self.news.know(name, StoredPlace(fingerprint, secret, *place) if place else None)
+                self.news.secrets.add(secret)
             if policy == stands.policy:
                 self.owners[name] = units.setdefault(unit, unit)
             elif stands.holds(policy, fingerprint):

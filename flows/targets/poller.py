@@ -13,10 +13,12 @@ from typing import TYPE_CHECKING, cast
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.mirror import Mirror
+from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE
 from gossip.flows.targets.sources import open_source
 from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.selection import selected, selection_of
+from gossip.operators.target_list import TargetList
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
@@ -42,6 +44,16 @@ class Poller:
         self._folder = os.path.join(state, MIRRORS_FOLDER)
         self.config = replace(config, targets=tuple(map(self._localized, config.targets)))
         """The settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
+        self.targets = TargetList(self.config.targets)
+
+    def remote(self, index: int) -> Remote | None:
+        """The remote of a target, with its login; None if the target is not fetched."""
+        return self.remotes.get(index)
+
+    def want(self, target: Target, commits: Mapping[str, str]) -> None:
+        """Have the next poll fetch pushed commits, given with the full names of their refs. Raises OSError."""
+        if self.remote(target.index) is not None:
+            PushedCommits(target.location).add(c for c, ref in commits.items() if RefSelection.of(target).mirrors(ref))
 
     def __call__(self, target: Target) -> bytes:
         """The target's fingerprint, after fetching it if it is remote. Raises GossipError and OSError."""
