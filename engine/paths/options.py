@@ -53,7 +53,7 @@ def regexes_in(path: str) -> tuple[str, ...]:
     return tuple(sorted(set(regexes.values())))
 
 
-def bytes_of(size: str) -> int:
+def bytes_of(size: str, option: str = "--max-file-size") -> int:
     """Parse a size. A single letter is a binary unit, as in Git, and a bare number means MB.
 
     >>> [bytes_of(size) for size in ("500KB", "10MiB", "10 MB", "1.5m", "70B", "2")]
@@ -61,11 +61,11 @@ def bytes_of(size: str) -> int:
     """
     found = re.fullmatch(_SIZE, size.strip().lower())
     if found is None:
-        raise MisuseError(f"--max-file-size {size!r}: must be a size such as 500KB, 10MiB or 1.5GB")
+        raise MisuseError(f"{option} {size!r}: must be a size such as 500KB, 10MiB or 1.5GB")
     number, unit = float(found[1]), found[2] or "mb"
     if not found[2] and number > _BARE_MAX:
-        raise MisuseError(f"--max-file-size {size!r}: a bare number means MB; write {found[1]}B or {found[1]}MB")
+        raise MisuseError(f"{option} {size!r}: a bare number means MB; write {found[1]}B or {found[1]}MB")
     count: int = round(number * (1000 if unit[1:] == "b" else 1024) ** "bkmgt".index(unit[0]))
     if count < 1:
-        raise MisuseError(f"--max-file-size {size!r}: must be at least 1B; leave the option out for no limit")
+        raise MisuseError(f"{option} {size!r}: must be at least 1B; leave the option out for no limit")
     return count

@@ -13,7 +13,7 @@ import os
 import re
 import shutil
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,6 +25,7 @@ from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import DETACHED, RefSelection
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, heads, talking
+from gossip.connectors.git.remote.mirror_folder import note_size
 from gossip.connectors.locks import locked
 from gossip.engine.retry import Backoff
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
@@ -150,7 +151,8 @@ class Mirror:
         Raises RetryableError (network, time-out, mirror in use), PermanentError (no repository there, login refused),
         MisuseError (a selected ref is not there). The mirror stays readable whatever happens.
         """
-        with self._held():
+        with self._held() as lock, ExitStack() as then:
+            then.callback(note_size, self.path, lock)
             repository = self._opened()
             for attempt in range(1, ATTEMPTS_MAX + 1):
                 try:
