@@ -21,6 +21,7 @@ from gossip.engine.incremental.records import shard_of
 from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
 from gossip.operators.rounds import Assignments
+from gossip.operators.target_list import TargetList
 from gossip.operators.worker import Worker
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.live import SecretPlace
@@ -32,6 +33,8 @@ from gossip.schemas.results import Mark, Result, TargetEnd, UnitResult
 COMMIT_INTERVAL = timedelta(seconds=1)
 COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX = 10, timedelta(seconds=60)
 """The pause after a commit, as a multiple of its duration: a slow or busy store gets fewer and larger commits."""
+NEWS_INTERVAL, NEWS_PAUSE_TIMES = timedelta(milliseconds=50), 2
+"""The interval and the pause while a new secret of a followed target waits."""
 
 
 class CommitHooks(NamedTuple):
@@ -89,13 +92,17 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         self._added = False
         """Whether a record was added since the last commit."""
         self._due: datetime | None = None
-        self._rested = self._clock()
+        self._rested = self._rested_for_news = self._clock()
+        self._news = False
+        """Whether a secret waits that was pushed just now. Its commit is not put off, since somebody is to be told."""
 
     def on_batch(self, values: list[Result | Mark]) -> tuple[Iterable[Result], bool]:
         """Take results, and commit if a commit is due. An error of a shard is raised, and ends the run."""
         self.take(values)
         if self._due is None and (self._waiting or self._added):
             self._due = max(self._clock() + COMMIT_INTERVAL, self._rested)
+        if self._news and self._due is not None and isinstance(self._worker.config.targets, TargetList):
+            self._due = min(self._due, max(self._clock() + NEWS_INTERVAL, self._rested_for_news))
         if self._due is not None and self._clock() >= self._due:
             return self.commit(), StatefulBatchLogic.RETAIN
         return (), StatefulBatchLogic.RETAIN
@@ -133,6 +140,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
                 news = self._add(item.record, progress)
                 item.findings, item.record = news.findings, None
                 item.totals.notes += Counter(settled=news.settled)
+                self._news |= any(one.first_occurrence and not one.backfill for one in news.findings)
             if isinstance(item, TargetEnd) and self._rounds is not None:
                 self._rounds.scanned(item.target)
             self._waiting.append(item)
@@ -189,7 +197,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
 
     def commit(self) -> list[Result]:
         """Commit now, and return the results that have become durable."""
-        self._due = None
+        self._due, self._news = None, False
         for number in list(self._shards):
             self._close_if_released(number)
         if self._shards:
@@ -198,6 +206,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
                 self._memory.commit(shard for _, shard in self._shards.values())
             took = self._clock() - started
             self._rested = started + took + min(took * COMMIT_PAUSE_TIMES, COMMIT_PAUSE_MAX)
+            self._rested_for_news = started + took + min(took * NEWS_PAUSE_TIMES, COMMIT_PAUSE_MAX)
             if self._waiting or self._added:
                 self._took(took.total_seconds())
         self._added = False
@@ -211,6 +220,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         progress = self._progress.pop(target)
         if self._rounds is None:
             return
-        if progress.target_id and target not in self._rounds.clones:
+        # A clone of the same repository may still be under way.
+        if progress.target_id and all(other.target_id != progress.target_id for other in self._progress.values()):
             self._shard_of(progress.target_id).forget(progress.target_id)
         self._rounds.end(target, lost=progress.lost)

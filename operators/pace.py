@@ -14,7 +14,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime
 from functools import cache
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from bytewax.inputs import StatefulSourcePartition
 from bytewax.operators import StatefulBatchLogic
@@ -30,6 +30,14 @@ NAP_SECONDS = 0.002
 """Longest sleep while other workers may send items, which a sleeping worker does not notice."""
 HURRIED_PASSES = 16
 """Passes without sleep after a step has emitted items; each pass moves them one step further."""
+_WAKE_SECONDS = 0.03
+
+
+class Nap(NamedTuple):
+    """The longest sleep of a worker. With `woken` it ends when that returns True, and not when a source is due."""
+
+    seconds: float = NAP_SECONDS
+    woken: Callable[[], bool] | None = None
 
 
 class Pace:
@@ -46,7 +54,7 @@ class Pace:
         """Skip sleeping for the next passes, because there are new items in the flow."""
         self._hurried = HURRIED_PASSES
 
-    def wait(self, who: object, due: float, nap: Callable[[], float] = lambda: NAP_SECONDS) -> None:
+    def wait(self, who: object, due: float, nap: Callable[[], Nap] = Nap) -> None:
         """Note that the step `who` is idle until `due`, and sleep if a whole pass was idle.
 
         The `nap` of the first step in a pass bounds the sleep, less the time that the pass took.
@@ -54,12 +62,20 @@ class Pace:
         if who in self._waiting:  # a pass is over
             if self._hurried:
                 self._hurried -= 1
-            elif (left := min(self._began + nap(), *self._waiting.values()) - time.monotonic()) > 0:
-                time.sleep(left)
+            else:
+                self._sleep(nap())
             self._waiting.clear()
         if not self._waiting:
             self._began = time.monotonic()
         self._waiting[who] = due
+
+    def _sleep(self, nap: Nap) -> None:
+        dues = (due for who, due in self._waiting.items() if not (nap.woken and isinstance(who, PacedPartition)))
+        end = min((self._began + nap.seconds, *dues))
+        while (left := end - time.monotonic()) > 0 and not (nap.woken and nap.woken()):
+            time.sleep(min(left, _WAKE_SECONDS) if nap.woken else left)
+            if nap.woken is None:
+                return
 
 
 @cache
@@ -88,13 +104,19 @@ class PacedPartition(StatefulSourcePartition[X, Snapshot | None]):
     def pause(self) -> float:
         """Return the seconds until there may be items, after `batch` returned none."""
 
-    def nap(self) -> float:
+    def woken(self) -> bool:
+        """Return whether the pause should end early."""
+        return False
+
+    def nap(self) -> Nap:
         """Return the longest single sleep of the worker during a pause."""
-        return NAP_SECONDS
+        return Nap()
 
     def next_batch(self) -> list[X]:
         """Return `batch()` once the pause is over, else nothing."""
         pace = _pace(threading.get_ident())
+        if self.woken():
+            self._due, self._pause = 0.0, None
         if self._pause is not None:
             # The pause starts one pass later. Otherwise, if polling all partitions took longer than a pause, every pass
             # would poll them all, and items would advance only one step in that time.

@@ -9,6 +9,7 @@ from typing import Any
 from blake3 import blake3
 
 from gossip.engine.retry import Backoff
+from gossip.operators.requests import Answer
 from gossip.operators.units import ledger_state
 from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
@@ -17,18 +18,24 @@ JITTER = 0.1
 """Intervals vary by this fraction. Otherwise targets that began together would always be polled together."""
 RETRY = Backoff(30.0, 3600.0)
 """The wait after a round that could not read everything."""
+UNREACHABLE_FAILURES_MAX = 4
+"""The wait after failed polls stops doubling here, at four minutes, so that the end of an outage is noticed soon."""
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Followed:
     """A polling planner's state of one target. `due` is a time of the planner's monotonic clock."""
 
     index: int
+    key: str
+    """Names the target and its settings in a snapshot."""
     interval: float
     due: float
     fingerprint: bytes | None = None
     """The fingerprint at the start of the last round; None if that round did not read everything."""
-    poll: Future[bytes] | None = None
+    request: Future[Answer] | None = None
+    urgent: bool = False
+    """Whether the last request followed a push event."""
     running: bool = False
     failures: int = 0
     called: int = 0
@@ -46,7 +53,7 @@ class Followed:
     def stored(self, to_wall: float, *, overdue: bool) -> dict[str, Any]:
         """The form for JSON. `to_wall` is the wall clock less the monotonic one."""
         fingerprint = self.fingerprint.hex() if self.fingerprint is not None and self.ledger else None
-        due = 0.0 if overdue or self.running or self.poll is not None else round(self.due + to_wall, 3)
+        due = 0.0 if overdue else round(self.due + to_wall, 3)
         return {"fingerprint": fingerprint, "ledger": self.ledger, "failures": self.failures, "due": due}
 
     def resume(self, stored: dict[str, Any], to_wall: float) -> None:

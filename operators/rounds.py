@@ -7,11 +7,15 @@ never see two of its rounds at once.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from enum import IntEnum
+from typing import Protocol
 
 from gossip.operators.shared import shared_counters
+from gossip.operators.target_list import TargetList
+from gossip.schemas.summary import Loss
 from gossip.schemas.units import Target
 
 INTERVAL_SECONDS = 60.0
@@ -19,6 +23,28 @@ INTERVAL_SECONDS = 60.0
 INTERVAL_SECONDS_MIN = 0.1
 KILLS = "machines died each time it was scanned"
 """The reason that is given for a parked target."""
+
+
+class Mirrors(Protocol):
+    """Knows the servers of a changing list of targets, and fetches those targets that are scanned in mirrors."""
+
+    targets: TargetList
+    server_limit: int
+
+    def item(self, index: int) -> bytes:
+        """The id of a target, which needs no mirror."""
+
+    def server(self, target: Target) -> str:
+        """The name under which the requests for a target are limited."""
+
+    def is_mirrored(self, target: Target) -> bool:
+        """Whether a target has to be fetched before each round."""
+
+    def has_mirror(self, target: Target) -> bool:
+        """Whether it was fetched before."""
+
+    def fetch(self, target: Target) -> tuple[bytes, tuple[Loss, ...]]:
+        """Update its mirror, on any thread. Returns its fingerprint, and what could not be fetched."""
 
 
 @dataclass(frozen=True)
@@ -30,6 +56,8 @@ class Polled:
     """Returns the fingerprint of a target. It is called on any thread, and may wait for a network."""
     conditions: str = field(default="", kw_only=True)
     """A stored schedule is resumed only if this text is the same as when it was stored."""
+    mirrors: Mirrors | None = field(default=None, kw_only=True)
+    """None if all targets are local, and the list does not change."""
 
 
 @dataclass(frozen=True)
@@ -40,24 +68,26 @@ class Assigned(Polled):
 
 
 class Rounds:
-    """The progress of each target's rounds, in shared counters with one writer each. Create it before forking.
+    """The progress of each target's rounds, in shared counters with one writer each. Create it before forking."""
 
-    `clones` are the targets that have the same identity as another one.
-    """
-
-    def __init__(self, targets: int, clones: frozenset[int] = frozenset()) -> None:
-        self.clones = clones
+    def __init__(self, targets: int) -> None:
         self._begun, self._scanned, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(5))
-        self._stop, self._read_at = shared_counters(1), shared_counters(targets)
+        self._read_at, self._polls, self._fetching = (shared_counters(targets) for _ in range(3))
+        self._stop, self._signal, self._calls = (shared_counters(1) for _ in range(3))
 
-    @classmethod
-    def single(cls, targets: int) -> Rounds:
-        """The rounds of a scan that plans each target once, and has not checked which of them are clones."""
-        return cls(targets, frozenset(range(targets)))
+    def wake(self) -> None:
+        """End the pauses of all planners. Any process may call this, after the change that they are to see."""
+        self._signal[0] = time.monotonic_ns()
+
+    @property
+    def signal(self) -> int:
+        """A number that changes with each `wake`."""
+        return self._signal[0]
 
     def begin(self, target: int) -> None:
         """Begin a target's next round. Sources that were opened for it before are out of date."""
         self._begun[target] += 1
+        self.wake()
 
     def follow(self, target: int, number: int) -> None:
         """Catch up with a round that a planner has begun in a process that does not share these counters."""
@@ -66,6 +96,7 @@ class Rounds:
     def scanned(self, target: int) -> None:
         """Record that all results of the round have reached the commit step."""
         self._scanned[target] = self.current(target)
+        self.wake()
 
     def scanning(self, target: int) -> bool:
         """Whether the target's last round has more results to deliver."""
@@ -75,6 +106,7 @@ class Rounds:
         """Record that the round was committed. `lost` means that another round may be able to read more."""
         self._lost[target] = lost
         self._scanned[target] = self._ended[target] = self.current(target)
+        self.wake()
 
     def current(self, target: int) -> int:
         """The number of the target's last round, from 1; 0 before the first."""
@@ -98,6 +130,23 @@ class Rounds:
         """Whether the target's last round left something unread."""
         return bool(self._lost[target])
 
+    def set_fetching(self, target: int, *, on: bool) -> None:
+        """Record whether a target is being fetched, or has been and waits for its round."""
+        self._fetching[target] = on
+
+    def in_use(self, target: int) -> bool:
+        """Whether the target's mirror must stay."""
+        return bool(self._fetching[target]) or self.running(target)  # a round begins before the flag is cleared
+
+    def count_poll(self, target: int) -> None:
+        """Count a poll or a fetch that has ended."""
+        self._polls[target] += 1
+
+    @property
+    def polls(self) -> int:
+        """The number of polls and fetches so far."""
+        return sum(self._polls)
+
     def note_read(self, target: int, when: float) -> None:
         """Record a poll that found the target unchanged, or the end of a round that lost nothing. For its planner."""
         self._read_at[target] = int(when)
@@ -109,6 +158,13 @@ class Rounds:
     def call(self, target: int) -> None:
         """Request a poll of the target now. Only one process may call this."""
         self._called[target] += 1
+        self._calls[0] += 1
+        self.wake()
+
+    @property
+    def calls(self) -> int:
+        """The number of polls that `call` has requested, of all targets."""
+        return self._calls[0]
 
     def called(self, target: int) -> int:
         """The number of polls that `call` has requested."""
@@ -117,6 +173,7 @@ class Rounds:
     def stop(self) -> None:
         """Stop the planners. Units that were planned are scanned and committed, and then the flow ends."""
         self._stop[0] = 1
+        self.wake()
 
     @property
     def stopping(self) -> bool:

@@ -28,25 +28,28 @@ def scan(
 
     Content that cannot be read is a loss in its unit's result.
     """
-    placed = frozenset(target.index for target in worker.config.targets if has_history(target))
+
+    def placed(item: PlanReport | UnitResult) -> bool:
+        return has_history(worker.config.targets[item.target])
+
     results = spread_map("units", _only("to_scan", up, ScanUnit), partial(scanned, worker), units)
     if worker.holds_matches:
         from gossip.operators.held import held
 
         results = op.merge("scanned", results, held("held", _only("to_held", up, Recall | Forget), results, worker))
     plans = _only("plans", up, PlanReport)
-    reports = op.flat_map("reports", plans, lambda plan: plan_results(plan, ends=plan.target not in placed))
+    reports = op.flat_map("reports", plans, lambda plan: plan_results(plan, ends=not placed(plan)))
     streams: list[Stream[Any]] = [op.map("strip", results, UnitResult.for_writer), reports]
     # Loading and starting the steps for histories takes longer than all others together. An incremental flow always
     # has them, because its recovery store may hold their snapshots.
-    if placed or worker.incremental:
+    if worker.incremental or any(map(has_history, worker.config.targets)):
         from gossip.operators.attribute import ahead, attribute
 
         to_place: Stream[Any] = op.merge(
             "to_place",
             ahead("ahead", _only("histories", up, HistoryUnit), worker, units),
-            op.filter("with_history", plans, lambda plan: plan.target in placed),
-            op.filter("of_history", results, lambda result: result.target in placed),
+            op.filter("with_history", plans, placed),
+            op.filter("of_history", results, placed),
         )
         by_target = op.key_on("by_target", to_place, lambda item: str(item.target))
         streams.append(attribute("attribute", by_target, worker, walks))

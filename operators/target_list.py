@@ -27,7 +27,9 @@ class TargetList(Sequence[Target]):
         self.first = tuple(targets)
         """The targets before the first change."""
         self.capacity = len(self.first) + spare
-        self._targets, self._removed = list(self.first), set[int]()
+        self._targets, self._removed = list[Target](), set[int]()
+        self._by_location: dict[str, tuple[int, ...]] = {}
+        self._add(self.first)
         self._changes: list[Change] = []
         self._log = SharedLog(self._apply)
 
@@ -59,7 +61,21 @@ class TargetList(Sequence[Target]):
         self._log.catch_up()
         return [target for target in self._targets if target.index not in self._removed]
 
+    def at(self, location: str) -> tuple[int, ...]:
+        """The indexes of the targets at a location, removed ones included."""
+        self._log.catch_up()
+        return self._by_location.get(location, ())
+
+    def has(self, location: str) -> bool:
+        """Whether a current target is at a location."""
+        return any(map(self.is_current, self.at(location)))
+
+    def _add(self, targets: tuple[Target, ...]) -> None:
+        self._targets += targets
+        for target in targets:
+            self._by_location[target.location] = (*self._by_location.get(target.location, ()), target.index)
+
     def _apply(self, change: Change) -> None:
-        self._targets += change.added
+        self._add(change.added)
         self._removed.update(change.removed)
         self._changes.append(change)

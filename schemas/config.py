@@ -9,6 +9,8 @@ from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from gossip.schemas.units import Target
 
 _KEY_BYTES = 32
@@ -18,7 +20,7 @@ _KEY_BYTES = 32
 class ScanConfig(Detection):
     """Everything that decides the findings of a scan. Can be pickled."""
 
-    targets: tuple[Target, ...]
+    targets: Sequence[Target]
     tenant_key: bytes = field(repr=False)
     """Key of the secret hashes, 32 bytes. Never shown."""
     tenant: str = "default"

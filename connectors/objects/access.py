@@ -57,7 +57,7 @@ def with_login(place: Place) -> Place:
 
 def logins_digest(locations: Iterable[str]) -> int:
     """Return a number that changes, within this process, when the credentials of one of the targets do."""
-    return hash(tuple(map(_places.get, locations)))
+    return hash(frozenset(map(_places.get, locations)) - {None})
 
 
 def keep_identity(place: Place) -> None:

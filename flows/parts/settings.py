@@ -115,7 +115,7 @@ class Scan:
         if self._poller is not None:
             schedule = self._poller.schedule()
             return schedule, schedule.rounds
-        return Once(), Rounds.single(len(self.assembled.config.targets))
+        return Once(), Rounds(len(self.assembled.config.targets))
 
     def reports(self, finding: Finding) -> bool:
         """Whether a finding passes `min_confidence` and is not in the baseline."""

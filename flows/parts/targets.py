@@ -21,7 +21,8 @@ from gossip.operators import scan as steps
 from gossip.operators.compare import compare
 from gossip.operators.cursors import Recall
 from gossip.operators.pace import PacedPartition
-from gossip.operators.planners import PlannerSource, planner_of
+from gossip.operators.planner_source import PlannerSource
+from gossip.operators.planners import planner_of
 from gossip.operators.progress import ProgressSink, Started, new_findings, without_findings
 from gossip.operators.rounds import Rounds
 from gossip.operators.units import ledger_state

@@ -11,7 +11,7 @@ from bytewax.dataflow import Dataflow
 
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
 from gossip.operators.epochs import Closing, Epochs
-from gossip.operators.planners import PlannerSource
+from gossip.operators.planner_source import PlannerSource
 from gossip.operators.rounds import Assigned, Polled
 from gossip.operators.scan import scan
 from gossip.operators.spread import Spread, WorkQueue

@@ -122,9 +122,10 @@ class Scan:
 
         worker = self.worker
         if schedule is not None:
-            worker = replace(worker, rounds=schedule.rounds)
+            targets = self.config.targets if schedule.mirrors is None else schedule.mirrors.targets
+            worker = replace(worker, config=replace(self.config, targets=targets), rounds=schedule.rounds)
         elif self.session is not None:  # tells the planners when a target's matches need not be held any longer
-            worker = replace(worker, rounds=Rounds.single(len(self.config.targets)))
+            worker = replace(worker, rounds=Rounds(len(self.config.targets)))
         return ClusterFlows(worker, schedule or self.once, processes, committed, epochs)
 
     def _target_results(self, target: int) -> Iterator[Result | Mark]:

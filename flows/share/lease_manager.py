@@ -24,7 +24,7 @@ from gossip.operators.rounds import KILLS, Assignment
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from gossip.operators.rounds import Assignments, Rounds
     from gossip.schemas.units import Target
@@ -37,6 +37,7 @@ RENEWALS = 3
 """Renewals within the duration of one lease."""
 REFRESH_SECONDS = 2.0
 """Time between two refreshes of the list of free shards, while the machine has spare capacity."""
+FETCH_PATIENCE_SECONDS = 1.0
 _REQUESTS_AT_ONCE = 16
 _WINDOW_EXTRA_MAX = 64
 _CLAIMING_SECONDS = 0.2
@@ -70,6 +71,7 @@ class HeldShard:
         self._waiting: deque[int] = deque()
         self._running: dict[int, int] = {}
         """The number of the round that each running target was assigned for."""
+        self._assigned_at = 0.0
         self._pauses: list[float] = []
         """The end times of the pauses that follow failed reads."""
         self._parked: set[int] = set()
@@ -91,6 +93,18 @@ class HeldShard:
         deaths = {name: count for name, count in record.deaths.items() if name in own}
         parked = {name: why for name, why in record.parked.items() if name in own}
         return self.updated(replace(record, deaths=deaths, parked=parked))
+
+    def change(self, targets: Iterable[Target]) -> None:
+        """Queue the targets that are new, and withdraw those that have left. These keep their place until they end."""
+        assert self.record is not None
+        current = {target.index: target for target in targets}
+        left = self._targets.keys() - current.keys()
+        self._withdraw(left)
+        self._parked -= left
+        self._waiting = deque(index for index in self._waiting if index in current)
+        for index in sorted(current.keys() - self._targets.keys()):
+            self._targets[index], self._names[index] = current[index], current[index].name
+            (self._parked.add if current[index].name in self.record.parked else self._waiting.append)(index)
 
     def updated(self, record: ShardRecord) -> ShardRecord:
         """The record updated with the targets that have ended, are under way, or may begin before the next write."""
@@ -129,20 +143,24 @@ class HeldShard:
     def take_next(self) -> int:
         """Mark the next target as running and return its index. Its planner learns of it only through `assign`."""
         index, self.suspect = self._waiting.popleft(), ""
-        self._running[index] = self._rounds.current(index) + 1
+        self._running[index], self._assigned_at = self._rounds.current(index) + 1, time.monotonic()
         return index
 
     def assign(self, index: int) -> None:
         """Assign a target to its planner, as parked if it has killed too many machines."""
         assert self.record is not None
         self._assignments.give(index, Assignment.PARKED if self.record.kills(self._names[index]) else self.assignment)
+        self._rounds.wake()
 
     @property
     def load(self) -> int:
         """Targets being scanned, plus pauses, so that a machine that can read nothing does not take all shards."""
-        rounds = self._rounds
+        rounds, recent = self._rounds, time.monotonic() - FETCH_PATIENCE_SECONDS
+        # In a watch, targets whose server is slow must not keep the others from being assigned.
+        fetching = self._assignments.once or self._assigned_at > recent
         scanning = (
-            rounds.current(t) < n or (rounds.current(t) == n and rounds.scanning(t)) for t, n in self._running.items()
+            fetching if rounds.current(t) < n else rounds.current(t) == n and rounds.scanning(t)
+            for t, n in self._running.items()
         )
         return sum(scanning) + len(self._pauses)
 
@@ -184,9 +202,14 @@ class HeldShard:
     def withdraw(self, now: float) -> None:
         """Withdraw all assignments of the shard, so that no further round begins."""
         self.withdrawn_at = now
-        for index in self._names:
+        self._withdraw(self._names)
+
+    def _withdraw(self, indexes: Iterable[int]) -> None:
+        for index in indexes:
             self._assignments.give(index, Assignment.NONE)
-        self._running = {t: number for t, number in self._running.items() if self._rounds.current(t) >= number}
+            if self._rounds.current(index) < self._running.get(index, 0):
+                del self._running[index]
+        self._rounds.wake()
 
     @property
     def quiet(self) -> bool:
@@ -198,7 +221,7 @@ class HeldShard:
 class Workload:
     """The targets that a lease manager assigns, by shard, with its limits and its callbacks into the machine."""
 
-    shards: Mapping[int, Sequence[Target]]
+    shards: dict[int, list[Target]]
     rounds: Rounds
     assignments: Assignments
     window: int
@@ -213,6 +236,8 @@ class Workload:
     scanned: Callable[[Target], None] = lambda _target: None
     """Called with each target whose first round has ended."""
     say: Callable[[str], None] = lambda _text: None
+    changed: Callable[[], dict[int, list[Target]] | None] = lambda: None
+    """Returns the targets by shard if their list has changed since the last call."""
 
 
 class LeaseManager:
@@ -252,6 +277,8 @@ class LeaseManager:
     def step(self) -> None:
         """Collect ended rounds, give up finished or surplus shards, assign targets, and claim more if there is room."""
         now = self._clock()
+        if (shards := self._work.changed()) is not None:
+            self._change(shards, now)
         for shard, held in list(self.held.items()):
             for target in held.collect_ended(now):
                 self._work.scanned(target)
@@ -267,6 +294,17 @@ class LeaseManager:
         while self._assign(now) and len(self.held) < self.quota and self._work.has_capacity():
             if self._clock() > now + _CLAIMING_SECONDS or not self._claim(now):
                 break
+
+    def _change(self, shards: dict[int, list[Target]], now: float) -> None:
+        """Take over a changed list of targets. The leases stay, except those of shards that have no target left."""
+        self.quota += max(0, len(shards) - len(self._work.shards)) // len(self.living)
+        self._work.shards.clear()
+        self._work.shards.update(shards)
+        self._free, self._refresh_due = iter(()), 0.0
+        for shard, held in self.held.items():
+            held.change(shards.get(shard, []))
+            if shard not in shards and held.withdrawn_at is None:
+                held.withdraw(now)
 
     def close(self, *, crashed: bool) -> None:
         """Release all shards after the cluster has ended, ignoring store errors. `crashed` means that a worker died."""

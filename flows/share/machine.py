@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from gossip.flows.targets.poller import Poller
     from gossip.operators.spread import WorkQueue
     from gossip.schemas.results import Result
+    from gossip.schemas.units import Target
 
 _BUSY_SECONDS, _IDLE_SECONDS, _RETRY_SECONDS = 0.05, 0.2, 1.0
 """Pauses between two steps: while busy, while idle, and after a transient error of the store."""
@@ -229,7 +230,9 @@ class Machine:
 
         def manage() -> None:
             ours.close()
-            info = MachineInfo(self._store, self._id, lambda: self._record(len(poller.config.targets)), self._unparked)
+            info = MachineInfo(
+                self._store, self._id, lambda: self._record(len(poller.targets.current())), self._unparked
+            )
             LeaseProcess(info, self._work(schedule, units, poller, session), theirs).run(failed)
 
         self.status, self._pipe, crashed = LeaseStatus(), ours, False
@@ -271,8 +274,17 @@ class Machine:
         return MachineRecord(socket.gethostname(), self.settings.lease, 0, targets, rounds, size, findings, seconds)
 
     def _work(self, schedule: Assigned, units: WorkQueue, poller: Poller, session: SharedSession) -> Workload:
+        seen, shards = 0, session.state.shards
+
+        def changed() -> dict[int, list[Target]] | None:
+            nonlocal seen
+            before, seen = seen, len(poller.targets.changes)
+            if before == seen:
+                return None
+            return by_shard((poller.as_named(target.index) for target in poller.targets.current()), shards)
+
         return Workload(
-            by_shard(poller.named.targets, session.state.shards),
+            by_shard(poller.named.targets, shards),
             schedule.rounds,
             schedule.assignments,
             window=2 * units.workers + 2,
@@ -282,13 +294,14 @@ class Machine:
             recover=session.recover,
             scanned=poller.discard,
             say=self._say,
+            changed=changed,
         )
 
 
 def assigned(poller: Poller, session: Session, *, once: bool) -> Assigned:
     """The schedule of one cluster of a machine that has joined a share. With `once`, targets are not polled again."""
-    assignments = Assignments(len(poller.config.targets), session.state.shards, once=once)
-    return Assigned(poller.schedule().rounds, poller, assignments)
+    assignments = Assignments(poller.targets.capacity, session.state.shards, once=once)
+    return Assigned(poller.schedule().rounds, poller, assignments, mirrors=poller)
 
 
 def _load_libraries() -> None:

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from gossip.connectors.share.manifest import folder_of
 from gossip.connectors.state.folder import has_key
-from gossip.engine.findings import item_of
 from gossip.engine.identity import scan_policy
 from gossip.engine.incremental.records import shard_of
 from gossip.engine.limits import KEY_BYTES_MAX
 from gossip.flows.run.keys import given_key, open_tenant_key
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.poller import item_named
 from gossip.flows.targets.urls import is_elsewhere
-from gossip.schemas.errors import GossipError, MisuseError
+from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -73,12 +72,3 @@ def by_shard(targets: Iterable[Target], shards: int) -> dict[int, list[Target]]:
     for target in targets:
         found[shard_of(item_named(target).hex(), shards)].append(target)
     return dict(found)
-
-
-def item_named(target: Target) -> bytes:
-    """The id of a target as the user named it; a remote one is not fetched."""
-    try:
-        source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
-        return item_of(source.connector, source.instance)
-    except (GossipError, OSError):  # its round will report the error, which any shard can do
-        return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))

@@ -1,7 +1,8 @@
-"""Polling targets, on threads beside the dataflow, to learn whether they have changed.
+"""Polls and fetches targets, on threads beside the dataflow.
 
-A remote repository is polled by fetching into its mirror, which is then scanned like any local repository. Logins are
-held only here: targets have none, so none can reach the lake or an output.
+A remote repository is polled by listing its refs. If they have changed, it is fetched into its mirror, which is then
+scanned like any local repository. Logins are held only here: targets have none, so none can reach the lake or an
+output.
 """
 
 from __future__ import annotations
@@ -14,80 +15,143 @@ from typing import TYPE_CHECKING, cast
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.pushed import PushedCommits
-from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE
+from gossip.engine.findings import item_of
+from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE, is_waiting
 from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.selection import selected, selection_of
+from gossip.operators.server_pool import SERVER_LIMIT
+from gossip.operators.shared import SharedLog
 from gossip.operators.target_list import TargetList
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from gossip.connectors.git.remote.urls import Remote
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import IncrementalSource
+    from gossip.schemas.summary import Loss
     from gossip.schemas.units import Target
 
 
 class Poller:
-    """Polls the targets of a watch or a shared scan, and knows where each is on this machine.
+    """Polls the targets of a watch or a shared scan, and knows where each is on this machine. Create it before forking.
 
     `remotes` holds the remote targets by index, with their logins. Their mirrors are in the folder `state`, which later
-    runs use too if `keep` is set.
+    runs use too if `keep` is set. `spare` is the number of targets that `change` can add.
     """
 
-    def __init__(self, config: ScanConfig, remotes: Mapping[int, Remote], state: str, *, keep: bool = True) -> None:
+    def __init__(
+        self, config: ScanConfig, remotes: Mapping[int, Remote], state: str, *, keep: bool = True, spare: int = 0
+    ) -> None:
         self.named = config
-        self.remotes = dict(remotes)
+        """The first settings, with targets as the user named them."""
+        self.server_limit = SERVER_LIMIT
+        self.folder = os.path.join(state, MIRRORS_FOLDER)
         self._keep = keep
-        self._folder = os.path.join(state, MIRRORS_FOLDER)
+        self._given = {target.index: (target, remotes.get(target.index)) for target in config.targets}
+        self._log = SharedLog(self._given.update)
         self.config = replace(config, targets=tuple(map(self._localized, config.targets)))
-        """The settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
-        self.targets = TargetList(self.config.targets)
+        """The first settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
+        self.targets = TargetList(self.config.targets, spare)
+
+    def schedule(self) -> Polled:
+        """A schedule that polls all targets."""
+        return Polled(Rounds(self.targets.capacity), self, mirrors=self)
+
+    def change(self, targets: Sequence[Target], remotes: Mapping[int, Remote]) -> bool:
+        """Replace the targets and their logins in all processes. Returns False if a new poller is needed for that.
+
+        A target that is the same apart from its index keeps its old index, and so its schedule and its work.
+        """
+        left = {_without_index(self.as_named(target.index)): target.index for target in self.targets.current()}
+        given, added = {}, list["Target"]()
+        for target in targets:
+            index, remote = left.pop(_without_index(target), None), remotes.get(target.index)
+            if index is None:
+                added.append(replace(target, index=len(self.targets) + len(added)))
+                given[added[-1].index] = added[-1], remote
+            elif remote != self.remote(index):
+                given[index] = self.as_named(index), remote
+        if given and not self._log.append(given):
+            return False
+        return not (added or left) or self.targets.change(list(map(self._localized, added)), left.values())
+
+    def as_named(self, index: int) -> Target:
+        """A target as the user named it."""
+        self._log.catch_up()
+        return self._given[index][0]
 
     def remote(self, index: int) -> Remote | None:
         """The remote of a target, with its login; None if the target is not fetched."""
-        return self.remotes.get(index)
+        self._log.catch_up()
+        return self._given[index][1]
 
-    def want(self, target: Target, commits: Mapping[str, str]) -> None:
-        """Have the next poll fetch pushed commits, given with the full names of their refs. Raises OSError."""
-        if self.remote(target.index) is not None:
-            PushedCommits(target.location).add(c for c, ref in commits.items() if RefSelection.of(target).mirrors(ref))
+    def item(self, index: int) -> bytes:
+        """The id of a target, which needs no mirror."""
+        return item_named(self.as_named(index))
+
+    def server(self, target: Target) -> str:
+        """The name under which the requests for a target are limited; empty for a local one."""
+        if (remote := self.remote(target.index)) is not None:
+            return remote.host
+        return "/".join(target.name.split("/")[:3]) if is_elsewhere(target) else ""
 
     def __call__(self, target: Target) -> bytes:
-        """The target's fingerprint, after fetching it if it is remote. Raises GossipError and OSError."""
-        if target.index in self.remotes:
-            self._mirror(target).refresh()
+        """The target's fingerprint. Raises GossipError and OSError."""
+        if self.is_mirrored(target):
+            return self._mirror(target).poll()
         return cast("IncrementalSource", selected(open_source(target), selection_of(self.config))).fingerprint()
 
-    def schedule(self) -> Polled:
-        """A schedule that polls all targets. Its rounds know which targets are clones of one repository."""
-        known: dict[bytes, list[int]] = {}
-        for target in self.config.targets:
-            try:
-                remote = self.remotes.get(target.index)
-                instance = open_source(target).instance if remote is None else os.fsencode(remote.identity)
-            except (GossipError, OSError):
-                continue  # its poll will report the error
-            known.setdefault(instance, []).append(target.index)
-        clones = frozenset(index for group in known.values() if len(group) > 1 for index in group)
-        return Polled(Rounds(len(self.config.targets), clones), self)
+    def fetch(self, target: Target) -> tuple[bytes, tuple[Loss, ...]]:
+        """Update a mirror. Returns its fingerprint, and the pushed commits that it lacks. Raises as a poll does."""
+        mirror = self._mirror(target)
+        mirror.refresh()
+        return mirror.fingerprint, tuple(mirror.losses)
+
+    def want(self, target: Target, commits: Mapping[str, str]) -> None:
+        """Have the next fetch get pushed commits, given with the full names of their refs. Raises OSError."""
+        if self.is_mirrored(target):
+            mirror = self._mirror(target)
+            PushedCommits(mirror.path).add(commit for commit, ref in commits.items() if mirror.follows(ref))
+
+    def is_mirrored(self, target: Target) -> bool:
+        """Whether a target is scanned in a mirror."""
+        return self.remote(target.index) is not None
 
     def has_mirror(self, target: Target) -> bool:
         """Whether a remote target was fetched here before."""
-        return target.index in self.remotes and self._mirror(target).exists
+        return self.is_mirrored(target) and self._mirror(target).exists
 
     def discard(self, target: Target) -> None:
         """Delete the temporary mirror of a target that this run will not poll again."""
-        if not self._keep and target.index in self.remotes:
+        if not self._keep and self.is_mirrored(target):
             shutil.rmtree(self._mirror(target).path, ignore_errors=True)
 
     def _localized(self, target: Target) -> Target:
-        if target.index not in self.remotes:
+        if not self.is_mirrored(target):
             return target
         options = tuple(pair for pair in target.options if pair[0] != REMOTE)
         return replace(target, location=self._mirror(target).path, options=options)
 
     def _mirror(self, target: Target) -> Mirror:
-        return Mirror(self.remotes[target.index], self._folder, RefSelection.of(target))
+        remote = self.remote(target.index)
+        assert remote is not None
+        return Mirror(
+            remote, self.folder, RefSelection.of(target), cancelled=lambda: not self.targets.has(target.location)
+        )
+
+
+def item_named(target: Target) -> bytes:
+    """The id of a target as the user named it; a remote one is not fetched."""
+    try:
+        source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
+        return item_of(source.connector, source.instance)
+    except (GossipError, OSError):  # its round will report the error, which any shard can do
+        return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))
+
+
+def _without_index(target: Target) -> tuple[object, ...]:
+    return target.kind, target.location, target.name, target.options

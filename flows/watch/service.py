@@ -1,17 +1,18 @@
 """`gossip watch`: runs one cluster after another on one state, each with the settings that are current at its start.
 
-A change of settings drains the cluster as a signal does. The ledger and the snapshots carry progress over to
-the next cluster.
+A changed list of targets is handed to the running cluster. Other changes drain the cluster as a signal does, and the
+ledger and the snapshots carry progress over to the next one.
 """
 
 from __future__ import annotations
 
+import math
 import signal
 import time
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import counted
 from gossip.connectors.state.folder import unparked_of
@@ -22,7 +23,6 @@ from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.detector import build_detector
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
-from gossip.flows.service.background import UPKEEP_SECONDS, Background, measure_lake, tidy_lake
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log, log_failure
 from gossip.flows.service.loop import Service
@@ -33,7 +33,8 @@ from gossip.flows.targets.poller import Poller
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.push_events import follow_pushes
 from gossip.flows.watch.settings import WatchSettings, load_settings
-from gossip.operators.rounds import Assigned, Polled
+from gossip.flows.watch.upkeep import LakeUpkeep, MirrorUpkeep
+from gossip.operators.rounds import Assigned, Polled, Rounds
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 
 if TYPE_CHECKING:
@@ -44,18 +45,22 @@ if TYPE_CHECKING:
     from gossip.flows.service.endpoint import MetricsPage
     from gossip.flows.watch.verifying import BackgroundVerifier
     from gossip.operators.spread import WorkQueue
-    from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.results import Result
 
 RELOAD_SECONDS = 30.0
 """Time between two reloads of the settings, which expand globs again. Edited files are noticed within a second."""
-GAUGES_SECONDS = 60.0
-"""Time between two measurements of the lake for metrics; each costs a process and a query."""
-FIRST_GAUGES_SECONDS = 2.0
-"""The same interval until a measurement finds files: a new lake is missing or empty before its first commit."""
-VACUUM_SECONDS = 86400.0
-_END_SECONDS = 60.0
+SPARE_TARGETS = 4096
+"""A cluster has room for this many added targets, and for as many again as it began with."""
+
+
+class _Cluster(NamedTuple):
+    """The parts of the running cluster that the supervisor deals with."""
+
+    poller: Poller
+    rounds: Rounds
+    commits: CommitClock
+    mirrors: MirrorUpkeep
 
 
 class Watch(Service):
@@ -76,15 +81,13 @@ class Watch(Service):
         share = self._settings.share
         self._machine = None if share is None else Machine(share, state, self.say)
         self._verifier = _verifier(options, self._settings)
-        self._scanned: ScanConfig | None = None
-        """The configuration of the running cluster, with remote targets replaced by their mirrors."""
-        self._signature: tuple[object, ...] = ()
+        self._cluster: _Cluster
+        self._signature = self._settings.signature()
         self._rejected: object = None
         """The signature of the last settings that failed to load, so that the warning is logged once."""
-        self._gauges, self._upkeep = Background(), Background()
-        now = time.monotonic()
-        self._gauges_due, self._reload_due = now, now + RELOAD_SECONDS
-        self._upkeep_due, self._vacuum_due = now + UPKEEP_SECONDS, now + VACUUM_SECONDS
+        self._last_signature: tuple[object, ...] = ()
+        self._lake = LakeUpkeep(None if page is None else self.metrics.gauges)
+        self._reload_due = time.monotonic() + RELOAD_SECONDS
 
     def run(self) -> None:
         """Run until a signal arrives. Raises ClusterError if restarts fail, and the errors of outputs."""
@@ -97,8 +100,7 @@ class Watch(Service):
             log(f"giving up: {why}", "error")
             raise
         finally:
-            self._upkeep.wait(_END_SECONDS)
-            self._gauges.wait(0)
+            self._lake.end()
             if self._verifier is not None:
                 self._verifier.end()
         assert self.stopped is not None, "a watch has no last cluster"
@@ -111,7 +113,9 @@ class Watch(Service):
         """Run a cluster with the present settings; another one always follows."""
         settings = self._settings
         _use_kafka(settings)
-        poller = Poller(settings.config, settings.remotes, self._state.folder)
+        spare = SPARE_TARGETS + len(settings.config.targets)
+        poller = Poller(settings.config, settings.remotes, self._state.folder, spare=spare)
+        poller.server_limit = settings.server_limit
         config = self._scanned = poller.config
         detector = build_detector(config)  # reject invalid rules before joining a share
         session = self._session(settings)
@@ -126,9 +130,14 @@ class Watch(Service):
         names = tuple(target.name for target in config.targets)
         self.metrics.begin(names, rounds, commits, rules=rules, absent=len(settings.absent))
         self.show()
-        self._signature = settings.signature()
+        self._cluster = _Cluster(poller, rounds, commits, MirrorUpkeep(poller, rounds))
         self._announce(settings, rules)
-        journal = Journal(report, names, quiet=self.quiet, metrics=self.metrics)
+        journal = Journal(
+            report,
+            type("N", (), {"__getitem__": lambda s, i: poller.targets[i].name})(),
+            quiet=self.quiet,
+            metrics=self.metrics,
+        )
         pushes = partial(follow_pushes, settings, config.targets, rounds)
         try:
             with (
@@ -137,10 +146,10 @@ class Watch(Service):
             ):
                 self.supervise(self._processes, rounds, flows, partial(self._write, journal))
         finally:
+            self._cluster.mirrors.end()
+            report.summary.targets = list(dict.fromkeys(target.name for target in poller.targets))
             report.close()
-            self._upkeep.wait(_END_SECONDS)
-            self._upkeep.start("write the run's row", lambda: session.end(report.summary))
-            self._upkeep.wait(_END_SECONDS)
+            self._lake.write("write the run's row", lambda: session.end(report.summary))
         return True
 
     def _session(self, settings: WatchSettings) -> Session:
@@ -185,28 +194,26 @@ class Watch(Service):
         """Measure and maintain the lake, verify secrets, and reload the settings, each when it is due."""
         if self._machine is not None:
             self._machine.tick()
-        maintains_lake = self._machine is None or self._machine.status.leader
-        if self._verifier is not None and self._scanned is not None and not self.draining:
-            found, to = self.metrics.findings.total(), partial(self._topic, self._settings)
-            if self._verifier.tick(now, found, self._scanned, self._state, to):
-                self._gauges_due = now
-        if maintains_lake and self.page is not None and now >= self._gauges_due:
-            _, _, files, _ = self.metrics.gauges.get()
-            if self._gauges.start("measure the lake", lambda: measure_lake(self._state, self.metrics.gauges)):
-                self._gauges_due = now + (GAUGES_SECONDS if files else FIRST_GAUGES_SECONDS)
+        cluster = self._cluster
         if self.draining:
             return
+        if self._verifier is not None:
+            found, to = self.metrics.findings.total(), partial(self._topic, self._settings)
+            if self._verifier.tick(now, found, self._scanned, self._state, to):
+                self._lake.measure_soon()
+        if self._machine is None or self._machine.status.leader:
+            self._lake.tick(now, self._state, cluster.commits.totals()[0])
+        cluster.mirrors.tick(now, self._settings.mirrors_max)
         if self._unparked():
             self.drain()
-            return
-        if now >= self._reload_due or self._settings.signature() != self._signature:
-            self._reload_due = now + RELOAD_SECONDS
+        elif self._reload_is_due(now):
             self._reload()
-        if maintains_lake and now >= self._upkeep_due:
-            self._upkeep_due = now + UPKEEP_SECONDS
-            vacuum = now >= self._vacuum_due
-            if self._upkeep.start("keep the lake tidy", lambda: tidy_lake(self._state, vacuum=vacuum)) and vacuum:
-                self._vacuum_due = now + VACUUM_SECONDS
+            self._reload_due = now + RELOAD_SECONDS if self._settings.has_paths or self._rejected else math.inf
+
+    def _reload_is_due(self, now: float) -> bool:
+        """Whether to reload the settings. A file that has changed since the last tick may be only half written."""
+        before, self._last_signature = self._last_signature, self._settings.signature()
+        return before == self._last_signature and (now >= self._reload_due or before != self._signature)
 
     def _unparked(self) -> bool:
         """Whether a user has unparked units since the cluster began."""
@@ -216,18 +223,15 @@ class Watch(Service):
         return self._state.unparked != before.unparked
 
     def _reload(self) -> None:
-        """Reload the settings. If they have changed and are valid, drain the cluster so that the next one uses them."""
+        """Reload the settings. The running cluster takes over their targets; any other change needs a new one."""
         signature = self._settings.signature()
         try:
             found = load_settings(self._path, tenant_key=self._state.tenant_key, given=self._given)
             if (found.lake, found.share) != (self._settings.lake, self._settings.share):
                 raise MisuseError("lake, share, lease and same_paths change only when the watch is restarted")
-            rules_changed = signature != self._signature and found.config.rules is not None
             same = found.plan() == self._settings.plan()
-            if same and not rules_changed:
-                self._settings, self._signature = found, found.signature()
-                return
-            build_detector(found.config)  # raises if the new rules are invalid
+            if not same:
+                build_detector(found.config)  # raises if the new rules are invalid
         except (GossipError, OSError) as err:
             if self._rejected != signature:
                 self._rejected = signature
@@ -235,10 +239,19 @@ class Watch(Service):
                 log(f"settings are kept as they were: {err}", "warning")
             self._signature = signature
             return
-        self._rejected = None
-        self._settings = found
+        before, self._settings, self._rejected = self._settings, found, None
+        # The signature from before the reading is kept, so that a change in the meantime causes another reload.
+        self._signature = signature
+        if same and (found.config, found.remotes, found.absent) == (before.config, before.remotes, before.absent):
+            return
         self.say("settings have changed")
-        self.drain()
+        poller = self._cluster.poller
+        if same and poller.change(found.config.targets, found.remotes):
+            self._cluster.rounds.wake()
+            self._scanned = replace(poller.config, targets=tuple(poller.targets.current()))
+            self._announce(found, self.metrics.rules)
+        else:
+            self.drain()
 
 
 def _verifier(options: WatchOptions, settings: WatchSettings) -> BackgroundVerifier | None:
@@ -254,7 +267,7 @@ def _verifier(options: WatchOptions, settings: WatchSettings) -> BackgroundVerif
 
 def _use_kafka(settings: WatchSettings) -> None:
     """Apply the settings' Kafka options to the topics that are scanned."""
-    if any(target.kind == "kafka" for target in settings.config.targets):
+    if settings.kafka or any(target.kind == "kafka" for target in settings.config.targets):
         from gossip.connectors.kafka.security import use_options
 
         use_options(dict(settings.kafka))

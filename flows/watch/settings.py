@@ -15,6 +15,7 @@ from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
 from gossip.connectors.objects.access import logins_digest
 from gossip.engine.durations import seconds_of
+from gossip.engine.paths.options import bytes_of
 from gossip.engine.usertext import read_text
 from gossip.engine.yamltext import read_yaml
 from gossip.flows.run.baseline import known_secrets
@@ -23,6 +24,7 @@ from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import STDIN, distinct, names_in
 from gossip.operators.rounds import INTERVAL_SECONDS, INTERVAL_SECONDS_MIN
+from gossip.operators.server_pool import SERVER_LIMIT
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.detection import Detection
@@ -106,6 +108,8 @@ class WatchFile(_DetectionKeys):
     share: str | None = Field(None, coerce_numbers_to_str=True)
     lease: Duration | None = None
     same_paths: bool = False
+    mirrors_max: str | None = Field(None, coerce_numbers_to_str=True)
+    server_limit: int = Field(SERVER_LIMIT, ge=1, le=64)
 
     def detection(self, **changed: Any) -> dict[str, Any]:
         """Return the detection settings, with `changed` overriding them."""
@@ -153,11 +157,18 @@ class WatchSettings:
     """`lake` and `share` cannot change while the watch runs."""
     logins: int = field(default=0, repr=False)
     """Changes with the logins of object URLs, which targets do not hold."""
+    mirrors_max: int | None = None
+    server_limit: int = SERVER_LIMIT
+    rules_version: object = None
+    """Changes with the file of rules."""
+    has_paths: bool = False
+    """Whether a target is a path or a glob, which may stand for something else without a change to any of `files`."""
 
     def plan(self) -> tuple[object, ...]:
-        """Return a value that changes whenever the running cluster must be restarted."""
+        """Return a value that changes whenever the running cluster must be restarted. Targets are not in it."""
         known = None if self.known is None else self.known.baseline
-        return self.config, self.remotes, self.events, self.kafka, self.to, known, self.logins
+        detection = replace(self.config, targets=()), self.rules_version
+        return *detection, self.events, self.kafka, self.to, known, self.logins, self.server_limit
 
     def signature(self) -> tuple[object, ...]:
         """Return a value that changes whenever one of `files` does."""
@@ -177,9 +188,10 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
     known = _known(file, base, files, tenant_key)
     options: dict[str, Entry] = {}
     absent: list[str] = []
-    for entry in file.targets:
-        for name in _names(entry, base, files):
-            if "://" in name or is_remote(name) or os.path.lexists(name):
+    given_names = [(entry, name) for entry in file.targets for name in _names(entry, base, files)]
+    for entry, pattern in given_names:
+        for name in _expanded(pattern, base):
+            if _is_url(name) or os.path.lexists(name):
                 options.setdefault(name, entry)
             else:
                 absent.append(without_credentials(name, message=True))
@@ -218,6 +230,10 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         file.lake if file.lake is None or "://" in file.lake else os.path.join(base, os.path.expanduser(file.lake)),
         _share(path, file, targets),
         logins_digest(target.location for target in targets),
+        None if file.mirrors_max is None else bytes_of(file.mirrors_max, f"{path}: mirrors_max"),
+        file.server_limit,
+        rules and _stat(rules),
+        not all(_is_url(name) for _, name in given_names),
     )
 
 
@@ -268,21 +284,22 @@ def _check_topic(where: str, address: str, kafka: dict[str, str]) -> None:
         raise MisuseError(f"{where}: {err}") from err
 
 
-def _names(entry: Entry, base: str, files: list[str]) -> Iterator[str]:
+def _names(entry: Entry, base: str, files: list[str]) -> list[str]:
     if entry.path is not None:
-        yield from _expanded(entry.path, base)
-        return
-    listed = os.path.join(base, os.path.expanduser(entry.file or ""))
-    files.append(listed)
-    for name in names_in(listed):
-        yield from _expanded(name, base)
+        return [entry.path]
+    files.append(os.path.join(base, os.path.expanduser(entry.file or "")))
+    return names_in(files[-1])
+
+
+def _is_url(name: str) -> bool:
+    return "://" in name or is_remote(name)
 
 
 def _expanded(name: str, base: str) -> Iterator[str]:
     """Expand a name relative to the folder `base`. It is treated as a glob unless such a path exists."""
     if name == STDIN:
         raise MisuseError("targets: standard input cannot be watched; use `gossip scan -`")
-    if is_remote(name) or "://" in name:
+    if _is_url(name):
         yield name
         return
     path = os.path.join(base, os.path.expanduser(name))

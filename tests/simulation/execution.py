@@ -17,16 +17,18 @@ from gossip.connectors.lake.memory import LakeMemory
 from gossip.flows.run.dataflow import Member, build_flow
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.session import Session
-from gossip.operators.planners import Part, PlannerSource, PollingPlanner
+from gossip.operators.planner_source import PlannerSource
+from gossip.operators.planners import Part
+from gossip.operators.polling import PollingPlanner
 from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.spread import Spread, WorkQueue
 from gossip.operators.units import Once
 from gossip.operators.worker import Worker
 from tests.simulation import rules
-from tests.simulation.bucket import Now
 from tests.simulation.graph import Graph, Runner, Wires
 from tests.simulation.processes import START, Process, pause
 from tests.simulation.recovery import Recovery
+from tests.support.polling import AtOnce
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -100,10 +102,7 @@ class Seat:
 
 def _rounds(targets: tuple[Target, ...], scan: Scan) -> Rounds | None:
     """The rounds of a watch, or those that `Scan.cluster` gives a scan. A scan in one process has none."""
-    if not scan.watch:
-        return Rounds(len(targets), frozenset(range(len(targets)))) if scan.workers > 1 else None
-    places = [target.location for target in targets]
-    return Rounds(len(targets), frozenset(target.index for target in targets if places.count(target.location) > 1))
+    return Rounds(len(targets)) if scan.watch or scan.workers > 1 else None
 
 
 def _no_source(_target: Target) -> Source:
@@ -123,7 +122,7 @@ class Watched(PlannerSource):
             return (worker.clock() - START).total_seconds()
 
         part = Part(worker, targets, self._spread, resumed=resume_state)
-        return PollingPlanner(part, self._schedule, cast("Any", Now().submit), seconds, lambda: 1.0)
+        return PollingPlanner(part, self._schedule, AtOnce().requests(self._schedule), seconds, lambda: 1.0)
 
 
 class Execution:

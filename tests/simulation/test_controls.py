@@ -20,7 +20,8 @@ from gossip.engine.incremental.decision import Decided, Decision
 from gossip.engine.incremental.head import HeadVersion
 from gossip.engine.incremental.target import TargetMemory
 from gossip.operators import commit, held, planners
-from gossip.operators.planners import Planner, PollingPlanner
+from gossip.operators.planners import Planner
+from gossip.operators.polling import PollingPlanner
 from gossip.schemas.results import UnitResult
 from gossip.schemas.summary import Totals
 from gossip.schemas.tables import LEDGER

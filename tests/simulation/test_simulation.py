@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from gossip.operators import held
-from gossip.operators.planners import PollingPlanner
+from gossip.operators.polling import PollingPlanner
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.simulation import readers
 from tests.simulation.__main__ import CORPUS, broken

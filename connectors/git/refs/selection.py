@@ -28,6 +28,7 @@ access, which can double the size and are not the repository's own content.
 """
 DETACHED = "refs/gossip/HEAD"
 """The ref under which a mirror stores the detached HEAD of its remote."""
+PUSHED = "refs/gossip/pushed/"
 OPTION, OPTION_EXCLUDED = "refs", "refs_excluded"
 """Target options that hold patterns, separated by spaces, which ref names cannot contain."""
 

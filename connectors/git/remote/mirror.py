@@ -13,25 +13,28 @@ import os
 import re
 import shutil
 import time
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import pygit2
 from blake3 import blake3
-from pygit2.enums import Option
+from pygit2.enums import ConfigLevel, Option
 
 from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.refs.files import read_refs
-from gossip.connectors.git.refs.selection import DETACHED, RefSelection
+from gossip.connectors.git.refs.selection import DETACHED, PUSHED, RefSelection
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, heads, talking
 from gossip.connectors.git.remote.mirror_folder import note_size
+from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.locks import locked
 from gossip.engine.retry import Backoff
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
+from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Iterator
     from io import FileIO
 
     from gossip.connectors.git.remote.client import Progress
@@ -48,6 +51,10 @@ ATTEMPTS_MAX = 3
 BACKOFF = Backoff(0.5, 1.0)
 REFSPECS_MAX = 512
 """Most refs that a fetch names one by one: each is compared with every ref of the server."""
+SILENT_SECONDS = 10.0
+"""A server that has kept a request waiting this long without any answer is not asked again at once."""
+X = TypeVar("X")
+_EMPTY: list[Any] = []
 _NAME_CHARS_MAX = 60
 _HASH_CHARS = 16
 _UNSAFE = re.compile(r"[^A-Za-z0-9._-]+")
@@ -139,6 +146,12 @@ class Mirror:
         self._limits = limits or FetchLimits()
         self._progress = progress
         self._cancelled = cancelled or (lambda: False)
+        self._pushed, self._answered = PushedCommits(self.path), False
+        self._listed: tuple[dict[str, str], str] = {}, ""
+        self.fingerprint = b""
+        """A digest of the refs after the last refresh."""
+        self.losses: list[Loss] = []
+        """The pushed commits that the last refresh could not fetch."""
 
     @property
     def exists(self) -> bool:
@@ -154,24 +167,81 @@ class Mirror:
         with self._held() as lock, ExitStack() as then:
             then.callback(note_size, self.path, lock)
             repository = self._opened()
-            for attempt in range(1, ATTEMPTS_MAX + 1):
-                try:
-                    return self._refresh(repository)
-                except RetryableError:
-                    if attempt == ATTEMPTS_MAX or self._cancelled():
-                        raise
-                    time.sleep(BACKOFF.wait(attempt))
+            then.callback(_free, repository)
+            changed = self._retried(partial(self._refresh, repository))
+            self._fetch_pushed(repository)
+            self.fingerprint = _fingerprint(*self._listed, self._pushed.kept())
+            return changed
+
+    def poll(self) -> bytes:
+        """The `fingerprint` that a refresh would give. It lists the remote's refs, and needs no copy of the repository.
+
+        Raises the errors of `refresh`.
+        """
+
+        def listed() -> tuple[dict[str, str], str]:
+            callbacks = Callbacks(self.remote, self._limits)
+            with talking(self.remote, self._limits, callbacks), _lent() as empty:
+                return self._list(empty.remotes.create_anonymous(self.remote.url), callbacks)
+
+        return _fingerprint(*self._retried(listed), {*self._pushed.waiting(), *self._pushed.kept()})
+
+    def follows(self, ref: str) -> bool:
+        """Whether a ref of the remote is selected. Without a copy, any ref may be the one that HEAD names."""
+        head = ref
+        with suppress(OSError):
+            head = os.fsdecode(Path(self.path, "HEAD").read_bytes()).removeprefix("ref: ").strip()
+        return self._selection.mirrors(ref, head)
+
+    def _retried(self, request: Callable[[], X]) -> X:
+        for attempt in range(1, ATTEMPTS_MAX + 1):
+            began, self._answered = time.monotonic(), False
+            try:
+                return request()
+            except RetryableError:
+                silent = not self._answered and time.monotonic() - began > SILENT_SECONDS
+                if attempt == ATTEMPTS_MAX or silent or self._cancelled():
+                    raise
+                time.sleep(BACKOFF.wait(attempt))
         raise AssertionError("unreachable")
+
+    def _list(self, origin: Any, callbacks: Callbacks) -> tuple[dict[str, str], str]:
+        """Connect, and return the selected refs with their ids, and the branch that HEAD names."""
+        connect(self.remote, origin, callbacks)
+        offered, head = heads(origin)
+        self._answered = True
+        self._selection.verify(self.remote.name, offered)
+        return self._wanted(offered, head), head
+
+    def _fetch_pushed(self, repository: Any) -> None:
+        """Fetch the commits that push events have named, and give a ref to those that may have lost theirs."""
+        tips, self.losses = set(self._listed[0].values()), []
+        for commit in self._pushed.waiting():
+            callbacks = Callbacks(self.remote, self._limits, cancelled=self._cancelled)
+            try:
+                with talking(self.remote, self._limits, callbacks):
+                    if commit not in repository:
+                        origin = repository.remotes["origin"]
+                        connect(self.remote, origin, callbacks)
+                        origin.fetch([f"+{commit}:{PUSHED}{commit}"], callbacks=callbacks, proxy=True)
+                    if commit not in tips:
+                        repository.references.create(f"{PUSHED}{commit}", pygit2.Oid(hex=commit), force=True)
+            except (PermanentError, RetryableError) as err:
+                why = str(err).removeprefix(f"{self.remote.name}: ")
+                self.losses.append(Loss("vanished", commit, f"a push event names this commit, but: {why}"))
+                if not self._pushed.is_overdue(commit):
+                    continue
+            finally:
+                self._clean()
+            self._pushed.remove(commit)
+        self._pushed.drop_oldest()
 
     def _refresh(self, repository: Any) -> bool:
         callbacks = Callbacks(self.remote, self._limits, self._progress, self._cancelled)
         self._clean()
         with talking(self.remote, self._limits, callbacks):
             origin = repository.remotes["origin"]
-            connect(self.remote, origin, callbacks)
-            offered, head = heads(origin)
-            self._selection.verify(self.remote.name, offered)
-            wanted = self._wanted(offered, head)
+            wanted, head = self._listed = self._list(origin, callbacks)
             have = self._present()
             same_head = self._update_head(repository, head, wanted)
             if wanted == have:
@@ -181,7 +251,7 @@ class Mirror:
                 repository.references.delete(name)
             moved = sorted(name for name, oid in wanted.items() if have.get(name) != oid)
             if moved:
-                origin.fetch(_refspecs(moved, offered), callbacks=callbacks, proxy=True)
+                origin.fetch(_refspecs(moved), callbacks=callbacks, proxy=True)
             for name in sorted(self._present().keys() - wanted.keys()):
                 repository.references.delete(name)  # a wide refspec brings more than is wanted
             self._clean()
@@ -200,14 +270,15 @@ class Mirror:
         return names
 
     def _present(self) -> dict[str, str]:
-        """The mirror's refs and their object ids, without HEAD, which only points to one of them."""
+        """The mirror's refs and their object ids, without HEAD and the refs of pushed commits."""
         refs = read_refs(os.fsencode(self.path))
         if refs.losses:
             raise PermanentError(
                 f"{self.path}: the mirror is damaged: {refs.losses[0].where}: {refs.losses[0].detail}; "
                 "remove the folder"
             )
-        return {os.fsdecode(name): oid.hex() for name, oid in refs.ids.items() if name != b"HEAD"}
+        named = {os.fsdecode(name): oid.hex() for name, oid in refs.ids.items()}
+        return {name: oid for name, oid in named.items() if name != "HEAD" and not name.startswith(PUSHED)}
 
     def _update_head(self, repository: Any, head: str, wanted: dict[str, str]) -> bool:
         """Point HEAD where the remote's HEAD points; return True if nothing had to change."""
@@ -224,6 +295,7 @@ class Mirror:
             made = pygit2.init_repository(beside, bare=True)
             made.config["gc.auto"] = 0
             _name_origin(made, self.remote.url)
+            _free(made)
             os.rename(beside, self.path)
         pygit2.option(Option.SET_OWNER_VALIDATION, False)
         pygit2.option(Option.ENABLE_FSYNC_GITDIR, True)
@@ -235,7 +307,7 @@ class Mirror:
         return repository
 
     def _clean(self) -> None:
-        """Remove what a killed fetch left behind: partial packs and stale lock files.
+        """Remove what a killed fetch left behind: partial packs, empty refs and stale lock files.
 
         FETCH_HEAD goes too: it is not needed, and it holds the URL as rewritten by the user's Git configuration.
         """
@@ -248,8 +320,9 @@ class Mirror:
         for name in ("packed-refs.lock", "HEAD.lock", "config.lock", "FETCH_HEAD.lock", "FETCH_HEAD"):
             with suppress(OSError):
                 (Path(self.path) / name).unlink()
-        for path in (Path(self.path) / "refs").rglob("*.lock"):
-            path.unlink(missing_ok=True)
+        for path in (Path(self.path) / "refs").rglob("*"):
+            if path.suffix == ".lock" or (path.is_file() and not path.stat().st_size):
+                path.unlink(missing_ok=True)
 
     def _held(self) -> FileIO:
         """Lock the mirror until the returned file is closed."""
@@ -263,6 +336,30 @@ class Mirror:
             raise MisuseError(f"mirror folder {folder}: {err.strerror or err}") from err
 
 
+def _fingerprint(refs: dict[str, str], head: str, pushed: Iterable[str]) -> bytes:
+    return blake3(ascii((sorted(refs.items()), head, sorted(pushed))).encode()).digest()
+
+
+def _free(repository: Any) -> None:
+    """Close a repository now. Its collections refer back to it, so it would stay until the next garbage collection."""
+    repository.free()
+    vars(repository).clear()
+
+
+@contextmanager
+def _lent() -> Iterator[Any]:
+    """Lend a repository without content to one thread, because libgit2 takes a connection's settings from one."""
+    try:
+        repository = _EMPTY.pop()
+    except IndexError:
+        repository = pygit2.Repository()
+        repository.config.add_file(os.fspath(Path(__file__).with_name("polls.gitconfig")), ConfigLevel.APP)
+    try:
+        yield repository
+    finally:
+        _EMPTY.append(repository)
+
+
 def _name_origin(repository: Any, url: str) -> None:
     """Set `origin` to the remote, which gives the mirror the same identity as every other clone."""
     config = repository.config
@@ -273,7 +370,7 @@ def _name_origin(repository: Any, url: str) -> None:
         config["http.followRedirects"] = "false"
 
 
-def _refspecs(moved: list[str], offered: dict[str, str]) -> list[str]:
+def _refspecs(moved: list[str]) -> list[str]:
     """Refspecs that fetch the moved refs: by name if they are few, else by wildcards, which may fetch more."""
     names = [name for name in moved if name != DETACHED]
     specs = [f"+{name}:{name}" for name in names]

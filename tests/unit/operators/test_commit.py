@@ -132,7 +132,7 @@ def test_what_speaks_of_the_whole_comes_last(memory: _Memory) -> None:
     assert memory.said[-2:] == ["add b", "add covered"]
     out = list(logic.on_notify()[0])
     assert out[-1] is end
-    assert memory.said[-2:] == ["commit", "forget"]
+    assert memory.said[-1] == "commit"
     assert (rounds.running(0), rounds.running(1)) == (False, True)
 
 
@@ -147,17 +147,17 @@ def test_the_next_round_counts_anew(memory: _Memory) -> None:
         assert rounds.running(0)
         logic.on_batch([result("a", losses=losses)])
         logic.on_notify()
-        assert (rounds.running(0), rounds.lost(0)) == (False, lost)
+        assert (rounds.running(0), rounds.lost(0), memory.said[-2:]) == (False, lost, ["commit", "forget"])
 
 
 def test_clones_are_not_forgotten(memory: _Memory) -> None:
     """Units of a clone may still come for the shard."""
-    rounds = Rounds(2, frozenset({0, 1}))
+    rounds = Rounds(2)
     rounds.begin(0)
     logic = CommitLogic(_worker(memory, rounds=rounds))
-    logic.on_batch([planned(), result("a"), TargetEnd(0, content_records=1, marks=0)])
+    logic.on_batch([planned(), result("a"), result("b", target=1), TargetEnd(0, content_records=1, marks=0)])
     logic.on_eof()
-    assert memory.said == ["open", "add a", "commit"]
+    assert memory.said == ["open", "add a", "add b", "commit"]
 
 
 def test_an_end_without_records(memory: _Memory) -> None:

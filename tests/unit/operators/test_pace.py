@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from gossip.operators import pace
-from gossip.operators.pace import AT_ONCE, HURRIED_PASSES, Pace, PacedPartition
+from gossip.operators.pace import AT_ONCE, HURRIED_PASSES, Nap, Pace, PacedPartition
 
 
 class _Time:
@@ -37,8 +37,8 @@ class _Source(PacedPartition[int]):
     def pause(self) -> float:
         return 3.0
 
-    def nap(self) -> float:
-        return 2.0
+    def nap(self):
+        return Nap(2.0)
 
     def snapshot(self) -> None:
         pass

@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-from concurrent.futures import Future
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
-from gossip.operators import planners
-from gossip.operators.planners import Part, PollingPlanner
+from gossip.operators import polling
+from gossip.operators.planners import Part
+from gossip.operators.polling import PollingPlanner
 from gossip.operators.polls import RETRY
 from gossip.operators.rounds import Polled, Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit, Target
+from tests.support.polling import AtOnce
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from gossip.operators.worker import Worker
 
@@ -35,11 +36,11 @@ class _Fake:
         self.polls: list[int] = []
         self.now = 0.0
         self.rounds = Rounds(len(targets))
-        self.slow: list[tuple[Future[bytes], Callable[[], bytes]]] | None = None
+        self.pool, schedule = AtOnce(), Polled(self.rounds, self.poll)
         self.planner = PollingPlanner(
             Part(cast("Worker", self), range(len(targets))),
-            Polled(self.rounds, self.poll),
-            self._submit,
+            schedule,
+            self.pool.requests(schedule),
             lambda: self.now,
             jitter=lambda: 1.0,
         )
@@ -55,17 +56,6 @@ class _Fake:
         if isinstance(found, Exception):
             raise found
         return found
-
-    def _submit(self, work: Callable[[], bytes]) -> Future[bytes]:
-        future: Future[bytes] = Future()
-        if self.slow is not None:
-            self.slow.append((future, work))
-            return future
-        try:
-            future.set_result(work())
-        except Exception as err:
-            future.set_exception(err)
-        return future
 
     def batches(self, count: int = 4) -> list[Any]:
         """What the planner gives when it is asked a few times."""
@@ -84,8 +74,8 @@ def plans(monkeypatch: pytest.MonkeyPatch) -> None:
         yield ScanUnit(target, "files", ())
         yield PlanReport(target, 1, 0, 0)
 
-    monkeypatch.setattr(planners, "planned", planned)
-    monkeypatch.setattr(planners, "ledger_digest", lambda _worker, _target: "ledger")
+    monkeypatch.setattr(polling, "planned", planned)
+    monkeypatch.setattr(polling, "ledger_digest", lambda _worker, _target: "ledger")
 
 
 def test_a_target_is_planned_when_it_has_changed() -> None:
@@ -98,7 +88,7 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
     fake.rounds.end(0)
     assert fake.batches() == []
     assert fake.polls == [0]
-    assert 0.9 < fake.wait() <= 1.0  # though it is due in ten: a stop has to be noticed
+    assert (fake.wait(), fake.planner.woken()) == (5.0, False)
     fake.now = 109.5
     assert fake.batches() == []
     assert 0.4 < fake.wait() <= 0.5
@@ -114,11 +104,12 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
 def test_a_slow_look_keeps_nobody_waiting() -> None:
     """Other targets of the planner are planned while one is looked at; the planner is asked again soon."""
     fake = _Fake("10", "10")
-    fake.slow = []
+    fake.pool.held = []
     assert fake.batches() == []
-    assert 0.0 < fake.wait() < 0.1
-    future, work = fake.slow[1]
+    assert not fake.planner.woken()
+    future, work = fake.pool.held[1]
     future.set_result(work())
+    assert fake.planner.woken()
     assert {item.target for item in fake.batches()} == {1}
     assert fake.rounds.current(0) == 0
 
@@ -130,7 +121,7 @@ def test_plans_take_assignments(monkeypatch: pytest.MonkeyPatch) -> None:
         for _ in range(1000 if target == 0 else 1):
             yield ScanUnit(target, "files", ())
 
-    monkeypatch.setattr(planners, "planned", planned)
+    monkeypatch.setattr(polling, "planned", planned)
     fake = _Fake("10", "10")
     assert {item.target for item in fake.batches(4)} == {0, 1}
     assert fake.wait() == 0.0
@@ -149,7 +140,7 @@ def test_a_target_that_cannot_be_looked_at() -> None:
             fake.now += 1.0
         waits.append(fake.now - began)
     assert waits[:3] == [RETRY.base, 2 * RETRY.base, 4 * RETRY.base]
-    assert waits[-1] == RETRY.cap
+    assert waits[-1] == 240
     fake.prints[0] = b"1"
     fake.rounds.end(0, lost=True)
     assert fake.batches() == []

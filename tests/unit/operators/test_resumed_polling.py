@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import Future
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
@@ -13,17 +12,18 @@ from bytewax.dataflow import Dataflow
 from bytewax.inputs import AbortExecution, FixedPartitionedSource
 from bytewax.testing import TestingSink
 
-from gossip.operators.planners import Part, PollingPlanner
+from gossip.operators.planners import Part
+from gossip.operators.polling import PollingPlanner
 from gossip.operators.polls import JITTER, RETRY
 from gossip.operators.rounds import Polled, Rounds
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.memory import LedgerState
 from gossip.schemas.units import PlanReport
 from tests.support.cli import TOKEN_RULES
+from tests.support.polling import AtOnce
 from tests.support.resuming import execute, stored, worker_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
     from gossip.engine.snapshots import Snapshot
@@ -44,16 +44,6 @@ class Aborted(PollingPlanner):
         if self._epoch == EPOCHS:
             raise AbortExecution
         return self.batch()
-
-
-def at_once(work: Callable[[], bytes]) -> Future[bytes]:
-    """Poll in the calling thread."""
-    future: Future[bytes] = Future()
-    try:
-        future.set_result(work())
-    except RetryableError as err:
-        future.set_exception(err)
-    return future
 
 
 class Watch(FixedPartitionedSource[Any, Any]):
@@ -95,7 +85,7 @@ class Watch(FixedPartitionedSource[Any, Any]):
         """A planner whose monotonic clock has another origin in each execution, as after a reboot."""
         schedule = Polled(self._rounds, self._poll, conditions=self.conditions)
         part = Part(self._worker, [0], resumed=resume_state)
-        return Aborted(part, schedule, at_once, lambda: 5000.0 - 100 * self._boots, lambda: 1.0)
+        return Aborted(part, schedule, AtOnce().requests(schedule), lambda: 5000.0 - 100 * self._boots, lambda: 1.0)
 
     def _poll(self, _target: Target) -> bytes:
         self._did.append("poll")
@@ -183,7 +173,7 @@ def test_a_clock_that_was_set_back_does_not_lengthen_the_wait(watch: Watch) -> N
 
 def test_the_stored_form_of_a_schedule(tmp_path: Path, rules: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Format 1, with the digests of the target and of the ledger. A change needs another format number."""
-    monkeypatch.setattr("gossip.operators.planners.planned", lambda *_: iter([PlanReport(0, 0, 0, 0)]))
+    monkeypatch.setattr("gossip.operators.polling.planned", lambda *_: iter([PlanReport(0, 0, 0, 0)]))
     watch = Watch(tmp_path, rules)
     worker = watch.worker()
     target = replace(worker.config.targets[0], name="app", location="/srv/app")

@@ -16,7 +16,8 @@ from gossip.flows.run.dataflow import Member, build_flow
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session, held_state
 from gossip.operators.cursors import Cursor, Forget, Recall
-from gossip.operators.planners import PLANNERS, OncePlanner, PollingPlanner, planner_of
+from gossip.operators.planners import PLANNERS, OncePlanner, planner_of
+from gossip.operators.polling import PollingPlanner
 from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.spread import Spread, WorkQueue
 from gossip.operators.units import Once, has_history, planned
