@@ -157,27 +157,33 @@ class RowCache:
         size, cached = self._shards.pop(shard, (0, _Cached(-1, frozenset(), [])))
         if cached.number != number and cached.batches is not None:
             files = self._table.sizes(shard=shard)
-            read, batches = (cached.files, cached.batches) if cached.files <= files.keys() else (frozenset(), [])
-            new = {name: size for name, size in files.items() if name not in read}
-            cached = _Cached(number, frozenset(files), self._extended(batches, new, shard))
+            if number < cached.number:  # the lake was restored
+                cached = _Cached(-1, frozenset(), [])
+            if not cached.files <= files.keys():
+                for name in self._files.keys() - self._table.sizes().keys():
+                    del self._files[name]
+            new = {name: size for name, size in files.items() if name not in cached.files}
+            cached = _Cached(number, frozenset(files), self._extended(cached, new, shard))
             size = _bytes(cached.batches or ())
         self._shards[shard] = size, cached
         _trim(self._shards)
         return cached.batches
 
-    def _extended(self, batches: list[Any], files: dict[str, int], shard: str) -> list[Any] | None:
-        """Return `batches` and the shard's rows in `files` as one batch; None if they are too many."""
+    def _extended(self, cached: _Cached, files: dict[str, int], shard: str) -> list[Any] | None:
+        """Return the cached rows and the shard's later ones in `files` as one batch; None if they are too many."""
         import pyarrow as pa
         import pyarrow.compute as pc
 
         large = {name: size for name, size in files.items() if size > SMALL_FILE_BYTES}
         small = self._small({name: size for name, size in files.items() if name not in large})
-        found, size = list(batches), _bytes(batches)
-        for read in (small, self._table.read(large, pc.field("lane") == shard)):
+        found = list(cached.batches or ())
+        size, later = _bytes(found), (pc.field("lane") == shard) & (pc.field("seq") > cached.number)
+        for read in (small, self._table.read(large, later)):
             for _, batch in read:
-                if (own := batch.filter(pc.equal(batch["lane"], shard))).num_rows:
-                    found.append(own)
-                    size += own.nbytes
+                wanted = pc.and_(pc.equal(batch["lane"], shard), pc.greater(batch["seq"], cached.number))
+                if wanted.true_count:
+                    found.append(_encoded(batch.filter(wanted)))
+                    size += found[-1].nbytes
                 if size > SHARD_BYTES_MAX:
                     return None
         return pa.Table.from_batches(found).combine_chunks().to_batches() if found else []
@@ -189,13 +195,21 @@ class RowCache:
             yield from ((name, batch) for batch in self._files[name][1])
         fresh: dict[str, list[Any]] = {name: [] for name in unread}
         room = CACHE_BYTES_MAX
-        for name, batch in self._table.read(unread):
+        for name, read in self._table.read(unread):
+            batch = _encoded(read)
             yield name, batch
             if (room := room - batch.nbytes) > 0:
                 fresh[name].append(batch)
         if room > 0:
             self._files.update({name: (_bytes(batches), batches) for name, batches in fresh.items()})
             _trim(self._files)
+
+
+def _encoded(batch: Any) -> Any:
+    """Return a batch that holds each of its versions once. That of a rule set has 25 KB, and is in every target's rows."""
+    if (at := batch.schema.get_field_index("version")) < 0:
+        return batch
+    return batch.set_column(at, "version", batch["version"].cast("string").dictionary_encode())
 
 
 def _bytes(batches: Iterable[Any]) -> int:

@@ -7,6 +7,7 @@ import os
 import shlex
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import reduce
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from gossip.connectors.lake.log import (
@@ -289,11 +290,8 @@ class LakeTable:
         import pyarrow as pa
         import pyarrow.compute as pc
 
-        condition = pc.scalar(True) if shard is None else pc.field("lane") == shard
-        for name, value in where.items():
-            condition &= pc.field(name).isin(value) if isinstance(value, list) else pc.field(name) == value
         known = pa.array(without, pa.string()) if without else None
-        for batch in self.batches(list(columns), shard, condition):
+        for batch in self._matching(list(columns), shard, where):
             rest = batch if known is None else batch.filter(pc.invert(pc.is_in(batch["unit_id"], value_set=known)))
             yield from zip(*(rest[name].to_pylist() for name in columns), strict=True)
 
@@ -301,14 +299,27 @@ class LakeTable:
         self, columns: Sequence[str] | None = None, shard: str | None = None, condition: Any = None
     ) -> Iterator[Any]:
         """The rows that meet a condition (default: all) as `pyarrow.RecordBatch`es of some columns (default: all)."""
+        found = self.dataset(shard=shard).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS)
+        return (batch for batch in self._guarded(found) if batch.num_rows)
+
+    def _matching(
+        self, columns: list[str], shard: str | None, where: Mapping[str, str | int | list[str]]
+    ) -> Iterator[Any]:
+        import pyarrow as pa
+        import pyarrow.compute as pc
+
+        wanted = dict(where) if shard is None else {"lane": shard, **where}
+
+        def tests(column: Callable[[str], Any]) -> Iterator[Any]:
+            for name, value in wanted.items():
+                several = isinstance(value, list)
+                yield pc.is_in(column(name), pa.array(value, pa.string())) if several else pc.equal(column(name), value)
+
         cached = None if shard is None or self._cache is None else self._cache.of(shard, self.shard_version(shard))
         if cached is None:
-            found = self._guarded(
-                self.dataset(shard=shard).to_batches(columns=columns, filter=condition, batch_size=BATCH_ROWS)
-            )
-        else:
-            found = (batch.filter(condition).select(columns) for batch in cached)
-        return (batch for batch in found if batch.num_rows)
+            return self.batches(columns, shard, reduce(pc.and_kleene, tests(pc.field), pc.scalar(True)))
+        # An expression would start a query plan, which takes many times as long as filtering a few thousand rows.
+        return (batch.select(columns).filter(reduce(pc.and_kleene, tests(batch.column))) for batch in cached)
 
     def _guarded(self, read: Iterable[_T]) -> Iterator[_T]:
         import pyarrow as pa

@@ -15,6 +15,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.engine.identity import TAG_RULE, derive, scan_policy, var
@@ -61,6 +62,7 @@ class Sheet:
         return fingerprint[:_SHORT] in self.rules
 
 
+@lru_cache(8)  # all targets of a state have the same few
 def read_sheet(text: str) -> Sheet:
     """Parse the result of `Sheet.text`. Raises PermanentError if it is malformed."""
     shared, *entries = text.split(" ")

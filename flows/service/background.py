@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
 
 UPKEEP_SECONDS = 300.0
 """Interval between checks whether the lake needs compacting."""
+_NICENESS = 3
 
 
 class Background:
@@ -33,7 +35,12 @@ class Background:
         """Start a task and return True, or return False if one is still running."""
         if self.running:
             return False
-        self._process = start_child("gossip-background", work, log_failure(what))
+
+        def behind_the_scan() -> None:
+            os.nice(_NICENESS)
+            work()
+
+        self._process = start_child("gossip-background", behind_the_scan, log_failure(what))
         return True
 
     def wait(self, seconds: float) -> None:

@@ -13,6 +13,7 @@ import os
 import re
 import shutil
 import time
+from collections import defaultdict
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -20,7 +21,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import pygit2
 from blake3 import blake3
-from pygit2.enums import ConfigLevel, Option
+from pygit2.enums import Option
 
 from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.refs.files import read_refs
@@ -54,7 +55,8 @@ REFSPECS_MAX = 512
 SILENT_SECONDS = 10.0
 """A server that has kept a request waiting this long without any answer is not asked again at once."""
 X = TypeVar("X")
-_EMPTY: list[Any] = []
+_EMPTY = ".polls"
+_idle: defaultdict[str, list[Any]] = defaultdict(list)
 _NAME_CHARS_MAX = 60
 _HASH_CHARS = 16
 _UNSAFE = re.compile(r"[^A-Za-z0-9._-]+")
@@ -166,7 +168,7 @@ class Mirror:
         """
         with self._held() as lock, ExitStack() as then:
             then.callback(note_size, self.path, lock)
-            repository = self._opened()
+            repository = _opened(self.path, self.remote.url)
             then.callback(_free, repository)
             changed = self._retried(partial(self._refresh, repository))
             self._fetch_pushed(repository)
@@ -181,7 +183,7 @@ class Mirror:
 
         def listed() -> tuple[dict[str, str], str]:
             callbacks = Callbacks(self.remote, self._limits)
-            with talking(self.remote, self._limits, callbacks), _lent() as empty:
+            with talking(self.remote, self._limits, callbacks), _lent(os.path.dirname(self.path)) as empty:
                 return self._list(empty.remotes.create_anonymous(self.remote.url), callbacks)
 
         return _fingerprint(*self._retried(listed), {*self._pushed.waiting(), *self._pushed.kept()})
@@ -288,24 +290,6 @@ class Mirror:
         repository.references.create("HEAD", name, force=True)
         return False
 
-    def _opened(self) -> Any:
-        if not self.exists:
-            beside = f"{self.path}.making"
-            shutil.rmtree(beside, ignore_errors=True)
-            made = pygit2.init_repository(beside, bare=True)
-            made.config["gc.auto"] = 0
-            _name_origin(made, self.remote.url)
-            _free(made)
-            os.rename(beside, self.path)
-        pygit2.option(Option.SET_OWNER_VALIDATION, False)
-        pygit2.option(Option.ENABLE_FSYNC_GITDIR, True)
-        try:
-            repository = pygit2.Repository(self.path)
-            _name_origin(repository, self.remote.url)
-        except (pygit2.GitError, KeyError, ValueError) as err:
-            raise PermanentError(f"{self.path}: the mirror cannot be opened; remove the folder") from err
-        return repository
-
     def _clean(self) -> None:
         """Remove what a killed fetch left behind: partial packs, empty refs and stale lock files.
 
@@ -347,17 +331,48 @@ def _free(repository: Any) -> None:
 
 
 @contextmanager
-def _lent() -> Iterator[Any]:
+def _lent(folder: str) -> Iterator[Any]:
     """Lend a repository without content to one thread, because libgit2 takes a connection's settings from one."""
+    path = os.path.join(folder, _EMPTY)
     try:
-        repository = _EMPTY.pop()
+        repository = _idle[path].pop()
     except IndexError:
-        repository = pygit2.Repository()
-        repository.config.add_file(os.fspath(Path(__file__).with_name("polls.gitconfig")), ConfigLevel.APP)
+        repository = None
+    if repository is None or not os.path.isdir(path):
+        os.makedirs(folder, mode=0o700, exist_ok=True)
+        with locked(f"{path}.lock"):
+            repository = _opened(path, path)
     try:
         yield repository
     finally:
-        _EMPTY.append(repository)
+        _idle[path].append(repository)
+
+
+def _opened(path: str, url: str) -> Any:
+    """Open a bare repository whose lock the caller holds, and create it first if necessary."""
+    pygit2.option(Option.SET_OWNER_VALIDATION, False)
+    pygit2.option(Option.ENABLE_FSYNC_GITDIR, True)
+    if not os.path.isdir(os.path.join(path, "objects")):
+        _create(path, url)
+    try:
+        repository = pygit2.Repository(path)
+        _name_origin(repository, url)
+    except (pygit2.GitError, KeyError, ValueError) as err:
+        raise PermanentError(f"{path}: the mirror cannot be opened; remove the folder") from err
+    return repository
+
+
+def _create(path: str, url: str) -> None:
+    beside = f"{path}.making"
+    shutil.rmtree(beside, ignore_errors=True)
+    try:
+        made = pygit2.init_repository(beside, bare=True)
+        made.config["gc.auto"] = 0
+        _name_origin(made, url)
+    except pygit2.GitError as err:  # a full disk, for example
+        raise RetryableError(f"{path}: the mirror cannot be created: {err}") from err
+    _free(made)
+    os.rename(beside, path)
 
 
 def _name_origin(repository: Any, url: str) -> None:
