@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator
+from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -166,8 +167,9 @@ class Scanner:
         # An absolute path is never mistaken for a URL or for standard input.
         (target,) = scan_config([os.path.abspath(name)], **choice).targets
         config = replace(self._config, targets=(replace(target, name=name),))
-        scan = Scan(config, sources=OpenedSources(config.targets), detector=self._worker.tools.detector)
-        summary = scan.run(collected := Collected(), self._known)
+        with closing(OpenedSources(config.targets)) as sources:
+            scan = Scan(config, sources=sources, detector=self._worker.tools.detector)
+            summary = scan.run(collected := Collected(), self._known)
         found = tuple(sorted(collected.findings, key=Finding.sort_key))
         skipped = tuple(sorted(summary.skipped))
         return Scanned(found, tuple(summary.losses_named), summary.documents, summary.bytes, skipped)

@@ -53,12 +53,13 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
     """The units of a target, then its PlanReport. If the source or the ledger fails, the report holds a loss."""
     units = histories = size = 0
     try:
-        for item in _prepared(worker, target, _plan(worker, target, answer)):
-            if isinstance(item, ScanUnit):
-                units, size = units + 1, size + item.bytes
-            elif isinstance(item, HistoryUnit):
-                histories += 1
-            yield item
+        with worker.tools.holding(target):
+            for item in _prepared(worker, target, _plan(worker, target, answer)):
+                if isinstance(item, ScanUnit):
+                    units, size = units + 1, size + item.bytes
+                elif isinstance(item, HistoryUnit):
+                    histories += 1
+                yield item
     except (GossipError, OSError) as err:
         yield PlanReport(target, units, histories, size, (unreadable(worker.tools.name(target), err),))
 

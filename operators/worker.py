@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, cast
@@ -19,7 +19,15 @@ from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 from gossip.schemas.observer import UNOBSERVED, Observable, Observer
-from gossip.schemas.protocols import Head, HistorySource, HostedSource, IncrementalSource, Source, SourceFactory
+from gossip.schemas.protocols import (
+    Head,
+    HistorySource,
+    HostedSource,
+    IncrementalSource,
+    Source,
+    SourceFactory,
+    close_source,
+)
 from gossip.schemas.units import Place, RedactedMatch
 
 if TYPE_CHECKING:
@@ -31,6 +39,8 @@ if TYPE_CHECKING:
     from gossip.schemas.memory import LedgerState, Memory
 
 _PATHS_KNOWN_MAX = 16_384
+SOURCES_OPEN_MAX = 32
+"""Most sources that a thread keeps open beside those that it is planning. The least recently used is closed first."""
 
 
 def _no_precheck(_rules: frozenset[int]) -> Detector:
@@ -74,6 +84,8 @@ class Worker:
     """Returns what is done in a target, given by index, in a flow that does not simply ask `memory`."""
     scope: str = ""
     """Names the policy and the tenant key. A snapshot that was made under others is ignored."""
+    ended: Callable[[int], bool] = lambda _target: False
+    """Tells whether all results of a target that is scanned once have been reported."""
     _tools: dict[int, Tools] = field(default_factory=dict, init=False)
     """By thread id. `threading.local` would not work: Python sees a new thread each time that Bytewax calls it."""
 
@@ -111,11 +123,12 @@ class Tools:
         self.observer = worker.observer
         self.config = worker.config
         self.selection = selection_of(worker.config)
-        self._open, self._rounds = worker.sources, worker.rounds
+        self._open, self._rounds, self._ended = worker.sources, worker.rounds, worker.ended
         self._build, self._precheck = worker.detector, worker.precheck
         self._sources: dict[int, tuple[int, Source]] = {}
-        """By target: the round that the source was opened for, and the source."""
-        self._items: dict[int, bytes] = {}
+        """By target: the round that the source was opened for, and the source. The last one was used last."""
+        self._held: list[int] = []
+        self._items: dict[int, tuple[int, bytes]] = {}
         self._planned_items: dict[int, bytes] = {}
         self._deltas: dict[frozenset[int], DeltaDetector] = {}
 
@@ -150,25 +163,52 @@ class Tools:
             self._rounds.follow(target, number)
 
     def source(self, target: int) -> Source:
-        """The source of a target, opened again for each round. Raises the errors of opening it."""
-        number = self._rounds.current(target) if self._rounds is not None else 0
+        """The source of a target, opened again for each round. Raises the errors of opening it.
+
+        Opening another source may close this one, except within `holding`.
+        """
+        number = self._round(target)
         known = self._sources.get(target)
         if known is not None and known[0] == number:
+            self._sources[target] = self._sources.pop(target)
             return known[1]
-        if self._rounds is not None:
-            self._drop_ended(self._rounds)
+        self.close_ended()
+        self._close(target)
+        for oldest in [one for one in self._sources if one not in self._held][: 1 - SOURCES_OPEN_MAX]:
+            self._close(oldest)
         source = selected(self._open(self.config.targets[target]), self.selection)
         if self.observer is not UNOBSERVED and isinstance(source, Observable):
             source.observe(self.observer)
         self._sources[target] = (number, source)
         return source
 
-    def _drop_ended(self, rounds: Rounds) -> None:
-        """Drop the sources of rounds that have ended, which releases their files and their view of the target."""
-        over = [t for t, (number, _) in self._sources.items() if number != rounds.current(t) or not rounds.running(t)]
-        for target in over:
-            del self._sources[target]
-            self._items.pop(target, None)
+    @contextmanager
+    def holding(self, target: int) -> Iterator[None]:
+        """Keep the source of a target open during the block, while this thread also works on other targets."""
+        self._held.append(target)
+        try:
+            yield
+        finally:
+            self._held.remove(target)
+
+    def close_ended(self) -> None:
+        """Close the sources of the targets and rounds that have ended. It is cheap enough for an idle worker's loop."""
+        rounds = self._rounds
+        for target, (number, _) in list(self._sources.items()):
+            over = rounds is not None and (number != rounds.current(target) or not rounds.running(target))
+            if (over or self._ended(target)) and target not in self._held:
+                self._close(target)
+
+    def _close(self, target: int) -> None:
+        if (known := self._sources.pop(target, None)) is None:
+            return
+        if release := getattr(self._open, "release", None):
+            release(target, known[1])
+        else:
+            close_source(known[1])
+
+    def _round(self, target: int) -> int:
+        return 0 if self._rounds is None else self._rounds.current(target)
 
     def delta(self, again: frozenset[int]) -> DeltaDetector:
         """The detector for content that was scanned before, and that only the rules in `again` have yet to see."""
@@ -184,15 +224,16 @@ class Tools:
 
     def item(self, target: int) -> bytes:
         """The item id of a target. Raises the errors of opening its source, unless a planner has given the id."""
-        if target not in self._items:
+        number = self._round(target)
+        if target not in self._items or self._items[target][0] != number:
             try:
                 source = self.source(target)
             except (GossipError, OSError):
                 if target not in self._planned_items:
                     raise
                 return self._planned_items[target]
-            self._items[target] = item_of(source.connector, source.instance)
-        return self._items[target]
+            self._items[target] = number, item_of(source.connector, source.instance)
+        return self._items[target][1]
 
     def name(self, target: int) -> str:
         """The name that the user gave a target."""

@@ -87,6 +87,12 @@ class Source(Protocol):
         """Yield the documents of a unit. Each must be read before the next one is requested."""
 
 
+def close_source(source: object) -> None:
+    """Call the optional `close()` of a source, which releases its files and connections."""
+    if close := getattr(source, "close", None):
+        close()
+
+
 class HistorySource(Source, Protocol):
     """A source whose documents are located by walking a history."""
 

@@ -64,7 +64,11 @@ def small_text(path: str | Path) -> str:
     try:
         with open(path, "rb") as file:
             return os.fsdecode(file.read()).strip()
-    except OSError:
+    except OSError as err:
+        if not isinstance(err, FileNotFoundError):
+            from gossip.connectors.git.shortage import raise_if_shortage
+
+            raise_if_shortage(err)
         return ""
 
 

@@ -40,9 +40,20 @@ if TYPE_CHECKING:
 
     from gossip.connectors.git.history.walk import History, Introduced, Walker
     from gossip.connectors.git.modes.head import RepositoryHead
+    from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.packs.plan import PackUnit
     from gossip.connectors.git.remote.links import Links
     from gossip.schemas.finding import Finding
+
+
+class _OwnedRepository(Repository):
+    """A repository that knows the stores that were opened for it, including the one for its checkout."""
+
+    stores: tuple[ObjectStore, ...] = ()
+
+    def store(self, *, verify: bool = False) -> ObjectStore:
+        self.stores += (super().store(verify=verify),)
+        return self.stores[-1]
 
 
 class GitSource:
@@ -55,7 +66,7 @@ class GitSource:
         self._mode = target.option("mode", "history")
         self._selection = RefSelection.of(target)
         around = Surroundings.of(target)
-        self._repository = Repository(target.location, target.name, self._selection, around)
+        self._repository = _OwnedRepository(target.location, target.name, self._selection, around)
         if self._mode in ("staged", "checkout") and self._repository.workdir is None and not around.index_file:
             raise MisuseError(f"{target.name}: a bare repository has no checkout; scan its history")
         self._store = cache(partial(self._repository.store, verify=target.option("verify") == "yes"))
@@ -77,6 +88,19 @@ class GitSource:
     def observe(self, observer: Observer) -> None:
         """Report the inflation of blobs to `observer`."""
         self._observer = observer
+
+    def drop_caches(self) -> None:
+        """Release the memory of what was read, but keep the view of the refs and packs."""
+        vars(self).pop("_walker", None)
+        for store in self._repository.stores:
+            store.drop_caches()
+
+    def close(self) -> None:
+        """Release the packs and all memory. The source must not be used afterwards."""
+        vars(self).pop("_walker", None)
+        for store in self._repository.stores:
+            store.close()
+        vars(self._repository).clear()  # it is in a reference cycle with its checkout, which holds the whole index
 
     @cached_property
     def _walker(self) -> Walker:

@@ -12,7 +12,7 @@ from contextlib import suppress
 from gossip.flows.cli.direct import direct_command
 from gossip.flows.process.errors import resend_after_return, signal_behind
 from gossip.flows.process.stdio import hold_streams, reader_may_leave, say, silence, tell
-from gossip.flows.process.tuning import leave_no_core
+from gossip.flows.process.tuning import leave_no_core, raise_open_files_limit
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.summary import EXIT_INTERNAL, EXIT_MISUSE
@@ -37,6 +37,7 @@ def main() -> None:
     debug = "--debug" in sys.argv
     hold_streams()
     leave_no_core()
+    raise_open_files_limit()
     end_by_signals()
     atexit.register(_skip_teardown)  # runs after all handlers that the command registers
     try:

@@ -9,6 +9,8 @@ import sys
 
 _GARBAGE_OBJECTS = 150_000
 """Net allocations between two collections of the youngest generation. Loading the dataflow stays below it."""
+_OPEN_FILES = 10_240
+"""The highest soft limit that every version of macOS accepts."""
 _SWITCH_SECONDS = 0.25
 _SLACK_NANOSECONDS = 20_000_000
 _STREAM_GARBAGE_OBJECTS = 2_000
@@ -37,6 +39,17 @@ def leave_no_core() -> None:
         import resource
 
         resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
+
+
+def raise_open_files_limit() -> None:
+    """Raise the soft limit of open files, which is low only for the sake of programs that call `select`."""
+    with contextlib.suppress(ImportError, OSError, ValueError):
+        import resource
+
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        wanted = _OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, _OPEN_FILES)
+        if 0 <= soft < wanted:
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 def leave_worker_alone() -> None:

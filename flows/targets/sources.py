@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import replace
 from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.protocols import close_source
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from importlib.metadata import EntryPoint, EntryPoints
 
     from gossip.schemas.protocols import Source
@@ -36,7 +38,7 @@ FOLLOWED = "followed"
 """Option of a local target that is read as a repository or as plain files, whichever it is when it is opened."""
 
 PACKS_HELD_MAX = 128
-"""Most packs opened in advance; each holds two file handles. Further repositories are opened on demand."""
+"""Most packs opened in advance. Further repositories are opened on demand."""
 
 
 def open_source(target: Target) -> Source:
@@ -53,6 +55,16 @@ def open_source(target: Target) -> Source:
         made = _installed(target.kind).load()
     source: Source = made(target)
     return source
+
+
+@contextmanager
+def opened(target: Target) -> Iterator[Source]:
+    """Open the source of a target for a short question, such as its id or fingerprint, and close it afterwards."""
+    source = open_source(target)
+    try:
+        yield source
+    finally:
+        close_source(source)
 
 
 def has_connector(name: str) -> bool:
@@ -93,9 +105,23 @@ class OpenedSources:
             source = open_source(target)
             prepare = getattr(source, "prepare", None)
             if prepare is not None and self._packs < PACKS_HELD_MAX:
-                self._packs += prepare(alone=len(given) == 1)
+                self._packs += max(prepare(alone=len(given) == 1), 1)
                 self._sources[target.index] = source
+            else:
+                close_source(source)
 
     def __call__(self, target: Target) -> Source:
         """Return the source of a target, for use by one thread per process."""
         return self._sources.get(target.index) or open_source(target)
+
+    def release(self, target: int, source: Source) -> None:
+        """Take back a source. One that was opened in advance stays open, because another thread may have it too."""
+        if source is not self._sources.get(target):
+            close_source(source)
+        elif drop_caches := getattr(source, "drop_caches", None):
+            drop_caches()
+
+    def close(self) -> None:
+        """Close the sources that were opened in advance."""
+        while self._sources:
+            close_source(self._sources.popitem()[1])

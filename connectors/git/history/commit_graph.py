@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat, is_hex_id
 from gossip.connectors.git.packs.index import big_endian, find_name
+from gossip.connectors.git.packs.mapping import mapped
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -60,7 +61,7 @@ class _File:
             size = path.stat().st_size
             if not _HEADER.size + _CHUNK.size + name_bytes <= size <= GRAPH_BYTES_MAX:
                 raise _DamageError
-            self.data = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+            self.data = mapped(file.fileno())
         data = self.data
         signature, version, kind, chunks, below = _HEADER.unpack_from(data)
         if (signature, version, kind, below) != (_SIGNATURE, _VERSION, form.number, len(bases) // name_bytes):

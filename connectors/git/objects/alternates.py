@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.quoting import unquoted
+from gossip.connectors.git.shortage import raise_if_shortage
 from gossip.schemas.summary import Loss
 
 if TYPE_CHECKING:
@@ -29,7 +30,8 @@ def _with_alternates(folder: Path, depth: int, seen: set[Path], losses: list[Los
     yield folder
     try:
         lines = (folder / "info" / "alternates").read_bytes().splitlines()
-    except OSError:
+    except OSError as err:
+        raise_if_shortage(err)
         return
     for line in lines:
         if not line or line.startswith(b"#"):
@@ -52,6 +54,7 @@ def names_in(folder: Path, losses: list[Loss]) -> list[str]:
     except (FileNotFoundError, NotADirectoryError):
         return []  # Git removes folders that are empty
     except OSError as err:
+        raise_if_shortage(err)
         loss = Loss("unreadable", str(folder), err.strerror or str(err))
         if loss not in losses:
             losses.append(loss)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import os
 import zlib
 from collections.abc import Iterator, Sequence
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.git.objects.alternates import names_in
 from gossip.connectors.git.packs.formats import FORMATS, ObjectFormat, is_hex_id
 from gossip.connectors.git.packs.pack import BLOB, COMMIT, OBJECT_BYTES_MAX, TAG, TREE, TooLargeError
+from gossip.connectors.git.shortage import raise_if_shortage
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
 
@@ -29,9 +31,9 @@ def loose_names(folders: Sequence[Path], start: str, form: ObjectFormat, losses:
     """Ids of the loose objects whose first two digits fit the glob `start`: each once, in order within a folder."""
     seen: set[str] = set()
     for folder in folders:
-        for part in sorted(folder.glob(start)):
-            for rest in sorted(names_in(part, losses)):
-                name = part.name + rest
+        for part in sorted(fnmatch.filter(names_in(folder, losses), start)):
+            for rest in sorted(names_in(folder / part, losses)):
+                name = part + rest
                 if len(name) == 2 * form.size and is_hex_id(name) and name not in seen:
                     seen.add(name)
                     yield bytes.fromhex(name)
@@ -52,7 +54,8 @@ def loose_kind(folder: Path, name: bytes) -> int | None:
             head = zlib.decompressobj().decompress(os.read(handle, _HEAD_BYTES), len(b"commit "))
         finally:
             os.close(handle)
-    except (OSError, zlib.error):
+    except (OSError, zlib.error) as err:
+        raise_if_shortage(err)
         return None
     return _KINDS.get(head.partition(b" ")[0])
 
@@ -67,6 +70,7 @@ def read_loose(path: Path) -> tuple[int, bytes]:
     except FileNotFoundError as err:
         raise MissingObjectError(f"object {path.parent.name}{path.name} is not in the repository any more") from err
     except OSError as err:
+        raise_if_shortage(err)
         raise PermanentError(f"loose object {path.parent.name}{path.name}: {err.strerror}") from err
     if len(raw) >= OBJECT_BYTES_MAX:
         raise TooLargeError(f"loose object {path.parent.name}{path.name}: over {OBJECT_BYTES_MAX} bytes")

@@ -21,6 +21,7 @@ from gossip.connectors.git.packs.file import PackFile
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
 from gossip.connectors.git.packs.index import MultiPackIndex, PackIndex
 from gossip.connectors.git.packs.pack import OFS_DELTA, REF_DELTA, TREE, Entry
+from gossip.connectors.git.shortage import raise_if_shortage
 from gossip.engine.native import extension
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
@@ -115,11 +116,10 @@ class Packs:
         stamps = self._pack_stamps()
         if stamps == self._stamps:
             return False
-        self._stamps = stamps
         known = {file.path for file in self.files}
-        for folder in self._folders:
-            paths = self._pack_paths(folder)
-            self.files.extend(self._usable(path for path in paths if path not in known))
+        new = [path for folder in self._folders for path in self._pack_paths(folder) if path not in known]
+        self.files += list(self._usable(new))  # all or none, so that a failed attempt can be repeated
+        self._stamps = stamps
         self._others.extend(range(len(known), len(self.files)))
         return len(self.files) > len(known)
 
@@ -128,6 +128,13 @@ class Packs:
         for file in self.files:
             with suppress(PermanentError):  # reported as a loss when the pack is planned
                 file.headers  # noqa: B018
+
+    def close(self) -> None:
+        """Unmap all packs and indexes."""
+        for file in self.files:
+            file.close()
+        for multi in self._multi.values():
+            multi.close()
 
     def _complete_tables(self) -> list[tuple[MultiPackIndex, list[int]]]:
         """The multi-pack indexes whose packs are all present and not suspect, each with its packs' numbers."""
@@ -153,11 +160,14 @@ class Packs:
             try:
                 doubt = file.doubt  # opened here, so that a damaged one is reported once
             except (PermanentError, OSError) as err:
+                raise_if_shortage(err)
                 if isinstance(err, FileNotFoundError):
                     # Git ignores a pack without an index, which an interrupted fetch can leave behind. The walk will
                     # show whether any object is missing.
                     if _is_moving(path):
                         yield from self._usable([path] if path.exists() else ())
+                elif isinstance(err, OSError):
+                    self._losses.append(Loss("unreadable", str(path), err.strerror or str(err)))
                 else:
                     self._losses.append(Loss("damaged-object", str(path), str(err)))
             else:
@@ -180,7 +190,8 @@ def _multi_of(folder: Path, form: ObjectFormat) -> MultiPackIndex | None:
     """The multi-pack index of an object folder, or None if there is no valid one. Packs have their own indexes."""
     try:
         return MultiPackIndex(folder / "pack" / "multi-pack-index", form)
-    except (PermanentError, OSError):
+    except (PermanentError, OSError) as err:
+        raise_if_shortage(err)
         return None
 
 
@@ -273,6 +284,21 @@ class ObjectStore:
         """Release the resident pages of large packs."""
         for file in self.packs.files:
             file.pack.release_pages()
+
+    def drop_caches(self) -> None:
+        """Release the memory of everything that was read. The packs stay mapped."""
+        self.shortcut = self.shortcut and shortcut_to(self.packs.files, self.form.size)
+        self._cache.clear()
+        self._cache_bytes = 0
+        for file in self.packs.files:
+            file.drop_caches()
+            file.pack.release_pages(kept_bytes=0)
+
+    def close(self) -> None:
+        """Release all memory and maps. The store must not be used afterwards."""
+        self.shortcut = None
+        self._cache.clear()
+        self.packs.close()
 
     def _other_copy(self, name: bytes, damaged: int) -> tuple[int, bytes] | None:
         """An intact copy of the object from another pack or a loose file, or None."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import zlib
+from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -80,6 +81,18 @@ class PackFile:
     def checks(self) -> Checks | None:
         """The checks to apply to each object that is read, or None if none are needed."""
         return Checks(self) if self.verify or self.doubt else None
+
+    def drop_caches(self) -> None:
+        """Release the tables that were computed from the pack."""
+        for name in ("layout", "headers", "checks"):
+            vars(self).pop(name, None)
+
+    def close(self) -> None:
+        """Unmap the pack and its index."""
+        self.drop_caches()
+        for name in ("pack", "index"):
+            with suppress(KeyError, BufferError):  # a reader that still has a view unmaps it when it ends
+                vars(self).pop(name).close()
 
     def problems(self) -> Iterator[str]:
         """Yield a message for each of the two files whose checksum is wrong. Reads both in full."""

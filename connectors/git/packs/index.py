@@ -17,6 +17,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Protocol
 
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
+from gossip.connectors.git.packs.mapping import mapped
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
@@ -81,7 +82,7 @@ class PackIndex:
             size = path.stat().st_size
             if size < 1024 + 2 * name_bytes:
                 raise PermanentError(f"pack index {path.name}: only {size} bytes long")
-            self._map = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+            self._map = mapped(file.fileno())
         self._v2 = self._map[:4] == _MAGIC_V2
         if self._v2 and self._map[4:8] != b"\0\0\0\x02":
             raise PermanentError(f"pack index {path.name}: version {self._map[4:8].hex()} is not 1 or 2")
@@ -210,7 +211,7 @@ class MultiPackIndex:
         with path.open("rb") as file:
             if path.stat().st_size < _MIDX_HEADER.size + _CHUNK.size + name_bytes:
                 raise self._error("cut short")
-            self._map = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+            self._map = mapped(file.fileno())
         data = self._map
         signature, version, kind, chunks, bases, packs = _MIDX_HEADER.unpack_from(data)
         if (signature, kind, bases) != (_MIDX_MAGIC, form.number, 0) or version not in _MIDX_VERSIONS:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from gossip.connectors.git.native import in_c
 from gossip.connectors.git.packs.delta import patched, sizes_of
 from gossip.connectors.git.packs.formats import SHA1, ObjectFormat
+from gossip.connectors.git.packs.mapping import mapped
 from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
@@ -124,7 +125,7 @@ class Pack:
         self.form = form
         with path.open("rb") as file:
             try:
-                self.map = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+                self.map = mapped(file.fileno())
             except ValueError as err:
                 raise PermanentError(f"pack {path.name}: empty file") from err
         if len(self.map) < _HEADER_BYTES + form.size:
@@ -239,9 +240,9 @@ class Pack:
             raise PermanentError(f"pack {self.path.name}: a delta does not fit its base")
         return data
 
-    def release_pages(self) -> None:
+    def release_pages(self, kept_bytes: int = _PAGES_KEPT_BYTES) -> None:
         """Drop the pages read so far from this process's resident memory. The system's page cache keeps them."""
-        if _DONTNEED is not None and len(self.map) > _PAGES_KEPT_BYTES:
+        if _DONTNEED is not None and len(self.map) > kept_bytes:
             self.map.madvise(_DONTNEED)
 
     def close(self) -> None:
