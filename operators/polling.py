@@ -274,6 +274,7 @@ class PollingPlanner(Planner):
         before, self._napped = self._napped, self._rounds.signal
         if before != self._napped or not self._rounds.idle:
             return Nap()
+        self._worker.tools.close_ended()
         seconds = 0.0 if self._spread is None else min(_NAP_SECONDS_MAX, self._requests.interval_min * JITTER)
         return Nap(max(_NAP_SECONDS_MIN, seconds), lambda: self._rounds.signal != self._napped)
 

@@ -46,6 +46,7 @@ class DataFile(NamedTuple):
     size: int
     first: str | None
     last: str | None
+    rows: int | None = None
 
     def may_hold(self, shard: str) -> bool:
         """Whether it may have rows of a shard. Writers may cut the ends of a range short."""
@@ -59,7 +60,7 @@ def listed(delta: DeltaTable) -> list[DataFile]:
     added = pa.table(delta.get_add_actions(flatten=True))
     columns = (
         added[name].to_pylist() if name in added.column_names else [None] * len(added)
-        for name in ("path", "size_bytes", "min.lane", "max.lane")
+        for name in ("path", "size_bytes", "min.lane", "max.lane", "num_records")
     )
     return [DataFile(unquote(path), *rest) for path, *rest in zip(*columns, strict=True)]
 
@@ -206,7 +207,7 @@ class RowCache:
 
 
 def _encoded(batch: Any) -> Any:
-    """Return a batch that holds each of its versions once. That of a rule set has 25 KB, and is in every target's rows."""
+    """Return a batch that holds each of its versions once. Every target has one of 25 KB, for its rules."""
     if (at := batch.schema.get_field_index("version")) < 0:
         return batch
     return batch.set_column(at, "version", batch["version"].cast("string").dictionary_encode())

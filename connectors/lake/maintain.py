@@ -7,7 +7,7 @@ import tempfile
 import time
 import uuid
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
@@ -170,6 +170,7 @@ SMALL_FILE_BYTES = 32 * 1024 * 1024
 SMALL_FILES_MAX = 64
 """A table with more small files than this is worth a compaction; each costs a query an open and a read."""
 COMPACT_TARGET_BYTES = 128 * 1024 * 1024
+SETTLED_ROWS_MIN = 2048
 
 RUN_ROWS = 32_768
 """Rows that are sorted at once. Sorting holds several copies of them."""
@@ -246,15 +247,30 @@ def compact(place: Location, *, only_if_needed: bool = False, small_files_max: i
         before = len(table.files())
         if not only_if_needed or needs_compaction(table, small_files_max):
             try:
-                merge_files(table, COMPACT_TARGET_BYTES)
+                merge_files(table, COMPACT_TARGET_BYTES, _settled(table) if only_if_needed else ())
             except CommitFailedError as err:
                 raise RetryableError(f"{table.shown}: another compaction came first; try again") from err
         done.append(Compacted(table.name, before, len(table.files())))
     return done
 
 
-def merge_files(table: LakeTable, target_bytes: int) -> None:
-    """Replace small files by files of up to about `target_bytes`, in one commit that changes no row.
+def _settled(table: LakeTable) -> list[str]:
+    """The files that have more rows than all smaller ones together.
+
+    Regular compactions leave them alone, so that they rewrite a row only a few times in its life, and not each time.
+    """
+    files = sorted((file.rows or 0, file.name) for file in table.data_files())
+    rest, settled = sum(rows for rows, _ in files), []
+    for rows, name in reversed(files):
+        rest -= rows
+        if rows <= max(rest, SETTLED_ROWS_MIN):
+            break
+        settled.append(name)
+    return settled
+
+
+def merge_files(table: LakeTable, target_bytes: int, kept: Collection[str] = ()) -> None:
+    """Replace small files, except `kept`, by files of up to about `target_bytes`, in one commit that changes no row.
 
     The Delta library's own compaction is avoided: from 1.7 on, it marks text columns as Arrow string views, which
     readers based on pyarrow cannot filter. Files written here have the same types as those of every other commit.
@@ -266,7 +282,7 @@ def merge_files(table: LakeTable, target_bytes: int) -> None:
     from deltalake.exceptions import CommitFailedError
     from deltalake.transaction import RemoveAction
 
-    sizes, delta = table.sizes(), table.delta
+    sizes, delta = {name: size for name, size in table.sizes().items() if name not in kept}, table.delta
     with guarded("compact it", table.shown):
         # deltalake 1.6.6 lets two compactions of the same files both commit, and then their rows are there twice. Of
         # two commits with one transaction id it refuses the second.

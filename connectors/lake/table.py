@@ -239,10 +239,14 @@ class LakeTable:
 
     def sizes(self, *, shard: str | None = None) -> dict[str, int]:
         """Return the bytes of each Parquet file that may hold rows of `shard`, by its path (maybe in a subfolder)."""
+        return {file.name: file.size for file in self.data_files() if shard is None or file.may_hold(shard)}
+
+    def data_files(self) -> list[DataFile]:
+        """Return all Parquet files of the table."""
         if self._listed[0] != self.delta.version():
             with guarded("list its files", self.shown):
                 self._listed = self.delta.version(), listed(self.delta)
-        return {file.name: file.size for file in self._listed[1] if shard is None or file.may_hold(shard)}
+        return self._listed[1]
 
     def files(self, *, shard: str | None = None) -> list[str]:
         """Return the paths of the files that `sizes` lists."""

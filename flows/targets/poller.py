@@ -17,7 +17,7 @@ from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.engine.findings import item_of
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE, is_waiting
-from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.sources import opened
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.selection import selected, selection_of
@@ -103,7 +103,8 @@ class Poller:
         """The target's fingerprint. Raises GossipError and OSError."""
         if self.is_mirrored(target):
             return self._mirror(target).poll()
-        return cast("IncrementalSource", selected(open_source(target), selection_of(self.config))).fingerprint()
+        with opened(target) as source:
+            return cast("IncrementalSource", selected(source, selection_of(self.config))).fingerprint()
 
     def fetch(self, target: Target) -> tuple[bytes, tuple[Loss, ...]]:
         """Update a mirror. Returns its fingerprint, and the pushed commits that it lacks. Raises as a poll does."""
@@ -147,8 +148,8 @@ class Poller:
 def item_named(target: Target) -> bytes:
     """The id of a target as the user named it; a remote one is not fetched."""
     try:
-        source = open_source(replace(target, kind="lost") if is_waiting(target) else target)
-        return item_of(source.connector, source.instance)
+        with opened(replace(target, kind="lost") if is_waiting(target) else target) as source:
+            return item_of(source.connector, source.instance)
     except (GossipError, OSError):  # its round will report the error, which any shard can do
         return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))
 

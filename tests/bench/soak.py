@@ -118,25 +118,30 @@ class Soak:
         self.token = self.locked.token
         self._write_list()
 
-    def _push(self):
-        """Push to a repository that has had its first scan: before that, the secret would be part of the backfill."""
+    def _scanned_names(self):
         for line in self.log:
             with suppress(ValueError):
                 if "documents" in (said := json.loads(line)):
                     self.scanned.add(said["target"].rpartition("/")[2].removesuffix(".git"))
         if self.backfill_seconds is None and len(self.scanned) >= 0.95 * len(self.listed):
             self.backfill_seconds = time.monotonic() - self.began
-        if names := sorted(self.scanned & self.listed.keys()):
-            name, path = self.draw.choice(names), f"new{len(self.pushes)}.ini"
-            forge = self.listed[name]
-            tips = forge.push(name, {path.encode(): self._secret()})
-            if len(self.pushes) % 10 == 5:
-                forge.force(name, tips[0])
-            self.touched.add(name)
-            self.pushes[path] = time.monotonic()
-            if not forge.silent and forge.token in ("", self.token):
-                self.timed.add(path)
-            threading.Thread(target=self._deliver, args=(forge, name, tips), daemon=True).start()
+        return sorted(self.scanned & self.listed.keys())
+
+    def _push(self):
+        """Push to a repository that has had its first scan: before that, the secret would be part of the backfill."""
+        while not (names := self._scanned_names()):
+            assert time.monotonic() < self.began + CATCH_UP_SECONDS, "nothing is scanned"
+            time.sleep(0.2)
+        name, path = self.draw.choice(names), f"new{len(self.pushes)}.ini"
+        forge = self.listed[name]
+        tips = forge.push(name, {path.encode(): self._secret()})
+        if len(self.pushes) % 10 == 5:
+            forge.force(name, tips[0])
+        self.touched.add(name)
+        self.pushes[path] = time.monotonic()
+        if not forge.silent and forge.token in ("", self.token):
+            self.timed.add(path)
+        threading.Thread(target=self._deliver, args=(forge, name, tips), daemon=True).start()
 
     def _deliver(self, forge, name, tips):
         """Send a webhook until it is taken, as an operator who redelivers the failed ones."""
