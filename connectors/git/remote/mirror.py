@@ -287,7 +287,13 @@ class Mirror:
         name = head or (DETACHED if DETACHED in wanted else "")
         if not name or repository.lookup_reference("HEAD").raw_target == os.fsencode(name):
             return True
-        repository.references.create("HEAD", name, force=True)
+        if not pygit2.reference_is_valid_name(name):
+            raise PermanentError(f"{self.remote.name}: its HEAD names no valid ref")
+        # Not through pygit2, which would hold the GIL, and so stop the scan, while it waits for the disk.
+        with open(os.path.join(self.path, "HEAD.lock"), "wb", buffering=0) as file:
+            file.write(b"ref: %s\n" % os.fsencode(name))
+            os.fsync(file.fileno())
+        os.replace(file.name, os.path.join(self.path, "HEAD"))
         return False
 
     def _clean(self) -> None:
