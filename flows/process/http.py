@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING, Any
 
@@ -36,10 +37,14 @@ def listen(place: str, option: str) -> socket.socket:
     host, port = parse_place(place, option)
     try:
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)[0]
-        listener = socket.socket(found[0], socket.SOCK_STREAM)
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        listener.bind(found[4])
-        listener.listen(16)
+        with ExitStack() as on_failure:
+            listener = on_failure.enter_context(socket.socket(found[0], socket.SOCK_STREAM))
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listener.bind(found[4])
+            listener.listen(socket.SOMAXCONN)
+            on_failure.pop_all()
+    except UnicodeError as err:
+        raise MisuseError(f"{option} {place}: cannot listen there: not a host name") from err
     except OSError as err:
         raise MisuseError(f"{option} {place}: cannot listen there: {(err.strerror or str(err)).lower()}") from err
     return listener

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 import json
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
@@ -12,6 +13,16 @@ class Hook(NamedTuple):
 
     body: bytes
     spellings: tuple[str, ...]
+
+
+def signed(body: bytes, word: str) -> dict[str, str]:
+    """The header with which GitHub signs a body."""
+    return {"x-hub-signature-256": "sha256=" + hmac.new(word.encode(), body, "sha256").hexdigest()}
+
+
+def push(url: str, commit: str = "") -> bytes:
+    """The body of a push to the branch `main`."""
+    return json.dumps({"repository": {"clone_url": url}, "ref": "refs/heads/main", "after": commit}).encode()
 
 
 def _hook(value: dict[str, Any], *spellings: str, encoding: str = "utf-8") -> Hook:

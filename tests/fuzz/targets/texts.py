@@ -9,7 +9,7 @@ from pathlib import Path
 from gossip.connectors.git.remote.urls import is_remote, normal_url, parse_remote
 from gossip.connectors.kafka.address import parse_address
 from gossip.connectors.kafka.positions import read_offset
-from gossip.connectors.kafka.webhooks import repository_names
+from gossip.connectors.webhooks.bodies import read_event
 from gossip.engine.baseline.book import merged, parse, render
 from gossip.engine.baseline.foreign.reading import FORMATS, read_claims
 from gossip.engine.snapshots import packed, unpacked
@@ -133,8 +133,10 @@ def check_urls(data: bytes) -> None:
 )
 def check_webhooks(data: bytes) -> None:
     """Names are texts; positions are numbers, whatever stands beside an offset."""
-    found = repository_names(data)
-    assert found is None or all(isinstance(name, str) for names in found for name in names)
+    found = read_event(data)
+    assert found is None or all(
+        isinstance(name, str) for names in (found.urls, found.names, *found.tips) for name in names
+    )
     assert 0 <= read_offset(0, 7, data.decode("latin-1")).position.rewind <= 7
 
 

@@ -1,0 +1,1 @@
+"""The webhooks of Git hosts: what their bodies say, and how they are signed."""

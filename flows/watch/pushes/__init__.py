@@ -1,0 +1,1 @@
+"""Push events, which make a watch poll a repository at once."""
