@@ -12,7 +12,7 @@ COPY engine engine
 COPY flows flows
 COPY operators operators
 COPY schemas schemas
-ARG EXTRAS=s3,gcs,azure,kafka
+ARG EXTRAS=s3,gcs,azure,kafka,notify
 # The build compiles the built-in rules into the package.
 RUN python -m venv /opt/gossip \
     && /opt/gossip/bin/pip install --no-cache-dir --disable-pip-version-check ".[${EXTRAS}]" \
@@ -28,6 +28,6 @@ ENV PATH=/opt/gossip/bin:$PATH GOSSIP_CACHE_DIR=/tmp/gossip-cache PYTHONDONTWRIT
 USER 10001:10001
 WORKDIR /state
 VOLUME /state
-EXPOSE 9464
+EXPOSE 9464 9465
 ENTRYPOINT ["gossip"]
 CMD ["--help"]

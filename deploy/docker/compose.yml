@@ -1,12 +1,25 @@
-# A watch, Apache Kafka, and an S3 store that holds the lake. From a checkout:
-#   export MINIO_ROOT_USER=... MINIO_ROOT_PASSWORD=...
-#   docker compose -f deploy/docker/compose.yml up --build
-# It follows what deploy/docker/watch.yaml names: ./repositories, read-only.
+# The whole path from a push to a message: Gitea, a watch with its lake in S3 and its topic in Kafka, a receiver of
+# notifications, and Prometheus. docs/run/deploy.md, "Compose", says how to start it.
+x-gossip: &gossip
+  build:
+    context: ../..
+    dockerfile: deploy/docker/Dockerfile
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-demo: &demo
+  <<: *gossip
+  entrypoint: [python, /etc/gossip/demo.py]
+  environment:
+    GITEA_PASSWORD: ${GITEA_PASSWORD:?set it}
+    GOSSIP_WEBHOOK_SECRET: ${GOSSIP_WEBHOOK_SECRET:?set it}
+  volumes: ["./demo.py:/etc/gossip/demo.py:ro"]
+
 services:
   watch:
-    build:
-      context: ../..
-      dockerfile: deploy/docker/Dockerfile
+    <<: *gossip
     command:
       - watch
       - /etc/gossip/watch.yaml
@@ -20,10 +33,8 @@ services:
     environment:
       AWS_ACCESS_KEY_ID: ${MINIO_ROOT_USER:?set it}
       AWS_SECRET_ACCESS_KEY: ${MINIO_ROOT_PASSWORD:?set it}
-    read_only: true
-    tmpfs: [/tmp]
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
+      GOSSIP_WEBHOOK_SECRET: ${GOSSIP_WEBHOOK_SECRET:?set it}
+      GOSSIP_NOTIFY_SECRET: ${GOSSIP_NOTIFY_SECRET:?set it}
     volumes:
       - state:/state
       - ./watch.yaml:/etc/gossip/watch.yaml:ro
@@ -34,14 +45,69 @@ services:
         - CMD
         - python
         - -c
-        - import urllib.request; urllib.request.urlopen("http://127.0.0.1:9464/healthz", timeout=5)
+        - import urllib.request; urllib.request.urlopen("http://127.0.0.1:9464/readyz", timeout=5)
       interval: 30s
       start_period: 60s
     stop_grace_period: 30s
     restart: unless-stopped
     depends_on:
       bucket: {condition: service_completed_successfully}
+      setup: {condition: service_completed_successfully}
+      receiver: {condition: service_started}
+
+  gitea:
+    image: gitea/gitea:1.25.5-rootless
+    command:
+      - /bin/sh
+      - -ec
+      - |
+        gitea migrate
+        gitea admin user list | grep -q demo@example.org ||
+          gitea admin user create --username demo --email demo@example.org --password "$$GITEA_PASSWORD" --must-change-password=false
+        exec gitea web
+    environment:
+      GITEA_PASSWORD: ${GITEA_PASSWORD:?set it}
+      GITEA__database__DB_TYPE: sqlite3
+      GITEA__security__INSTALL_LOCK: "true"
+      GITEA__server__DISABLE_SSH: "true"
+      GITEA__server__ROOT_URL: http://localhost:3000/
+      GITEA__service__DISABLE_REGISTRATION: "true"
+      # By default Gitea sends no webhook to a private address.
+      GITEA__webhook__ALLOWED_HOST_LIST: watch
+    healthcheck:
+      test: [CMD, curl, -fs, "http://127.0.0.1:3000/api/healthz"]
+      interval: 5s
+      retries: 24
+    ports: ["127.0.0.1:3000:3000"]
+    volumes: ["gitea:/var/lib/gitea", "gitea-settings:/etc/gitea"]
+
+  setup:
+    <<: *demo
+    command: [setup]
+    depends_on:
+      gitea: {condition: service_healthy}
       kafka: {condition: service_healthy}
+
+  # It runs only on request: docker compose run --rm leak
+  leak:
+    <<: *demo
+    command: [leak]
+    profiles: [leak]
+
+  receiver:
+    <<: *gossip
+    entrypoint: [python, /etc/gossip/receiver.py]
+    init: true
+    environment:
+      GOSSIP_NOTIFY_SECRET: ${GOSSIP_NOTIFY_SECRET:?set it}
+    volumes: ["./receiver.py:/etc/gossip/receiver.py:ro"]
+
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    ports: ["127.0.0.1:9090:9090"]
+    volumes:
+      - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ../prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
 
   kafka:
     image: apache/kafka:4.1.0
@@ -52,6 +118,7 @@ services:
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka:9092
       KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
       KAFKA_CONTROLLER_QUORUM_VOTERS: 1@localhost:9093
+      KAFKA_LOG_DIRS: /var/lib/kafka/data
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "1"
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: "1"
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: "1"
@@ -86,5 +153,7 @@ services:
 
 volumes:
   state: {}
+  gitea: {}
+  gitea-settings: {}
   kafka: {}
   store: {}

@@ -1,6 +1,6 @@
 # kubectl create namespace gossip
 # kubectl -n gossip create secret generic gossip --from-file=tenant-key=tenant.key --from-literal=git-token=... \
-#   --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
+#   --from-file=webhook-secret=webhook.secret --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 # kubectl -n gossip apply -f deploy/kubernetes/gossip.yaml
 #
 # One pod is one watch: processes on one machine, one state, one lake. More pods share the work by targets: see
@@ -19,6 +19,9 @@ data:
   # One file a pod, by its ordinal.
   watch-0.yaml: |
     interval: 60s
+    listen: 0.0.0.0:9465
+    # Less than the volume `state`, which also needs room for fetches that are under way.
+    mirrors_max: 15GB
     targets:
       - https://git.example.org/team/app.git
 ---
@@ -33,6 +36,7 @@ spec:
   selector: {app.kubernetes.io/name: gossip}
   ports:
     - {name: metrics, port: 9464, targetPort: metrics}
+    - {name: webhooks, port: 9465, targetPort: webhooks}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -80,6 +84,12 @@ spec:
             - name: ORDINAL
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            - name: GOSSIP_WEBHOOK_SECRET
+              valueFrom:
+                secretKeyRef: {name: gossip, key: webhook-secret, optional: true}
+            - name: GOSSIP_NOTIFY_SECRET
+              valueFrom:
+                secretKeyRef: {name: gossip, key: notify-secret, optional: true}
             - name: GOSSIP_GIT_TOKEN
               valueFrom:
                 secretKeyRef: {name: gossip, key: git-token, optional: true}
@@ -91,6 +101,7 @@ spec:
                 secretKeyRef: {name: gossip, key: AWS_SECRET_ACCESS_KEY, optional: true}
           ports:
             - {name: metrics, containerPort: 9464}
+            - {name: webhooks, containerPort: 9465}
           # The endpoint answers on every address of the pod; the network policy says who may ask.
           startupProbe:
             httpGet: {path: /readyz, port: metrics}
@@ -159,6 +170,12 @@ spec:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
       ports:
         - {protocol: TCP, port: 9464}
+    # Webhooks. Name the namespace of your ingress controller or your Git server.
+    - from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: ingress}
+      ports:
+        - {protocol: TCP, port: 9465}
   egress:
     - to:
         - namespaceSelector: {}

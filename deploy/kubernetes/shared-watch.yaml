@@ -1,7 +1,7 @@
 # One watch by several pods, into one lake: docs/run/deploy.md, "Several pods, one lake".
 #
 # kubectl -n gossip create secret generic gossip --from-file=tenant-key=tenant.key --from-literal=git-token=... \
-#   --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
+#   --from-file=webhook-secret=webhook.secret --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 # kubectl -n gossip apply -f deploy/kubernetes/shared-watch.yaml
 apiVersion: v1
 kind: ServiceAccount
@@ -20,8 +20,21 @@ data:
     share: production
     lake: s3://bucket/lake
     interval: 60s
+    listen: 0.0.0.0:9465
+    # Less than the volume `state`, which also needs room for fetches that are under way.
+    mirrors_max: 15GB
     targets:
       - https://git.example.org/team/app.git
+---
+# Any pod takes a webhook, and passes it on through the lake.
+apiVersion: v1
+kind: Service
+metadata:
+  name: gossip-shared-watch
+spec:
+  selector: {app.kubernetes.io/name: gossip-shared-watch}
+  ports:
+    - {name: webhooks, port: 9465, targetPort: webhooks}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -71,6 +84,12 @@ spec:
             - --jobs=2
           env:
             - {name: AWS_REGION, value: us-east-1}
+            - name: GOSSIP_WEBHOOK_SECRET
+              valueFrom:
+                secretKeyRef: {name: gossip, key: webhook-secret, optional: true}
+            - name: GOSSIP_NOTIFY_SECRET
+              valueFrom:
+                secretKeyRef: {name: gossip, key: notify-secret, optional: true}
             - name: GOSSIP_GIT_TOKEN
               valueFrom:
                 secretKeyRef: {name: gossip, key: git-token, optional: true}
@@ -82,6 +101,7 @@ spec:
                 secretKeyRef: {name: gossip, key: AWS_SECRET_ACCESS_KEY, optional: true}
           ports:
             - {name: metrics, containerPort: 9464}
+            - {name: webhooks, containerPort: 9465}
           # The endpoint answers on every address of the pod; the network policy says who may ask.
           startupProbe:
             httpGet: {path: /readyz, port: metrics}
@@ -147,6 +167,12 @@ spec:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
       ports:
         - {protocol: TCP, port: 9464}
+    # Webhooks. Name the namespace of your ingress controller or your Git server.
+    - from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: ingress}
+      ports:
+        - {protocol: TCP, port: 9465}
   egress:
     - to:
         - namespaceSelector: {}

@@ -22,6 +22,7 @@ from tests.support.shells import accepts
 
 DOCKERFILE = ROOT / "deploy/docker/Dockerfile"
 ENVIRONMENT_SECRETS = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "GOSSIP_GIT_TOKEN"}
+WATCH_SECRETS = ENVIRONMENT_SECRETS | {"GOSSIP_WEBHOOK_SECRET", "GOSSIP_NOTIFY_SECRET"}
 
 
 def steps() -> list[tuple[str, str]]:
@@ -167,12 +168,30 @@ def test_the_manifests_fit_together() -> None:
     (place,) = [word.partition("=")[2] for word in words if word.startswith("--metrics=")]
     host, port = parse_place(place, "--metrics")
     assert host == "0.0.0.0", "the kubelet asks from outside the pod"
-    assert container["ports"] == [{"name": "metrics", "containerPort": port}]
+    assert container["ports"][0] == {"name": "metrics", "containerPort": port}
     assert found["NetworkPolicy"]["spec"]["ingress"][0]["ports"] == [{"protocol": "TCP", "port": port}]
     for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
         asked = container[probe]["httpGet"]
         assert (asked["path"] in _PAGES, asked["port"]) == (True, "metrics")
     assert container["livenessProbe"]["httpGet"]["path"] == "/healthz"
+
+
+@pytest.mark.parametrize(("name", "kind"), [("gossip", "StatefulSet"), ("shared-watch", "Deployment")])
+def test_webhooks_reach_the_watch_and_mirrors_fit_its_volume(name: str, kind: str) -> None:
+    """The Service, the policy and the container have the port of the watch file."""
+    found = manifests(name)
+    (settings,) = map(yaml.safe_load, found["ConfigMap"]["data"].values())
+    spec, (host, port) = found[kind]["spec"], parse_place(settings["listen"], "listen")
+    pod = spec["template"]["spec"]
+    assert (host, pod["containers"][0]["ports"][1:]) == ("0.0.0.0", [{"name": "webhooks", "containerPort": port}])
+    assert found["Service"]["spec"]["ports"][-1] == {"name": "webhooks", "port": port, "targetPort": "webhooks"}
+    assert found["Service"]["spec"]["selector"] == spec["template"]["metadata"]["labels"]
+    assert found["NetworkPolicy"]["spec"]["ingress"][1]["ports"] == [{"protocol": "TCP", "port": port}]
+    claims = spec.get("volumeClaimTemplates")
+    room = (
+        claims[0]["spec"]["resources"]["requests"]["storage"] if claims else pod["volumes"][0]["emptyDir"]["sizeLimit"]
+    )
+    assert int(settings["mirrors_max"].removesuffix("GB")) <= 0.75 * int(room.removesuffix("Gi"))
 
 
 def test_the_manifests_give_no_rights_and_hold_no_secrets() -> None:
@@ -187,5 +206,5 @@ def test_the_manifests_give_no_rights_and_hold_no_secrets() -> None:
     assert pod["securityContext"]["runAsNonRoot"] is True
     assert pod["automountServiceAccountToken"] is False
     values = {entry["name"]: entry["valueFrom"] for entry in container["env"]}
-    assert {name for name, value in values.items() if "secretKeyRef" in value} == ENVIRONMENT_SECRETS
+    assert {name for name, value in values.items() if "secretKeyRef" in value} == WATCH_SECRETS
     assert "Secret" not in manifests()

@@ -11,7 +11,7 @@ import yaml
 from gossip.flows.watch.settings import WatchFile
 from gossip.schemas.summary import EXIT_FINDINGS, EXIT_INCOMPLETE, EXIT_INTERNAL, EXIT_MISUSE
 from tests.support.shells import accepts
-from tests.unit.deploy.test_deploy import ENVIRONMENT_SECRETS, manifests
+from tests.unit.deploy.test_deploy import ENVIRONMENT_SECRETS, WATCH_SECRETS, manifests
 
 WORKLOADS = {"backfill": "Job", "shared-watch": "Deployment"}
 each = pytest.mark.parametrize("name", WORKLOADS)
@@ -60,11 +60,11 @@ def test_they_stand_beside_the_others(name: str) -> None:
     template = spec_of(name)["template"]
     assert {item["metadata"]["name"] for item in found.values()} == {own, template["spec"]["serviceAccountName"]}
     assert template["metadata"]["labels"] == {"app.kubernetes.io/name": own}
-    specs = [item["spec"] for item in found.values() if "spec" in item]
+    specs = [item["spec"] for item in found.values() if "spec" in item and item["kind"] != "Service"]
     selectors = [spec[key] for spec in specs for key in ("selector", "podSelector") if key in spec]
     assert selectors
     assert all(selector == {"matchLabels": template["metadata"]["labels"]} for selector in selectors)
-    assert not {"Secret", "Service", "StatefulSet", "PersistentVolumeClaim"} & set(found)
+    assert not {"Secret", "StatefulSet", "PersistentVolumeClaim"} & set(found)
 
 
 @each
@@ -80,7 +80,7 @@ def test_they_give_no_more_rights_than_one_pod_has(name: str) -> None:
     for key in ("policyTypes", "egress"):
         assert manifests(name)["NetworkPolicy"]["spec"][key] == one["NetworkPolicy"]["spec"][key]
     assert {entry["name"] for entry in container["env"] if "secretKeyRef" in entry.get("valueFrom", {})} == (
-        ENVIRONMENT_SECRETS
+        ENVIRONMENT_SECRETS if name == "backfill" else WATCH_SECRETS
     )
 
 
