@@ -43,4 +43,4 @@ class Relay:
                 self._records.remove(name)
 
     def _is_busy(self, index: int) -> bool:
-        return self._calls.awaits_commits(index) or self._calls.rounds.running(index) or self._calls.rounds.stopping
+        return self._calls.awaits_commits(index) or self._calls.rounds.in_use(index) or self._calls.rounds.stopping
