@@ -30,6 +30,7 @@ from gossip.schemas.permits import refuse_idle_permits
 )
 @declared({name: DETECTION_OPTIONS[name] for name in ("exclude", "include", "exclude_paths", "max_file_size")})
 @permit_options
+@click.option("--listen", metavar="[HOST:]PORT", help="Take push webhooks; needs GOSSIP_WEBHOOK_SECRET.")
 @service_options
 @click.option("-q", "--quiet", is_flag=True, help="Print only problems on stderr.")
 @click.option("--debug", is_flag=True, help="Show tracebacks of errors.")

@@ -16,6 +16,7 @@ from gossip.flows.service.log import log
 from gossip.flows.share.settings import shared_key
 from gossip.flows.targets.waits import log_waits
 from gossip.flows.watch.options import WatchOptions
+from gossip.flows.watch.pushes.service import Pushes
 from gossip.flows.watch.service import Watch
 from gossip.flows.watch.settings import load_settings
 from gossip.schemas.errors import MisuseError
@@ -34,14 +35,16 @@ def run_watch(options: WatchOptions) -> int:
         if lake is None and not is_state(options.state):
             raise MisuseError(f"{options.config}: share: give lake too, a bucket or a folder that all machines reach")
         key, shards = shared_key(key, options.state), SHARDS
+    pushes = Pushes(settings.listen, quiet=options.quiet)
     with (
         served(options.metrics, quiet=options.quiet) as page,
         held_state(options.state, key, lake, options.storage_options, shards) as state,
+        pushes.listening(),
     ):
         reporters: list[Reporter] = [open_reporter(None, path) for path in options.outputs]
         reporters.append(open_reporter(options.fmt, None, debug=options.debug))
         try:
-            Watch(options, state, reporters, page).run()
+            Watch(options, state, reporters, page, pushes).run()
             for reporter in reporters:
                 reporter.close(Summary())
         finally:

@@ -14,6 +14,7 @@ class WatchOptions(Permits, ServiceOptions):
 
     config: str
     state: str
+    listen: str | None = None
     verify: bool = False
     verify_every: str | None = None
     exclude: tuple[str, ...] = ()

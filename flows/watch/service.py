@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import counted
 from gossip.connectors.state.folder import unparked_of
-from gossip.flows.process.child import child
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
@@ -24,14 +23,14 @@ from gossip.flows.run.detector import build_detector
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
 from gossip.flows.service.journal import Journal
-from gossip.flows.service.log import log, log_failure
+from gossip.flows.service.log import log
 from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import WATCH, SharedSession
 from gossip.flows.targets.poller import Poller
 from gossip.flows.watch.options import WatchOptions
-from gossip.flows.watch.push_events import follow_pushes
+from gossip.flows.watch.pushes.service import Pushes
 from gossip.flows.watch.settings import WatchSettings, load_settings
 from gossip.flows.watch.upkeep import LakeUpkeep, MirrorUpkeep
 from gossip.operators.rounds import Assigned, Polled, Rounds
@@ -67,12 +66,17 @@ class Watch(Service):
     """Follows the targets of a settings file."""
 
     def __init__(
-        self, options: WatchOptions, state: State, reporters: Sequence[Reporter], page: MetricsPage | None
+        self,
+        options: WatchOptions,
+        state: State,
+        reporters: Sequence[Reporter],
+        page: MetricsPage | None,
+        pushes: Pushes,
     ) -> None:
         """Load the settings. Raises MisuseError if they are invalid."""
         super().__init__(reporters, page, quiet=options.quiet)
         self._path = options.config
-        self._state = state
+        self._state, self._pushes = state, pushes
         self.recovery = Recovery(state.folder, "watch")
         self._processes = options.jobs or usable_cpus()
         self._given = options
@@ -138,10 +142,9 @@ class Watch(Service):
             quiet=self.quiet,
             metrics=self.metrics,
         )
-        pushes = partial(follow_pushes, settings, config.targets, rounds)
         try:
             with (
-                child("gossip-events", pushes, log_failure("read events")) if settings.events else nullcontext(),
+                self._pushes.receiving(settings, poller, schedule, self._state),
                 self._leasing(schedule, flows.units, poller, session),
             ):
                 self.supervise(self._processes, rounds, flows, partial(self._write, journal))
@@ -192,6 +195,7 @@ class Watch(Service):
 
     def tick(self, now: float) -> None:
         """Measure and maintain the lake, verify secrets, and reload the settings, each when it is due."""
+        self._pushes.tick(now)
         if self._machine is not None:
             self._machine.tick()
         cluster = self._cluster
@@ -229,6 +233,8 @@ class Watch(Service):
             found = load_settings(self._path, tenant_key=self._state.tenant_key, given=self._given)
             if (found.lake, found.share) != (self._settings.lake, self._settings.share):
                 raise MisuseError("lake, share, lease and same_paths change only when the watch is restarted")
+            if found.listen != self._settings.listen:
+                raise MisuseError("listen changes only when the watch is restarted")
             same = found.plan() == self._settings.plan()
             if not same:
                 build_detector(found.config)  # raises if the new rules are invalid

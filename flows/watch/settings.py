@@ -102,6 +102,7 @@ class WatchFile(_DetectionKeys):
     interval: Duration = INTERVAL_SECONDS
     baseline: str | None = None
     events: str | None = None
+    listen: str | None = Field(None, coerce_numbers_to_str=True)
     to: str | None = None
     kafka: dict[str, str] = Field(default_factory=dict)
     lake: str | None = Field(None, min_length=1)
@@ -163,6 +164,8 @@ class WatchSettings:
     """Changes with the file of rules."""
     has_paths: bool = False
     """Whether a target is a path or a glob, which may stand for something else without a change to any of `files`."""
+    listen: str | None = None
+    """The address for webhooks, which cannot change while the watch runs."""
 
     def plan(self) -> tuple[object, ...]:
         """Return a value that changes whenever the running cluster must be restarted. Targets are not in it."""
@@ -234,6 +237,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         file.server_limit,
         rules and _stat(rules),
         not all(_is_url(name) for _, name in given_names),
+        listen=file.listen if given is None or given.listen is None else given.listen,
     )
 
 
