@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import mmap
-import pickle
 import threading
 from collections.abc import Callable
-from io import BytesIO
 from struct import calcsize
-from typing import Generic, TypeVar
-
-X = TypeVar("X")
+from typing import Any
 
 LOG_BYTES_MAX = 32 << 20
 """The size of a shared log. Only the part that is written takes memory."""
@@ -26,16 +23,16 @@ def shared_counters(count: int) -> memoryview:
     return shared_bytes(calcsize("q") * max(count, 1)).cast("q")[:count]
 
 
-class SharedLog(Generic[X]):
-    """Records that one process appends. Each process passes each of them to `apply` once, when it catches up."""
+class SharedLog:
+    """JSON records that one process appends. Each process passes each of them to `apply` once, when it catches up."""
 
-    def __init__(self, apply: Callable[[X], None]) -> None:
+    def __init__(self, apply: Callable[[Any], None]) -> None:
         self._apply, self._lock = apply, threading.Lock()
         self._memory, self._written, self._read = shared_bytes(LOG_BYTES_MAX), shared_counters(1), 0
 
-    def append(self, record: X) -> bool:
+    def append(self, record: object) -> bool:
         """Add a record, or return False if the log is full."""
-        data, start = pickle.dumps(record), self._written[0]
+        data, start = json.dumps(record).encode() + b"\n", self._written[0]
         if start + len(data) > len(self._memory):
             return False
         self._memory[start : start + len(data)] = data
@@ -47,7 +44,6 @@ class SharedLog(Generic[X]):
         if self._read != self._written[0]:
             with self._lock:
                 end = self._written[0]
-                unread = BytesIO(self._memory[self._read : end])
-                while unread.tell() < end - self._read:
-                    self._apply(pickle.load(unread))  # noqa: S301 - the memory is private to this process and its forks
+                for line in bytes(self._memory[self._read : end]).splitlines():
+                    self._apply(json.loads(line))
                 self._read = end

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import astuple
 from typing import Any, NamedTuple
 
 from gossip.operators.shared import SharedLog
@@ -14,6 +15,12 @@ class Change(NamedTuple):
 
     added: tuple[Target, ...]
     removed: tuple[int, ...]
+
+
+def target_from(fields: list[Any]) -> Target:
+    """The target whose fields were passed as JSON."""
+    kind, location, name, options, index = fields
+    return Target(kind, location, name, tuple(map(tuple, options)), index)
 
 
 class TargetList(Sequence[Target]):
@@ -43,7 +50,7 @@ class TargetList(Sequence[Target]):
 
     def change(self, added: Sequence[Target], removed: Iterable[int]) -> bool:
         """Add and remove targets, or return False if there is no room. The added ones have the next free indexes."""
-        return len(self) + len(added) <= self.capacity and self._log.append(Change(tuple(added), tuple(removed)))
+        return len(self) + len(added) <= self.capacity and self._log.append(([*map(astuple, added)], [*removed]))
 
     @property
     def changes(self) -> Sequence[Change]:
@@ -75,7 +82,8 @@ class TargetList(Sequence[Target]):
         for target in targets:
             self._by_location[target.location] = (*self._by_location.get(target.location, ()), target.index)
 
-    def _apply(self, change: Change) -> None:
+    def _apply(self, record: list[Any]) -> None:
+        change = Change(tuple(map(target_from, record[0])), tuple(record[1]))
         self._add(change.added)
         self._removed.update(change.removed)
         self._changes.append(change)

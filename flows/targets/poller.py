@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import os
 import shutil
-from dataclasses import replace
-from typing import TYPE_CHECKING, cast
+from dataclasses import astuple, replace
+from typing import TYPE_CHECKING, Any, cast
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.pushed import PushedCommits
+from gossip.connectors.git.remote.urls import Login, Remote
 from gossip.engine.findings import item_of
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE, is_waiting
 from gossip.flows.targets.sources import opened
@@ -23,13 +24,12 @@ from gossip.operators.rounds import Polled, Rounds
 from gossip.operators.selection import selected, selection_of
 from gossip.operators.server_pool import SERVER_LIMIT
 from gossip.operators.shared import SharedLog
-from gossip.operators.target_list import TargetList
+from gossip.operators.target_list import TargetList, target_from
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from gossip.connectors.git.remote.urls import Remote
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import IncrementalSource
     from gossip.schemas.summary import Loss
@@ -52,7 +52,7 @@ class Poller:
         self.folder = os.path.join(state, MIRRORS_FOLDER)
         self._keep = keep
         self._given = {target.index: (target, remotes.get(target.index)) for target in config.targets}
-        self._log = SharedLog(self._given.update)
+        self._log = SharedLog(self._apply)
         self.config = replace(config, targets=tuple(map(self._localized, config.targets)))
         """The first settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
         self.targets = TargetList(self.config.targets, spare)
@@ -67,17 +67,24 @@ class Poller:
         A target that is the same apart from its index keeps its old index, and so its schedule and its work.
         """
         left = {_without_index(self.as_named(target.index)): target.index for target in self.targets.current()}
-        given, added = {}, list["Target"]()
+        given, added = [], list["Target"]()
         for target in targets:
             index, remote = left.pop(_without_index(target), None), remotes.get(target.index)
             if index is None:
                 added.append(replace(target, index=len(self.targets) + len(added)))
-                given[added[-1].index] = added[-1], remote
+                given.append((added[-1], remote))
             elif remote != self.remote(index):
-                given[index] = self.as_named(index), remote
-        if given and not self._log.append(given):
+                given.append((self.as_named(index), remote))
+        if given and not self._log.append([(astuple(target), remote and astuple(remote)) for target, remote in given]):
             return False
         return not (added or left) or self.targets.change(list(map(self._localized, added)), left.values())
+
+    def _apply(self, record: list[Any]) -> None:
+        for target_fields, remote_fields in record:
+            target, remote = target_from(target_fields), remote_fields and Remote(*remote_fields)
+            if remote is not None and remote.login is not None:
+                remote = replace(remote, login=Login(*remote.login))
+            self._given[target.index] = target, remote
 
     def as_named(self, index: int) -> Target:
         """A target as the user named it."""
