@@ -40,7 +40,9 @@ KIND_HEAD = "head"
 """Unit kind that ends a complete scan; its version identifies the state of the target that was scanned."""
 KIND_FINDINGS = "findings"
 """Unit kind for findings that a `LakeSink` was given without the units that they were found in."""
-UNITS_WITHOUT_CONTENT = (KIND_FINDINGS, KIND_COVERED, KIND_WALK, KIND_RULES, KIND_CHANGE, KIND_HEAD)
+KIND_ACCESS = "access"
+"""Unit kind for an outage of a whole target: `failed_retryable` at its start, and `skipped` once it is over."""
+UNITS_WITHOUT_CONTENT = (KIND_ACCESS, KIND_FINDINGS, KIND_COVERED, KIND_WALK, KIND_RULES, KIND_CHANGE, KIND_HEAD)
 
 CODE = re.compile(rf"(?=.*[^ ])[A-Za-z0-9 _\-.:/]{{1,{CODE_CHARS_MAX}}}")
 

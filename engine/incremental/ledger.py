@@ -6,7 +6,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from gossip.engine.incremental.policies import LedgerRow, Standing
-from gossip.schemas.ledger import KIND_COVERED, KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, Status, read_coverage
+from gossip.schemas.ledger import (
+    KIND_ACCESS,
+    KIND_COVERED,
+    KIND_HEAD,
+    KIND_RULES,
+    STATUS_OF_LABEL,
+    Status,
+    read_coverage,
+)
 from gossip.schemas.memory import Failure, LedgerState
 
 _FAILED = (Status.FAILED_RETRYABLE, Status.FAILED_PERMANENT)
@@ -17,6 +25,8 @@ def ledger_state(rows: list[LedgerRow], stands: Standing, unparked: Mapping[str,
     base = _under(rows, stands.inherited(stands.base), unparked) if stands.base and stands.again else None
     head = max((row for row in rows if row.kind == KIND_HEAD), default=None)
     end = last_end(rows, stands)
+    access = [row for row in rows if row.kind == KIND_ACCESS]
+    ended = {(row.policy, row.unit) for row in access if STATUS_OF_LABEL[row.status].done}
     return replace(
         _under(rows, stands.inherited(stands.policy), unparked),
         policy=stands.policy,
@@ -26,6 +36,8 @@ def ledger_state(rows: list[LedgerRow], stands: Standing, unparked: Mapping[str,
         head=end.version if end else "",
         head_unit=head.unit if head else "",
         unheaded=head is None or any(row.findings and row.moment > head.moment for row in rows),
+        outages=tuple(sorted({(row.policy, row.unit) for row in access} - ended)),
+        past_outages=len(ended),
     )
 
 

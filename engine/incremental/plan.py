@@ -12,7 +12,7 @@ from dataclasses import replace
 from gossip.engine.identity import unit_id
 from gossip.engine.incremental.decision import Decision, decide
 from gossip.engine.incremental.head import HeadVersion
-from gossip.engine.incremental.records import Records
+from gossip.engine.incremental.records import Records, is_whole_target
 from gossip.schemas.ledger import KIND_HEAD, KIND_RULES
 from gossip.schemas.memory import LedgerState
 from gossip.schemas.protocols import IncrementalSource
@@ -85,7 +85,9 @@ def _added(source: IncrementalSource, base: LedgerState | None) -> list[ScanUnit
 
 def _with_marks(plan: PlanReport, records: Records, state: LedgerState, version: str) -> PlanReport:
     """The plan with its opening marks and, if it lost nothing but missing objects, its closing mark."""
-    opening = () if state.opened else (records.mark(KIND_RULES, state.policy, ""),)
+    if lost := next((loss for loss in plan.losses if is_whole_target(loss, records.name)), None):
+        return replace(plan, policy=state.policy, opening=records.outage(state, lost))
+    opening = records.recovery(state) + (() if state.opened else (records.mark(KIND_RULES, state.policy, ""),))
     whole = all(loss.kind == "missing-object" for loss in plan.losses)
     closing = (records.mark(KIND_HEAD, state.policy, state.head_unit, version),) if whole else ()
     news = version != state.head or state.unheaded

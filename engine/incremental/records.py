@@ -11,19 +11,35 @@ from typing import NamedTuple
 from gossip.engine.identity import unit_id
 from gossip.engine.incremental.decision import for_reach
 from gossip.schemas.finding import Finding
-from gossip.schemas.ledger import KIND_COVERED, KIND_FINDINGS, KIND_WALK, Outcome, UnitRecord, coverage_text
+from gossip.schemas.ledger import (
+    KIND_ACCESS,
+    KIND_COVERED,
+    KIND_FINDINGS,
+    KIND_WALK,
+    Outcome,
+    UnitRecord,
+    coverage_text,
+)
+from gossip.schemas.memory import LedgerState
 from gossip.schemas.results import Result, UnitResult
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit
 
 TRANSIENT_LOSSES = frozenset({"changed", "missing-object", "unreadable", "vanished"})
 """Loss kinds that a later run may not have. All others are caused by the content itself, and are permanent."""
+_CONTENT_LOSSES = ("archive-", "budget-", "document-")
+"""These have the name of their target too, if that is a single file."""
 _OBJECT_ID = re.compile("[0-9a-f]{40}|[0-9a-f]{64}")
 
 
 def shard_of(target_id: str, shards: int) -> int:
     """The commit shard of a target: always the same one."""
     return int(target_id[:8], 16) % shards
+
+
+def is_whole_target(loss: Loss, name: str) -> bool:
+    """Whether a loss says that the target with this name could not be read at all."""
+    return loss.where in (name, ".") and not loss.kind.startswith(_CONTENT_LOSSES)
 
 
 class Records(NamedTuple):
@@ -66,6 +82,16 @@ class Records(NamedTuple):
     def mark(self, kind: str, policy: str, cause: str, version: str = "") -> UnitRecord:
         """Any other mark. Its id derives from kind, policy and `cause`, so that a retry produces the same id."""
         return UnitRecord(self._id(kind, f"{policy} {cause}"), self.name, self.item.hex(), kind, version, policy=policy)
+
+    def outage(self, state: LedgerState, loss: Loss) -> tuple[UnitRecord, ...]:
+        """The mark that the target cannot be read, unless the ledger says so already."""
+        mark = self.mark(KIND_ACCESS, state.policy, str(state.past_outages))
+        return () if state.outages else (replace(mark, outcome="failed_retryable", code=loss.kind, detail=loss.detail),)
+
+    def recovery(self, state: LedgerState) -> tuple[UnitRecord, ...]:
+        """The marks that end the target's outages. Each needs the policy of its failure in order to supersede it."""
+        mark = replace(self.mark(KIND_ACCESS, "", ""), outcome="skipped", code="readable-again")
+        return tuple(replace(mark, unit_id=unit, policy=policy) for policy, unit in state.outages)
 
     def _id(self, kind: str, content: str) -> str:
         return unit_id(self.item, kind, content.encode()).hex()
