@@ -40,6 +40,8 @@ class PlanResult(Result):
     planned_units: int
     round: int = field(default=0, compare=False)
     """See `ScanUnit.round`."""
+    item: bytes = field(default=b"", compare=False)
+    """See `ScanUnit.item`."""
 
     @classmethod
     def of(cls, plan: PlanReport) -> PlanResult:
@@ -47,7 +49,8 @@ class PlanResult(Result):
         totals = Totals(skipped=Counter(dict(plan.skipped)), notes=Counter(dict(plan.notes)))
         for reason, where in plan.skipped_named:
             totals.name_skipped(reason, where)
-        return cls(plan.target, [], [*plan.losses, *plan.known], totals, planned_units=plan.units, round=plan.round)
+        losses = [*plan.losses, *plan.known]
+        return cls(plan.target, [], losses, totals, planned_units=plan.units, round=plan.round, item=plan.item)
 
 
 @dataclass(kw_only=True)

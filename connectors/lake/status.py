@@ -4,28 +4,33 @@ from __future__ import annotations
 
 import contextlib
 import json
+from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any
 
 from gossip.connectors.lake.location import Location, Tables
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import query
+from gossip.schemas.health import Health
 from gossip.schemas.ledger import ATTEMPTS_MAX, KIND_COVERED, STATUS_OF_LABEL, UNITS_WITHOUT_CONTENT, RunRecord
 from gossip.schemas.rows import run_columns
 from gossip.schemas.summary import Summary
 from gossip.schemas.tables import LEDGER, RUNS
 
 _POLICY = """(target_id, policy_hash) IN (SELECT target_id, arg_max(policy_hash, (seq, ordinal)) FROM ledger_rows
-WHERE kind <> 'change' GROUP BY target_id, lane)"""
+WHERE kind NOT IN ('change', 'access') GROUP BY target_id, lane)"""
 """Restricts each target to the policy of its last scan."""
 _CONTENT = f"kind NOT IN {UNITS_WITHOUT_CONTENT}"
+_OUTAGE = "kind = 'access' AND status = 'failed_retryable'"
 TARGETS = f"""
 SELECT target_id, arg_max(target, (seq, ordinal)) AS target, any_value(lane) AS lane,
        count(DISTINCT unit_id) FILTER (status IN ('scanned_clean', 'scanned_with_findings') AND {_CONTENT}) AS done,
        count(DISTINCT unit_id) FILTER (status = 'failed_permanent' AND {_CONTENT}) AS failed_permanent,
        count(*) FILTER (kind = '{KIND_COVERED}') > 0 AS covered,
        coalesce(sum(documents), 0)::BIGINT AS documents, coalesce(sum(bytes), 0)::BIGINT AS bytes,
-       max(recorded_at) AS recorded_at
+       max(recorded_at) AS recorded_at,
+       epoch(max(recorded_at) FILTER (kind = 'head')) AS completed_at,
+       epoch(max(recorded_at) FILTER ({_OUTAGE})) AS outage_at, arg_max(detail, seq) FILTER ({_OUTAGE}) AS outage
 FROM ledger GROUP BY target_id ORDER BY target
 """
 FAILED = f"""
@@ -43,13 +48,17 @@ Row = dict[str, Any]
 
 
 def target_rows(lake: Location, unparked: Mapping[str, int]) -> list[Row]:
-    """A row for each target, with its failed and its parked units. Raises the lake's errors."""
-    failed = _rows(lake, FAILED)
+    """A row for each target, with its failed and parked units, and its `health` by the ledger. Raises GossipError."""
+    failed: defaultdict[str, list[Row]] = defaultdict(list)
+    for row in _rows(lake, FAILED):
+        failed[row["target_id"]].append(row)
     targets = _rows(lake, TARGETS)
     for target in targets:
-        own = [row for row in failed if row["target_id"] == target["target_id"]]
+        own = failed[target["target_id"]]
         parked = list(_parked(own, unparked))
         target |= {"failed": len(own) - len(parked), "parked": parked}
+        health, error = Health(target["target_id"], target.pop("completed_at") or 0), target.pop("outage") or ""
+        target["health"] = health.failed(since, error) if (since := target.pop("outage_at")) else health
     return targets
 
 

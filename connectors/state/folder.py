@@ -6,6 +6,7 @@
     lock          held by the processes of the run that uses the folder; names the first of them
     targets.json  absolute paths of targets that were given as relative ones, so that their secrets can be read again
     asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
+    health.json   when each target was last read, and its last error; health-share.json has those of a whole share
     outbox/       findings that are in the lake and may not be on the topic of `--to` yet; an id for its transactions
     recovery/     Bytewax's snapshots of the work that is under way
     lake/         the lake, unless it is at a URI
@@ -149,6 +150,11 @@ def held(folder: str) -> Iterator[None]:
         lock.truncate(0)
         lock.write(json.dumps({"pid": os.getpid(), "host": socket.gethostname()}).encode())
         yield
+
+
+def may_be_in_use(folder: str) -> bool:
+    """False if the last run on a state is known to have ended. It does not touch the lock, which a run may want."""
+    return _is_running(_owner(os.path.join(folder, _LOCK)))
 
 
 def _owner(path: str) -> dict[str, Any]:

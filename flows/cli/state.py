@@ -42,6 +42,8 @@ def _state(state: str | None, uri: str | None) -> str:
 def status(state: str | None, uri: str | None, share: str | None, fmt: str, options: tuple[str, ...]) -> None:
     """Show the targets of a state folder, their progress, and the last run.
 
+    Targets that are failing, were never read or are overdue come first. Long lists are complete only with -f json.
+
     Progress is counted in units, which are batches of files or Git objects. A unit that has failed three times is
     parked: scans skip it until you run `gossip unpark`.
 

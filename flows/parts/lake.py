@@ -52,7 +52,7 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
     """Collects the items of an epoch, and commits them at its end."""
 
     def __init__(self, run: Scan, session: Session) -> None:
-        self._session = session
+        self._session, self._scan = session, run.assembled
         schedule, rounds = run.schedule()
         self._worker = replace(run.assembled.worker, rounds=rounds)
         self._indexes = {target.name: target.index for target in self._worker.config.targets}
@@ -86,10 +86,14 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         self._unfinished.update(result.target for result in results)
         self._logic.take([*results, *self._as_results(findings_in(others, "LakeSink"))])
         committed = self._logic.commit()
+        if results and self._report.health is None:
+            self._report.health = self._scan.health()
         for result in committed if results else ():  # findings alone do not say how much was scanned
             self._report.write(result)
             if isinstance(result, TargetEnd):
                 self._unfinished.discard(result.target)
+        if self._report.health is not None:
+            self._report.health.save()
 
     def _as_results(self, findings: list[Finding]) -> list[UnitResult]:
         by_target: defaultdict[int, list[Finding]] = defaultdict(list)

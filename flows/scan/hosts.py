@@ -97,7 +97,9 @@ def _check_cluster_options(typed: ScanOptions) -> None:
 
 
 def _report(scan: Scan, typed: ScanOptions) -> RunReport:
-    return scan.report([open_reporter(typed.fmt, next(iter(typed.outputs), None))])
+    report = scan.report([open_reporter(typed.fmt, next(iter(typed.outputs), None))])
+    report.health = scan.health()
+    return report
 
 
 def _plain(config: ScanConfig, typed: ScanOptions) -> Dataflow:

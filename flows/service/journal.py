@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import math
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import counted
+from gossip.engine.incremental.records import is_whole_target
 from gossip.flows.service.log import log
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.stream import REFUSALS
 from gossip.schemas.summary import LOSSES_REMEMBERED_MAX, Totals
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from gossip.flows.run.report import RunReport
     from gossip.flows.service.metrics import Metrics
@@ -22,9 +24,12 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.results import Result
     from gossip.schemas.summary import Loss, Summary
+    from gossip.schemas.units import Target
 
 LOSSES_LOGGED_MAX = 5
 """Most losses of one result that are logged singly; the rest are counted."""
+TARGETS_LOGGED_MAX, LOG_WINDOW_SECONDS = 20, 60.0
+"""Most targets that are named as unreadable, or as readable again, within that time; the rest are counted."""
 
 
 class SharedReporter:
@@ -52,8 +57,7 @@ class _Round:
     losses: set[tuple[str, str]] = field(default_factory=set)
 
 
-def say_losses(name: str, losses: list[Loss]) -> None:
-    """Log the losses of the target `name`."""
+def _say_losses(name: str, losses: list[Loss]) -> None:
     for loss in losses[:LOSSES_LOGGED_MAX]:
         detail = f": {loss.detail}" if loss.detail else ""
         what = "not forwarded" if loss.kind in REFUSALS else "not scanned"
@@ -63,36 +67,70 @@ def say_losses(name: str, losses: list[Loss]) -> None:
         log(f"{name}: and {more:,} more: {kind}", "warning", target=name, kind=kind)
 
 
+class TargetLog:
+    """Logs the losses of targets, in few lines even if thousands of them fail for one reason."""
+
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self._clock, self._window_end = clock, math.inf
+        self._counts: Counter[str] = Counter()
+
+    def losses(self, name: str, losses: list[Loss]) -> None:
+        """Log losses of the target `name`."""
+        if not any(is_whole_target(loss, name) for loss in losses) or self._admit("failed"):
+            _say_losses(name, losses)
+
+    def recovered(self, name: str) -> None:
+        """Log that a target which was failing has been read."""
+        if self._admit("recovered"):
+            log(f"{name}: can be read again", target=name)
+
+    def tick(self) -> None:
+        """Call `flush` if the window has ended."""
+        if self._clock() >= self._window_end:
+            self.flush()
+
+    def flush(self) -> None:
+        """Log the numbers of the targets that were not named, and begin a new window."""
+        if (more := self._counts["failed"] - TARGETS_LOGGED_MAX) > 0:
+            log(f"{counted(more, 'more target')} could not be read; see `gossip status`", "warning", targets=more)
+        if (more := self._counts["recovered"] - TARGETS_LOGGED_MAX) > 0:
+            log(f"{counted(more, 'more target')} can be read again", targets=more)
+        self._counts, self._window_end = Counter(), math.inf
+
+    def _admit(self, event: str) -> bool:
+        self._window_end = min(self._window_end, self._clock() + LOG_WINDOW_SECONDS)
+        self._counts[event] += 1
+        return self._counts[event] <= TARGETS_LOGGED_MAX
+
+
 class Journal:
     """Handles the results of one cluster. A loss that persists is reported once, not in every round."""
 
     def __init__(
-        self,
-        report: RunReport,
-        names: tuple[str, ...],
-        *,
-        quiet: bool,
-        clock: Callable[[], float] = time.monotonic,
-        metrics: Metrics,
+        self, report: RunReport, targets: Sequence[Target], target_log: TargetLog, *, quiet: bool, metrics: Metrics
     ) -> None:
+        """`targets` may be a list that grows while the cluster runs."""
         self._metrics = metrics
         self._report = report
-        self._names = names
+        self._targets = targets
+        self._log = target_log
         self._quiet = quiet
-        self._clock = clock
         self._rounds: dict[int, _Round] = {}
-        self._lost: defaultdict[int, set[tuple[str, str]]] = defaultdict(set)
-        """Kind and location of the losses of each target's last round."""
+        self._lost: dict[int, set[tuple[str, str]]] = {}
+        """Kind and location of the losses of each target's last round, if it had any."""
 
     def write(self, result: Result) -> None:
         """Handle one result. Raises an output's error once no working output is left."""
-        target = result.target
-        current = self._rounds.setdefault(target, _Round(self._clock()))
-        reported = self._lost[target] | current.losses
+        target, name = result.target, self._targets[result.target].name
+        if self._metrics.health is not None and self._metrics.health.take(result) and not self._quiet:
+            self._log.recovered(name)
+        current = self._rounds.setdefault(target, _Round(time.monotonic()))
+        lost = {(loss.kind, loss.where) for loss in result.losses}
+        unreported = lost - current.losses - self._lost.get(target, set())
         if len(current.losses) < LOSSES_REMEMBERED_MAX:
-            current.losses.update((loss.kind, loss.where) for loss in result.losses)
-        result.losses = [loss for loss in result.losses if (loss.kind, loss.where) not in reported]
-        say_losses(self._names[target], result.losses)
+            current.losses |= lost
+        result.losses = [loss for loss in result.losses if (loss.kind, loss.where) in unreported]
+        self._log.losses(name, result.losses)
         self._metrics.take(result)
         current.totals.add(result.totals)
         before = self._report.levels.copy()
@@ -101,18 +139,21 @@ class Journal:
         current.findings += new.total()
         self._metrics.findings.update(new)
         if isinstance(result, TargetEnd):
-            self._ended(target, self._rounds.pop(target))
+            self._ended(target, name, self._rounds.pop(target))
 
-    def _ended(self, target: int, ended: _Round) -> None:
-        self._lost[target] = ended.losses
+    def _ended(self, target: int, name: str, ended: _Round) -> None:
+        self._metrics.round_ended(target, name)
+        self._lost.pop(target, None)
+        if ended.losses:
+            self._lost[target] = ended.losses
         totals = ended.totals
         if self._quiet or not totals.documents:
             return
-        spent = self._clock() - ended.began
+        spent = time.monotonic() - ended.began
         log(
-            f"{self._names[target]}: {counted(totals.documents, 'document')}, {counted(totals.bytes, 'byte')}, "
+            f"{name}: {counted(totals.documents, 'document')}, {counted(totals.bytes, 'byte')}, "
             f"{counted(ended.findings, 'finding')} in {spent:.1f} s",
-            target=self._names[target],
+            target=name,
             documents=totals.documents,
             bytes=totals.bytes,
             findings=ended.findings,

@@ -9,24 +9,43 @@ from __future__ import annotations
 import time
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import gossip
 from gossip.engine.identity import TAG_DISPLAY, derive
 from gossip.operators.shared import shared_counters
+from gossip.schemas.finding import LEVELS
+from gossip.schemas.health import ELSEWHERE, FAILING, NEVER_READ, OK, OVERDUE
 from gossip.schemas.live import LIVE_STATUSES
+from gossip.schemas.selection import EXCLUDED, OVERSIZED
 from gossip.schemas.stream import StreamResult
-from gossip.schemas.summary import Totals
+from gossip.schemas.summary import UNNAMED_COLUMNS, Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
+    from gossip.flows.service.health import TargetHealth
     from gossip.operators.rounds import Rounds
     from gossip.schemas.results import Result
 
 TARGETS_LABELLED_MAX = 1000
-"""With more targets than this, only totals are exported, because every series costs the monitoring system."""
+"""With more targets than this, only those with a problem get series, because each costs the monitoring system."""
 LABEL_CHARS = 12
+_CAUSES = ("damaged", "encrypted", "timeout", "too-deep", "too-large", "truncated", "unsupported")
+_BUDGETS = ("decode-depth", "decoded-bytes", "decoded-items", "encoded-file", "findings", "inflated-bytes")
+LOSS_KINDS = (
+    *("changed", "damaged-object", "missing-object", "parked", "too-large", "tree-too-deep", "unreadable", "vanished"),
+    *("expired", "oversized", "poison", "refused"),
+    *(f"archive-{cause}" for cause in (*_CAUSES, "ratio", "too-many-entries")),
+    *(f"budget-{cause}" for cause in (*_BUDGETS, "reader-reach")),
+    *(f"document-{cause}" for cause in _CAUSES),
+)
+SKIP_REASONS = (
+    *("binary", "git-objects", "ignored", "no-field", "output", "special", "symlink"),
+    *(EXCLUDED, OVERSIZED, UNNAMED_COLUMNS),
+)
+PUSH_RESULTS = ("accepted", "refused", "unknown")
+"""These labels are exported from the start, because Prometheus sees no increase in a series that begins at 1."""
 
 
 def label_of(name: str) -> str:
@@ -78,11 +97,7 @@ class LakeGauges:
         return when, parked, files, size
 
 
-@dataclass(slots=True)
-class _Target:
-    label: str
-    began: float | None = None
-    """Time at which the current round was first seen; None between rounds."""
+class _LastRound(NamedTuple):
     rounds: int = 0
     took: float = 0.0
     ended_at: float = 0.0
@@ -92,7 +107,6 @@ class _Target:
 class Metrics:
     """Counters of one service, over all of its clusters."""
 
-    clock: Callable[[], float] = time.monotonic
     wall: Callable[[], float] = time.time
     gauges: LakeGauges = field(default_factory=LakeGauges)
     running: bool = False
@@ -102,27 +116,27 @@ class Metrics:
     totals: Totals = field(default_factory=Totals)
     findings: Counter[str] = field(default_factory=Counter)
     losses: Counter[str] = field(default_factory=Counter)
-    absent: int = 0
+    health: TargetHealth | None = None
+    """The targets of a watch or a share; None for a stream."""
+    notifications: tuple[int, float, int, int] = (0, 0.0, 0, 0)
+    """The messages that wait, the age of the oldest in seconds, the messages sent, and the failed attempts."""
+    pushes: Mapping[str, int] = field(default_factory=dict)
+    mirror_bytes: int = 0
     rules: int = 0
     partitions: dict[int, tuple[int, float]] = field(default_factory=dict)
     """For each partition of a stream: its offset, and the age in seconds of its last message when that was done."""
     _started: float = field(default_factory=time.time)
-    _targets: dict[int, _Target] = field(default_factory=dict)
+    _last_rounds: dict[str, _LastRound] = field(default_factory=dict)
     _rounds: Rounds | None = None
     _commits: CommitClock | None = None
     _before: tuple[int, float] = (0, 0.0)
     """Number and seconds of the commits of earlier clusters."""
+    _polls_before: int = 0
 
-    def begin(self, names: Iterable[str], rounds: Rounds, commits: CommitClock, *, rules: int, absent: int) -> None:
-        """Record that a cluster starts with these targets. A target keeps its earlier counters, matched by name."""
-        known = {target.label: target for target in self._targets.values()}
+    def begin(self, rounds: Rounds, commits: CommitClock, *, rules: int) -> None:
+        """Record that a cluster starts."""
         self.end()
-        self.rules, self.absent = rules, absent
-        self._targets = {
-            index: known.get(label_of(name)) or _Target(label_of(name)) for index, name in enumerate(names)
-        }
-        for target in self._targets.values():
-            target.began = None
+        self.rules = rules
         self._rounds, self._commits, self.running = rounds, commits, True
 
     def end(self) -> None:
@@ -131,6 +145,7 @@ class Metrics:
         if self._commits is not None:
             count, seconds, _ = self._commits.totals()
             self._before = self._before[0] + count, self._before[1] + seconds
+        self._polls_before = self._polls()
         self._commits = self._rounds = None
 
     def take(self, result: Result) -> None:
@@ -142,17 +157,14 @@ class Metrics:
             late = round(max(0.0, self.wall() - result.latest / 1000), 3) if result.latest else late
             self.partitions[result.position.partition] = result.position.offset, late
 
-    def poll(self) -> None:
-        """Record which rounds have begun or ended. Call it about once a second."""
-        if self._rounds is None:
-            return
-        now = self.clock()
-        for index, target in self._targets.items():
-            if self._rounds.running(index):
-                target.began = now if target.began is None else target.began
-            elif target.began is not None:
-                target.took, target.began, target.ended_at = now - target.began, None, self.wall()
-                target.rounds += 1
+    def round_ended(self, index: int, name: str) -> None:
+        """Count a round of a target."""
+        took = 0.0 if self._rounds is None else self._rounds.took(index)
+        count = self._last_rounds.get(name, _LastRound()).rounds + 1
+        self._last_rounds[name] = _LastRound(count, round(took, 3), self.wall())
+
+    def _polls(self) -> int:
+        return self._polls_before + (0 if self._rounds is None else self._rounds.polls)
 
     def text(self) -> str:
         """The exposition, in the text format 0.0.4."""
@@ -168,16 +180,20 @@ class Metrics:
             self.rejected_settings,
         )
         page.one("gossip_rules", "gauge", "Rules in force.", self.rules)
-        page.one("gossip_targets", "gauge", "Targets that are followed.", len(self._targets))
-        page.one("gossip_targets_absent", "gauge", "Targets of the settings that are not there.", self.absent)
+        page.one("gossip_polls_total", "counter", "Polls and fetches that have ended.", self._polls())
+        page.one("gossip_mirror_bytes", "gauge", "Disk space that the mirrors take.", self.mirror_bytes)
         page.one("gossip_units_total", "counter", "Units scanned.", self.totals.units)
         page.one("gossip_documents_total", "counter", "Documents scanned.", self.totals.documents)
         page.one("gossip_scanned_bytes_total", "counter", "Bytes of content scanned.", self.totals.bytes)
-        page.counted("gossip_findings_total", "New findings, by level.", "level", self.findings)
-        page.counted("gossip_losses_total", "What should have been scanned and was not, by kind.", "kind", self.losses)
-        page.counted("gossip_skipped_total", "Documents left out by policy, by reason.", "reason", self.totals.skipped)
+        page.counted("gossip_findings_total", "New secrets, by level.", "level", self.findings, LEVELS)
+        page.counted("gossip_losses_total", "What could not be scanned, by kind.", "kind", self.losses, LOSS_KINDS)
+        skipped = self.totals.skipped
+        page.counted("gossip_skipped_total", "Documents left out, by reason.", "reason", skipped, SKIP_REASONS)
+        page.counted("gossip_pushes_total", "Push events received, by result.", "result", self.pushes, PUSH_RESULTS)
+        self._notification_page(page)
         self._commit_page(page)
-        self._target_page(page)
+        self._health_page(page)
+        self._round_page(page)
         when, parked, files, size = self.gauges.get()
         if when:
             page.one("gossip_parked_units", "gauge", "Units given up on until they are unparked.", parked)
@@ -195,9 +211,43 @@ class Metrics:
         page.add("gossip_commit_seconds_total", "counter", "Seconds that commits took.", total[1])
         page.one("gossip_commit_last_seconds", "gauge", "The longest of the workers' last commits.", round(last, 6))
 
-    def _target_page(self, page: _Page) -> None:
-        now, targets = self.clock(), list(self._targets.values())
-        lags = {t.label: 0.0 if t.began is None else round(now - t.began, 3) for t in targets}
+    def _notification_page(self, page: _Page) -> None:
+        waiting, age, sent, failures = self.notifications
+        page.one("gossip_notifications_waiting", "gauge", "Messages that are not delivered yet.", waiting)
+        page.one("gossip_notifications_oldest_seconds", "gauge", "How long the oldest of them has waited.", age)
+        page.one("gossip_notifications_sent_total", "counter", "Messages delivered.", sent)
+        page.one("gossip_notification_failures_total", "counter", "Attempts at delivery that failed.", failures)
+
+    def _health_page(self, page: _Page) -> None:
+        now, listed, absent = self.wall(), {}, 0
+        if self.health is not None:
+            self.health.refresh()
+            listed, absent = self.health.listed(), len(self.health.absent)
+        own = {name: one for name, one in listed.items() if not one.elsewhere}
+        states = Counter(one.state(now) for one in listed.values())
+        others = sum(one.elsewhere and one.condition(now) != OK for one in listed.values())
+        for name, what, value in (
+            ("gossip_targets", "Targets that are followed.", len(listed) - absent),
+            ("gossip_targets_absent", "Targets of the settings that are not there.", absent),
+            ("gossip_targets_failing", "Targets whose last read failed, and absent ones.", states[FAILING]),
+            ("gossip_targets_never_read", "Targets whose first read has not ended.", states[NEVER_READ]),
+            ("gossip_targets_overdue", "Targets without an error whose last read is too old.", states[OVERDUE]),
+            ("gossip_targets_elsewhere", "Targets of a share that this machine does not have.", states[ELSEWHERE]),
+            ("gossip_targets_elsewhere_behind", "Those of them that no other machine keeps up with.", others),
+        ):
+            page.one(name, "gauge", what, value)
+        names = [name for name, one in own.items() if len(own) <= TARGETS_LABELLED_MAX or one.state(now) != OK]
+        shown = {(("target", label_of(name)),): own[name] for name in names[:TARGETS_LABELLED_MAX]}
+        failing = {label: int(bool(one.failing_since)) for label, one in shown.items()}
+        page.add("gossip_target_failing", "gauge", "1 if the last read failed.", failing)
+        read = {label: one.read_at for label, one in shown.items()}
+        page.add("gossip_target_read_timestamp_seconds", "gauge", "When it was last read in full; 0: never.", read)
+
+    def _round_page(self, page: _Page) -> None:
+        indexes, rounds = {} if self.health is None else self.health.indexes, self._rounds
+        lags = (
+            {} if rounds is None or rounds.quiet else {name: round(rounds.lag(at), 3) for name, at in indexes.items()}
+        )
         late = {(("partition", str(number)),): late for number, (_, late) in sorted(self.partitions.items())}
         page.one(
             "gossip_lag_seconds",
@@ -208,19 +258,18 @@ class Metrics:
         done = {(("partition", str(number)),): offset for number, (offset, _) in sorted(self.partitions.items())}
         page.add("gossip_partition_offset", "gauge", "Of a stream: the first message that is not done.", done)
         page.add("gossip_partition_lag_seconds", "gauge", "How long the last message had waited when done.", late)
-        labelled = targets if len(targets) <= TARGETS_LABELLED_MAX else []
-        for name, what, value in (
-            ("gossip_target_lag_seconds", "Seconds since the round under way began; 0: up to date.", _lag(lags)),
-            ("gossip_target_round_seconds", "What the last round took.", lambda t: round(t.took, 3)),
-            ("gossip_target_round_timestamp_seconds", "When the last round ended.", lambda t: t.ended_at),
+        names = (
+            {(("target", label_of(name)),): name for name in indexes} if len(indexes) <= TARGETS_LABELLED_MAX else {}
+        )
+        lag = {label: lags.get(name, 0.0) for label, name in names.items()}
+        page.add("gossip_target_lag_seconds", "gauge", "Seconds since the round under way began; 0: none is.", lag)
+        last = {label: self._last_rounds.get(name, _LastRound()) for label, name in names.items()}
+        for series, kind, what, key in (
+            ("gossip_target_round_seconds", "gauge", "What the last round took.", "took"),
+            ("gossip_target_round_timestamp_seconds", "gauge", "When the last round ended.", "ended_at"),
+            ("gossip_target_rounds_total", "counter", "Rounds that have ended.", "rounds"),
         ):
-            page.add(name, "gauge", what, {(("target", t.label),): value(t) for t in labelled})
-        rounds = {(("target", t.label),): t.rounds for t in labelled}
-        page.add("gossip_target_rounds_total", "counter", "Rounds that found something changed.", rounds)
-
-
-def _lag(lags: Mapping[str, float]) -> Callable[[_Target], float]:
-    return lambda target: lags[target.label]
+            page.add(series, kind, what, {label: getattr(one, key) for label, one in last.items()})
 
 
 class _Page:
@@ -233,9 +282,9 @@ class _Page:
         """A family of one sample without labels."""
         self.add(name, kind, what, {(): value})
 
-    def counted(self, name: str, what: str, label: str, counts: Mapping[str, int]) -> None:
-        """A family of counters with one label."""
-        self.add(name, "counter", what, {((label, key),): count for key, count in sorted(counts.items())})
+    def counted(self, name: str, what: str, label: str, counts: Mapping[str, int], known: Iterable[str]) -> None:
+        """A family of counters with one label, whose `known` values begin at zero."""
+        self.add(name, "counter", what, {((label, key),): counts.get(key, 0) for key in sorted({*known, *counts})})
 
     def add(self, name: str, kind: str, what: str, samples: Mapping[Any, float]) -> None:
         """Add a family from its values by labels. An empty one is declared too, so that queries for it are valid."""

@@ -6,25 +6,31 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.status import parked_units
+from gossip.connectors.lake.status import parked_units, target_rows
+from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.share import records
+from gossip.connectors.share.health import read_shared_health
 from gossip.connectors.share.leases import read_unparked, unpark_targets, unpark_units
 from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of
 from gossip.flows.process.command_line import command
+from gossip.flows.service.health_report import ALL_IN_JSON, health_lines, health_report
 from gossip.flows.share.session import SCAN
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.health import Health
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
     from gossip.connectors.share.records import ShardRecord
     from gossip.connectors.share.store import Store
 
+PARKED_NAMED_MAX = 20
 _REQUESTS_AT_ONCE = 16
 
 
@@ -42,7 +48,13 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
     newest = max((key for key, record in found.items() if record), key=lambda key: listed[key].modified, default=None)
     whole: dict[str, Any] = asdict(found[newest]) if newest else {"lanes": len(shards), "targets": None}  # type: ignore[arg-type]
     held, done = holders.total(), sum(record.shard.terminal for record in shards)
+    running = None if manifest.kind == SCAN else any(row["state"] == "running" for row in rows)
+    try:
+        parked = sorted(parked_units(lake, read_unparked(store)[0]))
+    except LakeMissingError:  # nothing was committed yet
+        parked = []
     return {
+        "health": health_report(_health(lake, store), now, watch_running=running),
         "lake": lake.shown,
         "share": name,
         "kind": manifest.kind,
@@ -52,8 +64,19 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
         "lanes": {"free": max(whole["lanes"] - held - done, 0), "held": held, "done": done},
         "machines": sorted(rows, key=lambda row: (row["name"], row["id"])),
         "parked_targets": dict(sorted(pair for record in shards for pair in record.parked.items())),
-        "parked_units": sorted(parked_units(lake, read_unparked(store)[0])),
+        "parked_units": parked,
     }
+
+
+def _health(lake: Location, store: Store) -> dict[str, Health]:
+    """The health of the share's targets. The ledger adds the reads that a killed machine could not share any more."""
+    known, _ = read_shared_health(store)
+    if unread := {name for name, one in known.items() if not one.left and (one.failing_since or not one.read_at)}:
+        with suppress(LakeMissingError):
+            for row in target_rows(lake, {}):
+                if row["target"] in unread:
+                    known[row["target"]] = known[row["target"]].merged(row["health"])
+    return known
 
 
 def _machine(key: str, record: records.MachineRecord, shards: int, written: float, now: float) -> dict[str, Any]:
@@ -72,7 +95,8 @@ def _machine(key: str, record: records.MachineRecord, shards: int, written: floa
 
 
 def share_lines(status: dict[str, Any]) -> Iterator[str]:
-    """A share's status as human-readable lines."""
+    """A share's status as human-readable lines, problems first."""
+    yield from health_lines(status["health"])
     shards, targets = status["lanes"], status["targets"]
     of = "" if targets is None else f" of {counted(targets, 'target')}"
     yield f"Share {status['share']}: a {status['kind']}{of}, begun {status['begun'][:19]}Z"
@@ -95,7 +119,9 @@ def share_lines(status: dict[str, Any]) -> Iterator[str]:
     parked = [f"{name}: {why}" for name, why in status["parked_targets"].items()]
     parked += [f"unit {unit}" for unit in status["parked_units"]]
     yield "Parked:" if parked else "Parked: nothing"
-    yield from (f"  {visible(line)}" for line in parked)
+    yield from (f"  {visible(line)}" for line in parked[:PARKED_NAMED_MAX])
+    if len(parked) > PARKED_NAMED_MAX:
+        yield f"  and {len(parked) - PARKED_NAMED_MAX:,} more; {ALL_IN_JSON}"
     if parked:
         yield "Next: fix the cause, and let the machines try again:"
         yield f"  {command('unpark', '--lake', status['lake'], '--share', status['share'])}"

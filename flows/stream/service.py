@@ -263,9 +263,9 @@ class StreamService(Service):
             return build_flow(streaming, writer)
 
         commits = CommitClock(processes)
-        self.metrics.begin((), rounds, commits, rules=len(self._detector.rule_set.rules), absent=0)
+        self.metrics.begin(rounds, commits, rules=len(self._detector.rule_set.rules))
         self.show()
-        journal = Journal(self.report, (config.targets[0].name,), quiet=plan.quiet, metrics=self.metrics)
+        journal = Journal(self.report, config.targets, self.target_log, quiet=plan.quiet, metrics=self.metrics)
 
         def on_result(result: Result) -> None:
             journal.write(result)

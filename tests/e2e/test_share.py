@@ -148,6 +148,10 @@ def test_a_target_that_is_not_there(few: Fleet, tmp_path: Path) -> None:
     assert sum(line.startswith(f"not scanned: unreadable {gone}: ") for line in words(ran)) == 3
     lines = gossip("status", "--lake", str(tmp_path / "lake"), "--share", SHARE).out.decode().splitlines()
     assert lines[-4:-2] == ["Parked:", f"  {gone}: could not be read in full"]
+    assert (lines[0], lines[2].partition(": since ")[0]) == (
+        "Failing (cannot be read in full): 1 of 5 targets",
+        f"    {gone}",
+    )
 
 
 def test_a_machine_that_reaches_no_repository(few: Fleet, tmp_path: Path) -> None:

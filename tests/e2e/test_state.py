@@ -147,7 +147,7 @@ def test_a_unit_that_fails_is_tried_three_times_and_parked(tmp_path: Path, rules
     assert rows == [("failed_retryable", "unreadable", n) for n in (1, 2, 3)]
     (target,) = json.loads(gossip("status", "--state", str(state), "-f", "json").out)["targets"]
     assert (target["done"], target["failed"], len(target["parked"])) == (0, 0, 1)
-    assert gossip("status", "--state", str(state)).out.decode().splitlines()[3:6] == [
+    assert gossip("status", "--state", str(state)).out.decode().splitlines()[6:9] == [
         "  Units (batches of files): 0 done, 1 parked",
         "  Parked units failed 3 times, and are skipped until you run `gossip unpark`:",
         f"    {target['parked'][0]}",
@@ -193,7 +193,7 @@ def test_files_of_a_state(tmp_path: Path, rules: str, state: Path) -> None:
     target = str(BUILDERS["linear"](tmp_path / "repo", plain_token).path)
     own = scan("--rules", rules, "--state", str(state), target)
     assert own.code == 1
-    assert sorted(path.name for path in state.iterdir()) == ["format.json", "lake", "lock", "tenant.key"]
+    assert sorted(path.name for path in state.iterdir()) == ["format.json", "health.json", "lake", "lock", "tenant.key"]
     assert stat.S_IMODE((state / "tenant.key").stat().st_mode) == 0o600
     asked = gossip("query", "SELECT occurrence_id FROM occurrences", "--state", str(state)).records
     assert {row["occurrence_id"] for row in asked} == ids(own)

@@ -119,9 +119,12 @@ def _records() -> Iterator[str]:
     """Formats of output (`outputs.py` has what they hold), events of topics, and metrics."""
     from gossip.connectors.report.formats import FORMATS
     from gossip.flows.service.endpoint import MetricsPage, _metrics
+    from gossip.flows.service.health import TargetHealth
     from gossip.flows.service.metrics import CommitClock, Metrics
-    from gossip.operators.rounds import Rounds
+    from gossip.operators.rounds import Polled, Rounds
+    from gossip.operators.target_list import TargetList
     from gossip.schemas.stream import EVENT_HEADERS, EVENT_SCHEMA
+    from gossip.schemas.units import Target
 
     for name, row in FORMATS.items():
         yield f"format {name}"
@@ -130,7 +133,10 @@ def _records() -> Iterator[str]:
     for name in EVENT_SCHEMA["required"]:
         yield f"event {name} {EVENT_SCHEMA['properties'][name].get('type', 'string')}"
     metrics, board = Metrics(partitions={0: (1, 0.5)}), MetricsPage()
-    metrics.begin(["one"], Rounds(1), CommitClock(1), rules=1, absent=0)
+    metrics.begin(Rounds(1), CommitClock(1), rules=1)
+    with TemporaryDirectory() as folder:
+        metrics.health = TargetHealth(folder)
+        metrics.health.begin(TargetList([Target("files", "one", "one")]), Polled(Rounds(1), lambda _target: b""))
     metrics.gauges.put(parked=0, files=0, size=0)
     for counted in (metrics.findings, metrics.losses, metrics.totals.skipped):
         counted["some"] = 1

@@ -1,0 +1,110 @@
+"""Derives the health of targets from the results of a run, and keeps it in the state folder."""
+
+from __future__ import annotations
+
+import math
+import os
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+
+from gossip.connectors.report.display import visible
+from gossip.connectors.state.health import read_health, write_health
+from gossip.engine.incremental.records import TRANSIENT_LOSSES, is_whole_target
+from gossip.flows.process.stdio import say
+from gossip.schemas.credentials import without_credentials
+from gossip.schemas.errors import GossipError
+from gossip.schemas.health import WATCH_LIST, Health
+from gossip.schemas.results import PlanResult, Result, TargetEnd
+from gossip.schemas.summary import PARKED, Loss
+from gossip.schemas.units import Target
+
+ERROR_CHARS_MAX = 500
+TARGETS_SAVED_PER_SECOND = 1000
+"""Limits how often the file is written, so that its cost does not grow with the number of targets."""
+
+
+class HealthRecorder:
+    """Records the reads and errors of one run's targets. Lock the folder first. Raises MisuseError when created."""
+
+    def __init__(self, folder: str, wall: Callable[[], float] = time.time) -> None:
+        self.known = read_health(folder)
+        self.targets: Sequence[Target] = ()
+        self._folder, self._wall = folder, wall
+        self._failed: set[int] = set()
+        """The targets whose current round has had an error."""
+        self._unsaved = self._warned = False
+        self._saved_at = -math.inf
+
+    @classmethod
+    def of_scan(cls, folder: str, targets: Sequence[Target], lists: Iterable[str] = ()) -> HealthRecorder:
+        """The recorder of a scan. `lists` are the files that name its targets."""
+        recorder = cls(folder)
+        recorder.targets = targets
+        files = sorted(os.path.abspath(path) for path in lists if os.path.isfile(path) and not path.startswith("/dev/"))
+        recorder._set_list(os.pathsep.join(files), {target.name: 0 for target in targets})
+        recorder.save()
+        return recorder
+
+    def _set_list(self, listed_in: str, intervals: Mapping[str, float]) -> None:
+        """Record the current targets of a list. Those that it had before and has no longer have left."""
+        for name, one in self.known.items():
+            if listed_in and one.listed_in == listed_in and name not in intervals:
+                self._put(name, one._replace(left=True))
+        for name, interval in intervals.items():
+            one = self.known.get(name, Health())._replace(elsewhere=False)
+            # A single scan of a target does not take it out of the watch or the list that it belongs to.
+            if one.left or listed_in == WATCH_LIST or (listed_in and one.listed_in != WATCH_LIST):
+                one = one._replace(listed_in=listed_in, interval=interval, left=False)
+            self._put(name, one)
+
+    def take(self, result: Result) -> bool:
+        """Note a result that has been committed, with all its losses. Returns whether its target has recovered."""
+        index, name = result.target, self.targets[result.target].name
+        one = before = self.known.get(name, Health())
+        if isinstance(result, PlanResult) and result.item:
+            one = one._replace(target_id=result.item.hex())
+        if loss := next((loss for loss in result.losses if _is_error(loss, name)), None):
+            self._failed.add(index)
+            one = one.failed(self._wall(), _error_text(loss, name), lasting=loss.kind not in TRANSIENT_LOSSES)
+        if isinstance(result, TargetEnd):
+            one = one if index in self._failed else one.read(self._wall())
+            self._failed.discard(index)
+        self._put(name, one)
+        self.save_if_due()
+        return bool(before.failing_since) and not one.failing_since
+
+    def _put(self, name: str, health: Health) -> None:
+        if self.known.get(name) != health:
+            self.known[name], self._unsaved = health, True
+
+    def save_if_due(self) -> None:
+        """Write the changes, unless the file was written a moment ago."""
+        if time.monotonic() - self._saved_at >= max(1, len(self.known) / TARGETS_SAVED_PER_SECOND):
+            self.save()
+
+    def save(self) -> None:
+        """Write the changes. A failure causes one warning, because it must not keep findings from being reported."""
+        if not self._unsaved:
+            return
+        try:
+            write_health(self._folder, self.known)
+            self._unsaved = self._warned = False
+        except GossipError as err:
+            if not self._warned:
+                self._warn(f"the health of the targets could not be stored: {err}")
+            self._warned = True
+        self._saved_at = time.monotonic()
+
+    def _warn(self, text: str) -> None:
+        say(f"gossip: {visible(text)}\n")
+
+
+def _is_error(loss: Loss, name: str) -> bool:
+    """Whether a loss makes its target fail. One that the content causes, such as an encrypted archive, does not."""
+    return loss.kind in TRANSIENT_LOSSES or loss.kind == PARKED or is_whole_target(loss, name)
+
+
+def _error_text(loss: Loss, name: str) -> str:
+    place = "" if is_whole_target(loss, name) else f"{loss.kind} {loss.where}"
+    text = ": ".join(filter(None, (place, loss.detail))) or loss.kind
+    return without_credentials(text, message=True)[:ERROR_CHARS_MAX]
