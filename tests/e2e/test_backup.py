@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import sqlite3
 import subprocess
+from contextlib import closing
 from typing import TYPE_CHECKING
 
+import pytest
+
+from gossip.schemas.tables import TABLES
 from tests.support.cli import ROOT, gossip
 from tests.support.repo_base import RepoWriter, body
 from tests.support.repos import plain_token
@@ -15,11 +21,43 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+def recipe() -> str:
+    """The commands of the page."""
+    text = (ROOT / "docs/run/operations.md").read_text().partition("## Backup and restore")[2]
+    return text.partition("```sh\n")[2].partition("```")[0]
+
+
+@pytest.mark.parametrize("tables", [(), (*TABLES, "a later table")])
+def test_the_copy_has_all_but_mirrors_and_snapshots(tmp_path: Path, tables: tuple[str, ...]) -> None:
+    """The recipe does not depend on which tables and files exist. A state may have no local lake and no key."""
+    state, copy = tmp_path / "the state", tmp_path / "backups/the copy"
+    kept = {"format.json", "health.json", "unparked.json", "outbox/1", "unreported/1.jsonl", "later/recovery"}
+    kept |= {f"lake/{table}/{name}" for table in tables for name in ("_delta_log/0.json", "0.parquet")}
+    for name in (*kept, "mirrors/app/HEAD", "recovery/watch/0", "lock"):
+        (state / name).parent.mkdir(parents=True, exist_ok=True)
+        (state / name).write_text(name)
+    subprocess.run(
+        ["sh", "-euc", recipe()], env={"STATE": str(state), "COPY": str(copy), "PATH": "/usr/bin:/bin"}, check=True
+    )
+    found = {str(path.relative_to(copy)): path.read_text() for path in copy.rglob("*") if path.is_file()}
+    assert found == {name: name for name in kept}
+
+
+def test_the_copy_has_the_committed_notifications(tmp_path: Path) -> None:
+    """A transaction is under way while the queue is copied."""
+    state, copy = tmp_path / "state", tmp_path / "copy"
+    state.mkdir()
+    with closing(sqlite3.connect(state / "notify.sqlite", isolation_level=None)) as queue:
+        queue.executescript("CREATE TABLE messages AS SELECT 1; BEGIN; INSERT INTO messages VALUES (2)")
+        variables = {"STATE": str(state), "COPY": str(copy), "PATH": os.environ["PATH"]}
+        subprocess.run(["sh", "-euc", recipe()], env=variables, check=True)
+    assert os.listdir(copy) == ["notify.sqlite"]
+    with closing(sqlite3.connect(copy / "notify.sqlite")) as queue:
+        assert queue.execute("SELECT * FROM messages").fetchall() == [(1,)]
+
+
 def test_a_state_is_copied_while_it_is_used_and_goes_on(tmp_path: Path, rules: str) -> None:
     """Between any two steps of the copy a scan commits. Restored, the state lacks nothing that its ledger calls done."""
-    text = (ROOT / "docs/run/operations.md").read_text().partition("## Backup and restore")[2]
-    steps = re.search(r"```sh\n(.*?)```", text, re.DOTALL)
-    assert steps is not None
     state, copy = tmp_path / "state", tmp_path / "copy"
     writer, files, tip = RepoWriter.create(tmp_path / "repo", bare=True), dict[bytes, bytes](), tuple[str, ...]()
 
@@ -37,7 +75,7 @@ def test_a_state_is_copied_while_it_is_used_and_goes_on(tmp_path: Path, rules: s
 
     grow()
     assert scanned() == ["f0"]
-    script = re.sub(r"(?<=&& )cp -r |^tar ", lambda found: f"echo; read -r _; {found[0]}", steps[1], flags=re.MULTILINE)
+    script = re.sub(r"(?<=&& )cp -r |^tar ", lambda found: f"echo; read -r _; {found[0]}", recipe(), flags=re.MULTILINE)
     with subprocess.Popen(
         ["bash", "-euc", script],
         env={"STATE": str(state), "COPY": str(copy), "PATH": "/usr/bin:/bin"},

@@ -23,7 +23,7 @@ _SERIES = re.compile(r"^# TYPE (\S+) (\S+)$", re.MULTILINE)
 def series() -> dict[str, str]:
     """Type by name of all that a watch shows."""
     metrics, board = Metrics(), MetricsPage()
-    metrics.begin(["a"], Rounds(1), CommitClock(1), rules=1, absent=0)
+    metrics.begin(Rounds(1), CommitClock(1), rules=1)
     metrics.gauges.put(parked=0, files=1, size=1)
     board.put(metrics.text(), ready=True)
     return dict(_SERIES.findall(_metrics(board)[1].decode()))
@@ -77,6 +77,11 @@ def test_only_series_that_exist_are_asked_for() -> None:
             assert name in known, name
             rated = re.search(rf"(?:rate|increase)\({name}\b", text) is not None
             assert rated == (known[name] == "counter"), text
+
+
+def test_every_series_is_documented() -> None:
+    """The operations page names all series, and no others."""
+    assert set(_NAME.findall((ROOT / "docs/run/operations.md").read_text())) == set(series())
 
 
 def test_expressions_parse() -> None:
