@@ -25,7 +25,7 @@ from gossip.operators.polls import JITTER, UNREACHABLE_FAILURES_MAX, Followed, l
 from gossip.operators.requests import Answer, Requests
 from gossip.operators.rounds import INTERVAL_SECONDS, KILLS, Assigned, Assignment, Polled
 from gossip.operators.server_pool import Priority
-from gossip.operators.units import Planned, planned
+from gossip.operators.units import Planned, planned, unreadable_report
 from gossip.schemas.summary import PARKED, Loss
 from gossip.schemas.units import PlanReport
 
@@ -214,7 +214,7 @@ class PollingPlanner(Planner):
         if not answer.unreachable:
             return _with_losses(planned(self._worker, followed.index), answer.losses)
         followed.failures = min(followed.failures, UNREACHABLE_FAILURES_MAX - 1)
-        return iter([PlanReport(followed.index, 0, 0, 0, answer.losses)])
+        return iter([unreadable_report(self._worker, followed.index, answer.losses)])
 
     def _begin(self, followed: Followed, plan: Iterator[Planned]) -> None:
         followed.running, followed.ledger, followed.resumed = True, "", False

@@ -73,6 +73,7 @@ class Rounds:
     def __init__(self, targets: int) -> None:
         self._begun, self._scanned, self._ended, self._lost, self._called = (shared_counters(targets) for _ in range(5))
         self._read_at, self._polls, self._fetching = (shared_counters(targets) for _ in range(3))
+        self._began_at, self._took = shared_counters(targets), shared_counters(targets)
         self._stop, self._signal, self._calls = (shared_counters(1) for _ in range(3))
 
     def wake(self) -> None:
@@ -86,6 +87,7 @@ class Rounds:
 
     def begin(self, target: int) -> None:
         """Begin a target's next round. Sources that were opened for it before are out of date."""
+        self._began_at[target] = time.monotonic_ns()
         self._begun[target] += 1
         self.wake()
 
@@ -104,7 +106,7 @@ class Rounds:
 
     def end(self, target: int, *, lost: bool = False) -> None:
         """Record that the round was committed. `lost` means that another round may be able to read more."""
-        self._lost[target] = lost
+        self._lost[target], self._took[target] = lost, time.monotonic_ns() - self._began_at[target]
         self._scanned[target] = self._ended[target] = self.current(target)
         self.wake()
 
@@ -125,6 +127,14 @@ class Rounds:
     def idle(self) -> bool:
         """Whether no target's round has more results to deliver."""
         return self._scanned.tobytes() == self._begun.tobytes()
+
+    def lag(self, target: int) -> float:
+        """The seconds since the target's running round began; 0 if none is running."""
+        return (time.monotonic_ns() - self._began_at[target]) / 1e9 if self.running(target) else 0.0
+
+    def took(self, target: int) -> float:
+        """The seconds that the target's last complete round took."""
+        return self._took[target] / 1e9
 
     def lost(self, target: int) -> bool:
         """Whether the target's last round left something unread."""

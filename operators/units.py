@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
@@ -61,7 +62,18 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
                     histories += 1
                 yield item
     except (GossipError, OSError) as err:
-        yield PlanReport(target, units, histories, size, (unreadable(worker.tools.name(target), err),))
+        report = unreadable_report(worker, target, (unreadable(worker.tools.name(target), err),))
+        yield replace(report, units=units, histories=histories, bytes=size)
+
+
+def unreadable_report(worker: Worker, target: int, losses: tuple[Loss, ...]) -> PlanReport:
+    """The plan of a target that cannot be read. The first one of an outage has the mark for the ledger."""
+    report = PlanReport(target, 0, 0, 0, losses)
+    if worker.incremental:
+        with suppress(GossipError, OSError):  # without the target's id or the ledger, the loss is still reported
+            records = worker.tools.records(target)
+            return replace(report, opening=records.outage(ledger_state(worker, target), losses[0]), item=records.item)
+    return report
 
 
 def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[Planned]:

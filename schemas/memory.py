@@ -47,6 +47,9 @@ class LedgerState:
     """Id of the last unit of kind `head`."""
     unheaded: bool = True
     """Whether findings may have been added since the last `head` unit."""
+    outages: tuple[tuple[str, str], ...] = ()
+    """The policy and id of each `access` unit that still says that the target cannot be read."""
+    past_outages: int = 0
 
 
 class News(NamedTuple):

@@ -21,7 +21,7 @@ from gossip.engine.incremental.policies import LedgerRow, Running, Standing, sta
 from gossip.engine.incremental.records import Records, shard_of
 from gossip.engine.incremental.target import TargetMemory
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.ledger import KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
+from gossip.schemas.ledger import KIND_ACCESS, KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
 from gossip.schemas.memory import LedgerState, News, Shard
 from gossip.schemas.protocols import Seen
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
@@ -203,6 +203,9 @@ class LakeShard:
 
     def add(self, record: UnitRecord) -> News | None:
         """Take a record; None where it is done already. Raises FencedError and errors of the storage."""
+        if record.kind == KIND_ACCESS:  # it opens no policy, since nothing was scanned
+            self.commits.add(record)
+            return None
         target = self._targets.get(record.target_id) or self._load(record)
         if record.policy not in ("", target.policy):
             raise self.commits.tables.fenced(f"{record.target} was scanned by other rules since it was planned")

@@ -37,7 +37,7 @@ def scan_with(*, lists: tuple[str, ...] = (), verbose: bool = False, as_json: bo
     """Run the scan that the values of `SCAN_OPTIONS` and the `targets` describe. Returns the exit code."""
     targets = (*values["targets"], *(name for path in lists for name in _listed(path)))
     values["targets"] = targets or (os.curdir,)
-    options = ScanOptions(**values)
+    options = ScanOptions(**values, lists=lists)
     options = replace(options, fmt=_format(options, verbose=verbose, as_json=as_json))
     refuse_idle_permits(options, verify=options.verify, typed=options.typed)
     if options.exit_zero and "fail_on" in options.typed:

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from gossip.engine.rules.model import RuleSet
+    from gossip.flows.run.health import HealthRecorder
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import KnownSecrets, Reporter
@@ -79,6 +80,7 @@ class RunReport:
         self._min_confidence = config.min_confidence
         self._reporters = list(reporters)
         self._watcher = watcher
+        self.health: HealthRecorder | None = None
         self._known = known
         self._new = new
         self._changes: dict[int, list[Finding]] = {
@@ -95,6 +97,8 @@ class RunReport:
     def write(self, result: Result) -> None:
         """Add one result."""
         summary, self.empty = self.summary, False
+        if self.health is not None:
+            self.health.take(result)
         if result.findings and result.target in self._changes:
             self._changes[result.target] += result.findings
         elif result.findings:
@@ -224,6 +228,8 @@ class RunReport:
         """
         if self._closed:
             return
+        if self.health is not None:
+            self.health.save()
         self._report_changes()
         held, self._held = self._held, None
         self._write_out(held or [])

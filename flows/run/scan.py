@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
     from gossip.engine.rules.cache import Compiling
     from gossip.flows.run.dataflow import ClusterFlows
+    from gossip.flows.run.health import HealthRecorder
     from gossip.flows.run.report import Watcher
     from gossip.flows.run.session import Session
     from gossip.operators.epochs import Epochs
@@ -85,6 +86,14 @@ class Scan:
         if self.session is not None:
             report.summary.policy_hash = self.session.context.policy_hash
         return report
+
+    def health(self, lists: Sequence[str] = ()) -> HealthRecorder | None:
+        """The recorder for a report's `health`, if the scan has a state. `lists` are the files of its targets."""
+        if self.session is None:
+            return None
+        from gossip.flows.run.health import HealthRecorder
+
+        return HealthRecorder.of_scan(self.session.state.folder, self.config.targets, lists)
 
     def run(self, reporter: Reporter, known: KnownSecrets | None = None) -> Summary:
         """Scan in the calling thread into one reporter, and return the totals."""

@@ -57,8 +57,10 @@ def run_scan(options: ScanOptions) -> int:
         profiles = _profiles() if options.profile else None
         scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
         verifying = _verifying(config, options, session, to) if options.verify else None
+        health = scan.health(options.lists)
         outputs = open_outputs(config, options, session, to)
         report = report_of(scan, options, outputs, known)
+        report.health = health
         _say_repeated(config, options)
         stopped = _run_and_close(scan, options, report, outputs.bar, profiles, verifying)
         if session is not None and stopped is None:

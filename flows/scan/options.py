@@ -89,3 +89,5 @@ class ScanOptions(Permits, Configurable):
         False, "--debug", "Count the matches that each filter rejected, and show tracebacks of errors."
     )
     verify: bool = option(False, "--verify", "Send the secrets to their providers to check if they work.")
+    lists: tuple[str, ...] = ()
+    """The files of `--targets`, whose lines are in `targets`."""

@@ -17,7 +17,7 @@ from gossip.flows.process.cluster import FlowFactory, run_cluster
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.service.endpoint import MetricsPage
-from gossip.flows.service.journal import SharedReporter
+from gossip.flows.service.journal import SharedReporter, TargetLog
 from gossip.flows.service.log import log
 from gossip.flows.service.metrics import Metrics
 from gossip.operators.epochs import Epochs
@@ -48,6 +48,7 @@ class Service(ABC):
         self.failures = 0
         """The number of clusters that have failed in a row."""
         self.metrics = Metrics()
+        self.target_log = TargetLog()
         self.reporters = [SharedReporter(reporter) for reporter in reporters]
         self.page = page
         self.quiet = quiet
@@ -105,6 +106,7 @@ class Service(ABC):
                 run_cluster(processes, make_flow, on_result, tick=self._tick, recovery=self._recovering)
         finally:
             self.metrics.end()
+            self.target_log.flush()
             self.show()
 
     @property
@@ -121,8 +123,7 @@ class Service(ABC):
     def show(self) -> None:
         """Publish the metrics, which also counts as a heartbeat."""
         if self.page is not None:
-            self.metrics.poll()
-            self.page.put(self.metrics.text(), ready=self.metrics.running)
+            self.page.offer(self.metrics.text, ready=self.metrics.running)
 
     def say(self, text: str) -> None:
         """Log an informational line, unless the service is quiet."""
@@ -144,6 +145,7 @@ class Service(ABC):
             raise _DrainTimeout
         if self._epochs is not None and self._epochs.stalled():
             raise ClusterError("the system's clock was set back during a snapshot")
+        self.target_log.tick()
         self.tick(now)
 
     def _pause(self, err: ClusterError) -> None:

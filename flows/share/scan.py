@@ -28,8 +28,8 @@ from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
 from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
-from gossip.flows.service.journal import say_losses
 from gossip.flows.service.loop import Service
+from gossip.flows.share.health import SharedHealth
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, item_named, shared_key
@@ -100,6 +100,7 @@ class SharedScan(Service):
         super().__init__((), None, quiet=options.quiet)
         self._options, self._state, self._poller, self._to = options, state, poller, to
         self._machine = Machine(settings, state, self.say)
+        self._health = SharedHealth(state, settings.name)
         self._detector = build_detector(poller.config)
         self.recovery = self._recovery = Recovery(state.folder, "scan")
         self._upkeep = Background()
@@ -145,10 +146,12 @@ class SharedScan(Service):
             self._scan.cluster(processes, schedule, epochs=self.prepare_recovery(processes)),
             schedule.rounds,
         )
+        self._health.begin(self._poller.targets, schedule)
         try:
             with machine.leasing(schedule, flows.units, self._poller, self._session, last=lambda: rounds.stopping):
                 self.supervise(processes, rounds, flows, self._write)
         finally:
+            self._health.end()
             if machine.status.completed:
                 self.failures = 0  # this cluster made progress, so the failures are not consecutive
         return False
@@ -156,6 +159,7 @@ class SharedScan(Service):
     def tick(self, now: float) -> None:
         """Receive the lease status, and log progress and maintain the lake when these are due."""
         self._machine.tick()
+        self._health.tick(now)
         if now >= self._progress_due:
             self._progress_due, summary = now + PROGRESS_SECONDS, self._report.summary
             done = f"{counted(len(self._ended), 'target')}, {size_of(summary.bytes)}"
@@ -167,13 +171,14 @@ class SharedScan(Service):
     def _write(self, result: Result) -> None:
         target = result.target
         self._machine.count(result)
+        self._health.take(result)
         if target in self._ended:  # the target is being retried
             self._ended.remove(target)
             self._transient.pop(target, None)
         if isinstance(result, TargetEnd):
             self._ended.add(target)
         if transient := [loss for loss in result.losses if loss.kind in TRANSIENT_LOSSES]:
-            say_losses(self._poller.config.targets[target].name, transient)
+            self.target_log.losses(self._poller.config.targets[target].name, transient)
             self._transient[target] += transient
             result.losses = [loss for loss in result.losses if loss.kind not in TRANSIENT_LOSSES]
         self._report.write(result)

@@ -97,8 +97,8 @@ class Poller:
         return self._given[index][1]
 
     def item(self, index: int) -> bytes:
-        """The id of a target, which needs no mirror."""
-        return item_named(self.as_named(index))
+        """The id of a target, which needs no mirror; empty for a local one that cannot be opened."""
+        return _item_of(self.as_named(index))
 
     def server(self, target: Target) -> str:
         """The name under which the requests for a target are limited; empty for a local one."""
@@ -154,11 +154,16 @@ class Poller:
 
 def item_named(target: Target) -> bytes:
     """The id of a target as the user named it; a remote one is not fetched."""
+    # The round of a target without an id will report the error, which any shard can do.
+    return _item_of(target) or item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))
+
+
+def _item_of(target: Target) -> bytes:
     try:
         with opened(replace(target, kind="lost") if is_waiting(target) else target) as source:
             return item_of(source.connector, source.instance)
-    except (GossipError, OSError):  # its round will report the error, which any shard can do
-        return item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))
+    except (GossipError, OSError):
+        return b""
 
 
 def _without_index(target: Target) -> tuple[object, ...]:

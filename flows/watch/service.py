@@ -22,10 +22,12 @@ from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.detector import build_detector
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
+from gossip.flows.service.health import TargetHealth
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log
 from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
+from gossip.flows.share.health import SharedHealth
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import WATCH, SharedSession
 from gossip.flows.targets.poller import Poller
@@ -84,6 +86,8 @@ class Watch(Service):
         """The settings of the running cluster; while it drains, those of the next one."""
         share = self._settings.share
         self._machine = None if share is None else Machine(share, state, self.say)
+        self._health = TargetHealth(state.folder) if share is None else SharedHealth(state, share.name)
+        self.metrics.health = self._health
         self._verifier = _verifier(options, self._settings)
         self._cluster: _Cluster
         self._signature = self._settings.signature()
@@ -131,17 +135,12 @@ class Watch(Service):
         rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
         flows = scan.cluster(self._processes, schedule, commits.add, self.prepare_recovery(self._processes))
         report = scan.report(self.reporters, settings.known)
-        names = tuple(target.name for target in config.targets)
-        self.metrics.begin(names, rounds, commits, rules=rules, absent=len(settings.absent))
+        self._health.begin(poller.targets, schedule, settings.absent)
+        self.metrics.begin(rounds, commits, rules=rules)
         self.show()
         self._cluster = _Cluster(poller, rounds, commits, MirrorUpkeep(poller, rounds))
         self._announce(settings, rules)
-        journal = Journal(
-            report,
-            type("N", (), {"__getitem__": lambda s, i: poller.targets[i].name})(),
-            quiet=self.quiet,
-            metrics=self.metrics,
-        )
+        journal = Journal(report, poller.targets, self.target_log, quiet=self.quiet, metrics=self.metrics)
         try:
             with (
                 self._pushes.receiving(settings, poller, schedule, self._state),
@@ -150,6 +149,7 @@ class Watch(Service):
                 self.supervise(self._processes, rounds, flows, partial(self._write, journal))
         finally:
             self._cluster.mirrors.end()
+            self._health.end()
             report.summary.targets = list(dict.fromkeys(target.name for target in poller.targets))
             report.close()
             self._lake.write("write the run's row", lambda: session.end(report.summary))
@@ -199,6 +199,8 @@ class Watch(Service):
         if self._machine is not None:
             self._machine.tick()
         cluster = self._cluster
+        self._health.tick(now)
+        self.metrics.mirror_bytes, self.metrics.pushes = cluster.mirrors.size, self._pushes.counts()
         if self.draining:
             return
         if self._verifier is not None:
@@ -254,6 +256,7 @@ class Watch(Service):
         poller = self._cluster.poller
         if same and poller.change(found.config.targets, found.remotes):
             self._cluster.rounds.wake()
+            self._health.list_changed(found.absent)
             self._scanned = replace(poller.config, targets=tuple(poller.targets.current()))
             self._announce(found, self.metrics.rules)
         else:

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 class _Fake:
     """A worker whose targets have the fingerprints that the test gives them."""
 
+    incremental = False
+
     scope, holds_matches = "", False
 
     def __init__(self, *intervals: str) -> None:
