@@ -31,6 +31,8 @@ from gossip.schemas.units import PlanReport
 
 QUEUED_UNITS_MAX = 16
 """With this many units waiting for each worker, long plans pause, so that the units of a push do not wait long."""
+CATCH_UP_RATE = 20
+"""Polls a second that make up for missed events."""
 _HELD_BACK_SECONDS = 0.2
 _IDLE_SECONDS = 5.0
 """The longest pause. Whatever needs the planner sooner wakes it."""
@@ -63,16 +65,17 @@ class PollingPlanner(Planner):
         self._running: list[Followed] = []
         self._new_plans, self._long_plans = deque[Iterator[Planned]](), deque[Iterator[Planned]]()
         self._signal = self._napped = self._calls = self._list_changes = 0
-        self._follow_first(part.targets)
+        self._follow_first(part.targets, catch_up=schedule.catch_up)
 
-    def _follow_first(self, indexes: Sequence[int]) -> None:
+    def _follow_first(self, indexes: Sequence[int], *, catch_up: bool) -> None:
         """Follow the targets, each with the schedule that it had, unless its settings have changed."""
         stored, to_wall = self._resumed.pop("polls", {}), self._to_wall()
         for index in indexes:
             followed = self._follow(index)
             if followed.key in stored:
                 followed.resume(stored[followed.key], to_wall)
-                self._schedule(followed, followed.due)
+                latest = self._clock() + index / CATCH_UP_RATE if catch_up else followed.due
+                self._schedule(followed, min(followed.due, latest))
 
     def _follow(self, index: int) -> Followed:
         target = self._worker.config.targets[index]
@@ -314,7 +317,7 @@ class AssignedPlanner(PollingPlanner):
         super().__init__(part, schedule, requests)
         self._assignments, self._changes = schedule.assignments, 0
 
-    def _follow_first(self, indexes: Sequence[int]) -> None:
+    def _follow_first(self, indexes: Sequence[int], *, catch_up: bool) -> None:
         """Do nothing: no target is assigned yet."""
 
     def _polls(self) -> dict[str, Any]:

@@ -56,6 +56,8 @@ class Polled:
     """Returns the fingerprint of a target. It is called on any thread, and may wait for a network."""
     conditions: str = field(default="", kw_only=True)
     """A stored schedule is resumed only if this text is the same as when it was stored."""
+    catch_up: bool = field(default=False, kw_only=True)
+    """Whether each target is polled soon, whatever its stored schedule, because push events may have been missed."""
     mirrors: Mirrors | None = field(default=None, kw_only=True)
     """None if all targets are local, and the list does not change."""
 

@@ -132,6 +132,7 @@ class Watch(Service):
         schedule = poller.schedule() if self._machine is None else assigned(poller, session, once=False)
         # After `gossip unpark`, all targets are planned again at once.
         schedule = replace(schedule, conditions=repr(sorted(self._state.unparked.items())))
+        schedule = replace(schedule, catch_up=bool(settings.listen or settings.events))
         rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
         flows = scan.cluster(self._processes, schedule, commits.add, self.prepare_recovery(self._processes))
         report = scan.report(self.reporters, settings.known)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections import defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -15,9 +14,6 @@ if TYPE_CHECKING:
     from gossip.connectors.webhooks.bodies import Tips
     from gossip.flows.targets.poller import Poller
 
-CATCH_UP_RATE = 20
-"""Polls a second that make up for missed events. All at once would delay the polls that new events ask for."""
-
 
 class Calls:
     """The only caller of `Rounds.call`. Any thread may use it, but only one process at a time."""
@@ -26,9 +22,6 @@ class Calls:
         self.poller, self.rounds = poller, schedule.rounds
         self._assignments = schedule.assignments if isinstance(schedule, Assigned) else None
         self._lock = threading.Lock()
-        # A restarted watch keeps its schedule, but the machines of a share poll each target when they get it.
-        repositories = [target.index for target in poller.targets.current() if target.kind == "git"]
-        self._behind = repositories if self._assignments is None else []
 
     def holds(self, index: int) -> bool:
         """Whether this machine polls a target."""
@@ -53,17 +46,8 @@ class Calls:
                 return bool(PushedCommits(self.poller.targets[index].location).waiting())
         return False
 
-    def begin_catching_up(self) -> None:
-        """Call the first repositories before the planners start, so that one that is due anyway is polled only once."""
-        for index in self._behind[:CATCH_UP_RATE]:
-            self.call(index)
-
     def catch_up(self) -> None:
-        """Have each repository polled once, because the events that came while no cluster ran may be lost."""
-        for index in self._behind:
-            if not self.rounds.called(index) and self.awaits_commits(index):
-                self.call(index)
-        for index in self._behind:
-            if not (self.rounds.called(index) or self.rounds.read_at(index) or self.rounds.current(index)):
-                self.call(index)
-                time.sleep(1 / CATCH_UP_RATE)
+        """Call the targets whose pushed commits an earlier cluster has not fetched."""
+        for target in self.poller.targets.current():
+            if self.awaits_commits(target.index):
+                self.call(target.index)

@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 from gossip.connectors.git.remote.urls import normal_url
 from gossip.connectors.share.pushes import target_key
-from gossip.flows.targets.sources import open_source
+from gossip.flows.targets.sources import opened
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
@@ -93,8 +93,8 @@ class Directory:
             identity = remote.identity
         else:
             paths.add(os.path.realpath(target.location).removesuffix("/.git").removesuffix(".git"))
-            with suppress(GossipError, OSError):  # polling it will report the error
-                identity = os.fsdecode(open_source(target).instance)
+            with suppress(GossipError, OSError), opened(target) as source:  # polling it will report the error
+                identity = os.fsdecode(source.instance)
         if identity:
             self._by_url[spelled := one_spelling(identity)].append(target.index)
             # Keep the original spelling too: on another server, a group may have the name of a part that was removed.

@@ -74,7 +74,6 @@ class Pushes:
             yield
             return
         calls = Calls(poller, schedule)
-        calls.begin_catching_up()
         receive = partial(self._receive, settings, calls, state)
         self._start, self._stop[0] = partial(start_child, "gossip-events", receive, log_failure("receive events")), 0
         self._child = self._start()

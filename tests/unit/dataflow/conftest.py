@@ -17,13 +17,15 @@ from tests.support.cli import TOKEN_RULES
 def _targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Work in a folder with the targets and the rules. A planner emits one item in each epoch, and never pauses."""
     # These need Bytewax, and pytest cannot skip a conftest.py.
-    from gossip.operators import planners
+    from gossip.operators import planners, polling
     from tests.unit.dataflow.flows import KEY_FILE, RULES, make_targets
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(planners, "BATCH_UNITS", 1)
-    for pause in ("_IDLE_SECONDS", "_RUNNING_SECONDS", "_POLLING_SECONDS", "_WAITING_SECONDS", "_QUIET_NAP_SECONDS"):
-        monkeypatch.setattr(planners, pause, 0.0)
+    monkeypatch.setattr(polling, "BATCH_UNITS", 1)
+    monkeypatch.setattr(planners, "_WAITING_SECONDS", 0.0)
+    for pause in ("_IDLE_SECONDS", "_NAP_SECONDS_MIN"):
+        monkeypatch.setattr(polling, pause, 0.0)
     Path(KEY_FILE).write_text(KEY)
     Path(RULES).write_text(TOKEN_RULES)
     make_targets()

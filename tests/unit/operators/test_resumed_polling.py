@@ -57,7 +57,7 @@ class Watch(FixedPartitionedSource[Any, Any]):
         self.ledger: LedgerState | None = LEDGER
         """None if the lake cannot be read."""
         self.interval, self.conditions, self.commits = INTERVAL, "", True
-        self._boots = 0
+        self._boots, self.catch_up = 0, False
 
     def worker(self) -> Worker:
         """The worker under the present settings."""
@@ -83,7 +83,7 @@ class Watch(FixedPartitionedSource[Any, Any]):
 
     def build_part(self, step_id: str, for_part: str, resume_state: Snapshot | None) -> Aborted:
         """A planner whose monotonic clock has another origin in each execution, as after a reboot."""
-        schedule = Polled(self._rounds, self._poll, conditions=self.conditions)
+        schedule = Polled(self._rounds, self._poll, conditions=self.conditions, catch_up=self.catch_up)
         part = Part(self._worker, [0], resumed=resume_state)
         return Aborted(part, schedule, AtOnce().requests(schedule), lambda: 5000.0 - 100 * self._boots, lambda: 1.0)
 
@@ -184,3 +184,10 @@ def test_the_stored_form_of_a_schedule(tmp_path: Path, rules: Path, monkeypatch:
         '{"fingerprint":"31","ledger":"32de91b242ec5e36c379c91630888d03","failures":0,"due":1000010.0}}}',
         "checksum": "30c09b96520b1a13e3cd245acad97d8f",
     }
+
+
+def test_a_watch_with_push_events_catches_up(watch):
+    """It polls a target that is not due yet, since an event may have been sent while it was stopped."""
+    assert (watch.run(0), watch.run(1)) == (ROUND, NOTHING)
+    watch.catch_up = True
+    assert watch.run(2) == POLL

@@ -74,13 +74,11 @@ def test_an_event_that_cannot_be_stored_is_not_confirmed(tmp_path: Path) -> None
 
 
 def test_a_new_cluster_catches_up(tmp_path: Path) -> None:
-    """It skips a target that it has read already, unless commits wait for it."""
+    """It calls the targets for which commits wait."""
     Machine(tmp_path).post(push(URLS[2], COMMIT))
     machine = Machine(tmp_path)
-    for index in (1, 2):
-        machine.rounds.note_read(index, 1)
     machine.calls.catch_up()
-    assert machine.asked() == [(1, []), (0, []), (1, [COMMIT])]
+    assert machine.asked() == [(0, []), (0, []), (1, [COMMIT])]
 
 
 def test_an_event_follows_its_target_through_a_share(tmp_path: Path) -> None:
