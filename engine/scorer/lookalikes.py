@@ -136,6 +136,7 @@ _SIGNING = lazy.regex(rb"(?i)(?:gpg|pgp|rsa|apt|repo|sign|local|default)\w*[ .-]
 """Names whose values are OpenPGP key ids (RFC 9580, 5.5.4)."""
 _EXPIRY = lazy.regex(rb"(?i)(?:\A|[?&;~]|\\u0026)(?:e|exp|expires?|deadline)=\d{10}")
 _SCHEMA_CALL = lazy.regex(rb"""(?i)(?:index|table|column|constraint|foreign_?key)\w*\( ?["']\Z""")
+_ROW_NUMBER = lazy.regex(rb"""\( *\d+, *['"]\Z""")
 _RESULT = lazy.regex(rb" +[^\s#]")
 _WORDS = lazy.regex(rb"(?: [A-Za-z]+){3}")
 _KEYWORD_BYTES_MAX = 15
@@ -196,9 +197,11 @@ def _is_code(entry: Entry) -> bool:
     if b"," in glue:
         compared = before.endswith(b"cmp(") and len(value) <= _KEYWORD_BYTES_MAX
         listed = value.isalpha() and value.isupper() and name.isalpha() and after.startswith((b'",', b"',"))
-        listed = listed or (name == b"PASS" and before.rstrip(b" '\"").endswith(b","))  # a status in a row of values
+        listed = listed or (name == b"PASS" and bool(_ROW_NUMBER.search(before)))  # a status in a row of values
         return listed or (compared and read_name(name).kind.startswith("any")) or bool(_SCHEMA_CALL.search(before))
-    if (name == b"PASS" and glue.startswith(b":")) or (name == b"pass" and glue == b" " and _WORDS.match(after)):
+    if name == b"PASS" and glue.rstrip() == b":":  # the name of a test that has passed goes on after its first word
+        return bool(_RESULT.match(after))
+    if name == b"pass" and glue == b" " and _WORDS.match(after):
         return b" " in value or bool(_RESULT.match(after))
     if name.lower().endswith((b"startswith", b"endswith")):
         return len(value) <= _KEYWORD_BYTES_MAX

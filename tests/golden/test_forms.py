@@ -76,6 +76,23 @@ def test_lookalikes(kind: str) -> None:
     assert [reported(expand(LOOKALIKES[kind], str(seed)).encode()) for seed in range(5)] == [[]] * 5
 
 
+@pytest.mark.parametrize(
+    ("form", "kind"),
+    [
+        ('login = ["USER", "jane", "PASS", "§"]', "symbols"),
+        ('login = ["PORT", 5432, "PASS", "§"]', "symbols"),
+        ("PASS: §", "a pass phrase"),
+        ('PASS: "§"', "a pass phrase"),
+        ('{ PASS: "§" }', "a pass phrase"),
+    ],
+)
+def test_pass_is_not_always_the_result_of_a_test(form: str, kind: str) -> None:
+    """It is also short for password."""
+    value = expand(VALUES[kind], "pass")
+    data = form.replace("§", value).encode() + b"\n"
+    assert reported(data) == wanted(data, value)
+
+
 def test_a_name_in_binary_data_is_no_name() -> None:
     """What is decoded from a picture spells one now and then; a password in Latin-1 is still text."""
     assert reported(b"pwd=yJ\x9f9s\xfd\x83\xfa\xd7i\xbe\xbd9\x9fsy\n") == []
