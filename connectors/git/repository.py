@@ -18,7 +18,7 @@ from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.refs.files import Refs, read_refs
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.engine.findings import display_path
-from gossip.schemas.errors import MisuseError, PermanentError
+from gossip.schemas.errors import GossipError, MisuseError, PermanentError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -124,23 +124,23 @@ class Repository:
 
     @cached_property
     def _tips(self) -> list[tuple[bytes, str]]:
-        names = sorted(self.refs.ids)
-        found = [(self.refs.ids[name], display_path(name)) for name in names if self._selection.selects(name)]
-        if not self._selection.everything:  # otherwise the targets of symbolic refs are included already
-            chosen = sorted(filter(self._selection.selects, self._symbolic))
-            found.extend((self._symbolic[name], display_path(name)) for name in chosen)
-        return found
+        # Without a selection, the targets of symbolic refs are included already.
+        refs = self.refs.ids if self._selection.everything else self._selectable
+        names = sorted(filter(self._selection.selects, refs), key=lambda name: (name not in self.refs.ids, name))
+        return [(refs[name], display_path(name)) for name in names]
 
     @cached_property
-    def _symbolic(self) -> dict[bytes, bytes]:
-        """The ids that symbolic refs lead to, less those that lead nowhere."""
-        ends = {name: self.refs.end_of(name) for name in self.refs.symbolic}
+    def _selectable(self) -> dict[bytes, bytes]:
+        """The ids of all refs, with the symbolic ones that lead somewhere."""
+        ends = {name: self.refs.end_of(name) for name in (*self.refs.ids, *self.refs.symbolic)}
+        if self._selection.included:  # a linked worktree has a HEAD of its own
+            ends[b"HEAD"] = ends.get(self._own_prefix() + b"HEAD")
         return {name: end for name, end in ends.items() if end is not None}
 
     def check_selection(self) -> None:
         """Raises MisuseError if a selected ref is not there."""
         if not self._selection.everything:
-            self._selection.verify(self.name, [*self.refs.ids, *self._symbolic])
+            self._selection.verify(self.name, self._selectable)
 
     def shallow(self) -> frozenset[bytes]:
         """Commits whose parents were not fetched."""
@@ -159,8 +159,12 @@ class Repository:
 
     def head(self) -> bytes | None:
         """The id of HEAD's commit, None where it has none yet. Raises PermanentError if it cannot be known."""
+        return self.refs.head(self._own_prefix())
+
+    def _own_prefix(self) -> bytes:
+        """The prefix of the names of this worktree's own refs; empty for the main worktree."""
         gitdir, common = (os.path.realpath(os.fsencode(path)) for path in (self.git.path, self.common))
-        return self.refs.head(b"" if gitdir == common else os.path.relpath(gitdir, common) + b"/")
+        return b"" if gitdir == common else os.path.relpath(gitdir, common) + b"/"
 
     def head_files(self, store: ObjectStore, trees: TreeReader) -> set[File]:
         """The files of HEAD's commit; none where HEAD has no commit yet. Raises PermanentError if it cannot be read."""
@@ -193,6 +197,14 @@ class Repository:
         paths = {each.path for each in changed if not each.gone}.union(path for path, _ in staged if path not in apart)
         losses = tuple(self._worktree.unreadable(ignored=ignored))
         return Checkout(sorted(paths), [file for file in staged if file[0] in apart], losses)
+
+
+def origin_of(location: str) -> str:
+    """The URL of a repository's origin; empty if it has none or cannot be opened."""
+    try:
+        return Repository(location, location).git.setting("remote.origin.url") or ""
+    except (GossipError, OSError):
+        return ""
 
 
 def _opened(location: str, name: str, root: str) -> Plain | LibGit2 | Unassisted:

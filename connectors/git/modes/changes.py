@@ -271,6 +271,10 @@ class CommittedChange:
         except PermanentError as err:
             self.losses.append(Loss("unreadable", "HEAD", str(err)))
             return []
+        if not head and self._repository.workdir is None:  # in a checkout, it is a new branch
+            self.losses.append(
+                Loss("unreadable", "HEAD", "names a branch that does not exist; choose one with --branch")
+            )
         return [(head, "HEAD")] if head else []
 
     @cached_property

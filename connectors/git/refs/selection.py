@@ -29,8 +29,11 @@ access, which can double the size and are not the repository's own content.
 DETACHED = "refs/gossip/HEAD"
 """The ref under which a mirror stores the detached HEAD of its remote."""
 PUSHED = "refs/gossip/pushed/"
+"""The prefix under which a mirror stores the commits that push events have named. They are always scanned."""
 OPTION, OPTION_EXCLUDED = "refs", "refs_excluded"
 """Target options that hold patterns, separated by spaces, which ref names cannot contain."""
+OPTION_STRICT = "refs_strict"
+"""The target option for `RefSelection.strict`."""
 
 _GLOB = lazy.regex(r"[*?\[]")
 _STEP = lazy.regex(r"[~^]")
@@ -46,13 +49,15 @@ class RefSelection:
     excluded: tuple[str, ...] = ()
     since: str = field(default="", compare=False)
     """The base revision of `--since`. The ref that it names is fetched in addition to the selected ones."""
+    strict: bool = field(default=False, compare=False)
+    """Whether each name without wildcards must exist. A missing one is a typing error if a scan has only one target."""
     _memo: dict[str, bool] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @classmethod
     def of(cls, target: Target) -> RefSelection:
         """The selection in a target's options."""
         included, excluded = (tuple(target.option(key).split()) for key in (OPTION, OPTION_EXCLUDED))
-        return cls(included, excluded, target.option("since"))
+        return cls(included, excluded, target.option("since"), bool(target.option(OPTION_STRICT)))
 
     @property
     def everything(self) -> bool:
@@ -91,30 +96,35 @@ class RefSelection:
         if found is None:
             taken = not self.included or self._wanted.fullmatch(text) is not None
             found = self._memo[text] = taken and not (self.excluded and self._unwanted.fullmatch(text))
-        return found
+        return found or text.startswith(PUSHED)
 
     def mirrors(self, name: str, head: str = "") -> bool:
         """Whether a ref of a remote repository is to be fetched. `head`: the branch that its HEAD names, if any."""
-        if any(map(self._start.fullmatch, (name, "HEAD") if name == head else (name,))):
-            return True
-        if not self.included and name != "HEAD" and not name.startswith(MIRRORED):
+        if name.startswith(PUSHED):
             return False
-        return self.selects(name)
+        return any(map(self._start.fullmatch, (name, "HEAD") if name == head else (name,))) or self._scans(name, head)
 
-    def verify(self, repository: str, names: Iterable[str | bytes]) -> None:
-        """Raises MisuseError if a ref named without wildcards is missing, or nothing is selected.
+    def _scans(self, name: str, head: str) -> bool:
+        """Whether a ref of a remote repository is to be scanned."""
+        if self.included:
+            return self.selects(name) or (name == head and self.selects("HEAD"))
+        return (name.startswith(MIRRORED) or (name == "HEAD" and not head)) and self.selects(name)
+
+    def verify(self, repository: str, names: Iterable[str | bytes], head: str | None = None) -> None:
+        """Raises MisuseError if nothing is selected. For a remote repository, pass `head` as for `mirrors`.
 
         A repository without any refs is simply empty, which is not an error.
         """
         if self.everything:
             return
-        known = [os.fsdecode(name) for name in names]
-        if not known:
+        known = [name for name in map(os.fsdecode, names) if not name.startswith(PUSHED)]
+        matches = any(self.selects(name) if head is None else self._scans(name, head) for name in known)
+        if not known or (matches and not self.strict):
             return
-        for pattern in self.included:
-            if not _GLOB.search(pattern) and not any(map(_joined((pattern,)).fullmatch, known)):
-                raise MisuseError(f"{repository}: has no ref {pattern}; `git ls-remote` lists what there is")
-        if not any(self.selects(name) for name in known):
+        plain = (pattern for pattern in self.included if not _GLOB.search(pattern))
+        if missing := [pattern for pattern in plain if not any(map(_joined((pattern,)).fullmatch, known))]:
+            raise MisuseError(f"{repository}: has no ref {' or '.join(missing)}; `git ls-remote` lists what there is")
+        if not matches:
             raise MisuseError(f"{repository}: none of its {len(known)} refs is selected; check --branch and --ref")
 
 

@@ -172,7 +172,7 @@ def test_selections_that_are_refused() -> None:
         with pytest.raises(MisuseError, match="no ref has such a name"):
             RefSelection((bad,)).check()
     with pytest.raises(MisuseError, match="has no ref none"):
-        RefSelection(("main", "none")).verify("repo", NAMES)
+        RefSelection(("main", "none"), strict=True).verify("repo", NAMES)
     with pytest.raises(MisuseError, match="none of its 8 refs"):
         RefSelection(("zzz*",)).verify("repo", NAMES)
     RefSelection(("main", "zzz*")).verify("repo", NAMES)
