@@ -5,6 +5,7 @@
     unparked.json failed attempts that no longer count, by unit; unparked.lock is held while it is written
     lock          held by the processes of the run that uses the folder; names the first of them
     targets.json  absolute paths of targets that were given as relative ones, so that their secrets can be read again
+    identities.json  the identity that each spelling of a repository's URL stands for
     asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
     health.json   when each target was last read, and its last error; health-share.json has those of a whole share
     outbox/       findings that are in the lake and may not be on the topic of `--to` yet; an id for its transactions
@@ -45,7 +46,7 @@ LOCK_WAIT_SECONDS = 5.0
 """Time that the children of a killed run get to exit and release the lock."""
 
 _FORMAT, _KEY, _LOCK, _UNPARKED = "format.json", "tenant.key", "lock", "unparked.json"
-_UNPARKED_LOCK, _TARGETS = "unparked.lock", "targets.json"
+_UNPARKED_LOCK, _TARGETS, _IDENTITIES = "unparked.lock", "targets.json", "identities.json"
 _LOCK_BYTES_MAX = 4096
 
 
@@ -129,6 +130,18 @@ def folders_of(folder: str) -> dict[str, list[str]]:
     """Every absolute path that each target name has stood for: `.` depends on where it was typed."""
     with explained(folder):
         return _read_json(folder, _TARGETS) or {}
+
+
+def note_identities(folder: str, record: Mapping[str, Any]) -> None:
+    """Replace the record of the identities of repositories."""
+    with explained(folder):
+        _write(folder, _IDENTITIES, json.dumps(record).encode(), 0o644)
+
+
+def identities_of(folder: str) -> dict[str, Any]:
+    """The record of the identities of repositories; empty if there is none."""
+    with explained(folder):
+        return _read_json(folder, _IDENTITIES) or {}
 
 
 @contextlib.contextmanager

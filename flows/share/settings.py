@@ -6,6 +6,8 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from gossip.connectors.git.identity import KNOWN_AS
+from gossip.connectors.git.refs.selection import OPTION_STRICT
 from gossip.connectors.share.manifest import folder_of
 from gossip.connectors.state.folder import has_key
 from gossip.engine.identity import scan_policy
@@ -63,7 +65,9 @@ def shared_key(file_key: bytes | None, state: str) -> bytes | None:
 
 def digest_of(targets: Iterable[Target]) -> str:
     """A digest of the targets' names and options that does not depend on their order."""
-    return scan_policy(bytes(32), ascii(sorted((target.name, target.options) for target in targets)).encode()).hex()
+    derived = (KNOWN_AS, OPTION_STRICT)  # a share that an earlier version began has a digest without these
+    named = ((t.name, tuple(pair for pair in t.options if pair[0] not in derived)) for t in targets)
+    return scan_policy(bytes(32), ascii(sorted(named)).encode()).hex()
 
 
 def by_shard(targets: Iterable[Target], shards: int) -> dict[int, list[Target]]:

@@ -30,31 +30,45 @@ def distinct(paths: Iterable[str]) -> list[str]:
 
     Otherwise the path would be scanned twice, and each finding reported twice under the same id.
     """
-    first: dict[str, str] = {}
-    for path in paths:
-        first.setdefault(_canonical(path), path)
-    return list(first.values())
+    given = list(paths)
+    if len(given) == 1:
+        return given
+    seen, first = set[str](), []
+    for path in given:
+        keys = _keys(path)
+        if seen.isdisjoint(keys):
+            first.append(path)
+            seen.update(keys)
+    return first
 
 
-def _canonical(path: str) -> str:
-    """Return a key that is equal for all spellings of a target."""
+def _keys(path: str) -> list[str]:
+    """Return the keys of a target. Two spellings of it have at least one of them in common."""
     from gossip.connectors.git.remote.urls import is_remote, normal_url
     from gossip.flows.targets.urls import is_url, without_signature
 
     if path == STDIN:
-        return path
+        return [path]
     if is_url(path):
-        return f"url {without_signature(path).rstrip('/')}"
-    return f"remote {normal_url(path)}" if is_remote(path) else os.path.realpath(path)
+        return [f"url {without_signature(path).rstrip('/')}"]
+    if not is_remote(path):
+        return [os.path.realpath(path)]
+    from gossip.connectors.git.remote.hosts import repository_key
+
+    key = repository_key(path)
+    return [f"remote {normal_url(path)}", *([f"hosted {key}"] if key else [])]
 
 
 def targets_of(paths: Iterable[str], mode: str, options: dict[str, str]) -> tuple[Target, ...]:
     """Return the distinct targets for `paths`. Outside history mode, folders of one repository are one target."""
+    from gossip.connectors.git.refs.selection import OPTION, OPTION_STRICT
     from gossip.flows.targets.urls import alike
 
     found: dict[str, Target] = {}
     names = distinct(paths)
     exact = alike(names)
+    if len(names) == 1 and " " in options.get(OPTION, ""):
+        options = {**options, OPTION_STRICT: "yes"}
     for name in names:
         target = _target(name, len(found), mode, options, exact=name in exact)
         found.setdefault(name if mode == "history" else os.path.realpath(target.location), target)

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import quote
 
 from gossip.connectors.disk.presence import raw_paths
-from gossip.connectors.git.remote.urls import Remote, parse_remote
-from gossip.schemas import lazy
-from gossip.schemas.errors import MisuseError
+from gossip.connectors.git.remote.hosts import HOST, PUBLIC, kind_by_name, named_hosts, origin_remote
+from gossip.connectors.git.remote.urls import Remote
 from gossip.schemas.git_messages import is_message
 
 if TYPE_CHECKING:
@@ -41,18 +40,9 @@ _ROUTES = MappingProxyType(
         ),
     }
 )
-_KINDS = MappingProxyType(
-    {name: name for name in ("github", "gitlab", "gitea", "bitbucket")}
-    | {"ghe": "github", "forgejo": "gitea", "codeberg": "gitea"}
-)
-"""The kind of host that a word in its name implies."""
 _RENDERED = frozenset(
     "adoc asc asciidoc csv ipynb markdown md mdown mdx mediawiki mkd org pod rdoc rst svg textile tsv wiki".split()
 )
-_PUBLIC = lazy.regex(r"(?:(?:alt)?ssh\.|www\.)?(github\.com|gitlab\.com|bitbucket\.org|codeberg\.org)(?:[-_][\w-]+)?")
-"""A public host, also under its name for port 443, or under an SSH alias such as `github.com-work`."""
-_HOST = lazy.regex(r"([a-z0-9._-]+|\[[0-9a-f:]+\])(?::(\d+))?")
-_WORD = lazy.regex(r"[a-z]+")
 _BITBUCKET_SSH_PORT = "7999"
 _AZURE_SSH = frozenset({"ssh.dev.azure.com", "vs-ssh.visualstudio.com"})
 
@@ -85,12 +75,11 @@ def links_of(url: str) -> Links | None:
     >>> links_of("git@gitlab.example.org:team/app.git").base
     'https://gitlab.example.org/team/app'
     """
-    try:
-        remote = parse_remote(url.replace(" ", "%20"))  # Azure DevOps allows spaces in names
-    except MisuseError:
+    remote = origin_remote(url)
+    if remote is None:
         return None
     # A query may hold a token, and an `@` in the path is the end of a password with a slash in it.
-    path, host = remote.path.partition("?")[0].partition("#")[0], _HOST.fullmatch(remote.host)
+    path, host = remote.path.partition("?")[0].partition("#")[0], HOST.fullmatch(remote.host)
     if host is None or "@" in remote.path:
         return None
     parts = quote(os.fsencode(path), safe="/%").strip("/").removesuffix(".git").split("/")
@@ -113,7 +102,7 @@ def links_of(url: str) -> Links | None:
 
 def _site(remote: Remote, name: str) -> str:
     """Return the address of a host's web pages. An SSH host without a dot is an alias that no browser knows."""
-    if public := _PUBLIC.fullmatch(name):
+    if public := PUBLIC.fullmatch(name):
         return f"https://{public[1]}"
     if remote.scheme in {"http", "https"}:
         return f"{remote.scheme}://{remote.host}"
@@ -121,30 +110,9 @@ def _site(remote: Remote, name: str) -> str:
 
 
 def _kind(name: str, port: str | None, parts: list[str]) -> str:
-    if kind := named_hosts().get(name):
+    if (kind := named_hosts().get(name)) is not None:
         return kind
-    if name in _AZURE_SSH or ("_git" in parts[:-1] and not _PUBLIC.fullmatch(name)):
+    if name in _AZURE_SSH or ("_git" in parts[:-1] and not PUBLIC.fullmatch(name)):
         return "azure"
     otherwise = "bitbucket" if port == _BITBUCKET_SSH_PORT or parts[-3:-2] == ["scm"] else ""
-    return next((_KINDS[word] for word in _WORD.findall(name) if word in _KINDS), otherwise)
-
-
-def named_hosts() -> dict[str, str]:
-    """Return the kinds of the hosts that GOSSIP_GIT_HOSTS or a CI job names, without ports. Raises MisuseError."""
-    actions = "gitea" if os.environ.get("GITEA_ACTIONS") or os.environ.get("FORGEJO_ACTIONS") else "github"
-    hosts = {os.environ.get("GITHUB_SERVER_URL", ""): actions, os.environ.get("CI_SERVER_URL", ""): "gitlab"}
-    for entry in os.environ.get("GOSSIP_GIT_HOSTS", "").lower().replace(",", " ").split():
-        host, _, kind = entry.partition("=")
-        if not _name_in(host) or kind not in {*_KINDS, "azure"}:
-            raise MisuseError(
-                "GOSSIP_GIT_HOSTS: write HOST=KIND for each host, such as git.example.org=gitlab; KIND is github, "
-                "gitlab, gitea, bitbucket or azure"
-            )
-        hosts[host] = _KINDS.get(kind, kind)
-    return {name: kind for url, kind in hosts.items() if (name := _name_in(url))}
-
-
-def _name_in(address: str) -> str:
-    """Return the name in a host or a URL, or an empty string if it has none."""
-    found = _HOST.fullmatch(address.lower().rpartition("://")[2].partition("/")[0].rpartition("@")[2])
-    return found[1] if found else ""
+    return kind_by_name(name) or otherwise

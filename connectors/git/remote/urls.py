@@ -9,12 +9,16 @@ from __future__ import annotations
 
 import os
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.connectors.git.identity import KNOWN_AS, kept_identity
 from gossip.schemas import lazy
 from gossip.schemas.errors import MisuseError
+
+if TYPE_CHECKING:
+    from gossip.schemas.units import Target
 
 DEFAULT_PORTS = MappingProxyType({"file": 0, "git": 9418, "http": 80, "https": 443, "ssh": 22})
 """The URL schemes of Git repositories, with their default ports."""
@@ -52,11 +56,20 @@ class Remote:
     """The SSH user; empty for other schemes."""
     login: Login | None = field(default=None, repr=False)
     """The login that was part of the URL."""
+    known_as: str = field(default="", repr=False)
+    """The identity that a state has for the repository, which may be that of another URL."""
+
+    def of(self, target: Target) -> Remote:
+        """This remote with the identity, and so the mirror, that a state has given its target."""
+        if not target.option(KNOWN_AS):
+            return self
+        kept = kept_identity(target, self.identity.encode("utf-8", "surrogateescape"))
+        return replace(self, known_as=kept.decode("utf-8", "surrogateescape"))
 
     @property
     def identity(self) -> str:
         """`host/path`, which identifies the repository in every clone and over any protocol."""
-        return normal_url(self.url)
+        return self.known_as or normal_url(self.url)
 
     @property
     def name(self) -> str:
