@@ -19,9 +19,11 @@ RANKS = MappingProxyType({"live": 0, "limited": 1, "unclear": 2, "": 2, "revoked
 """Sort rank of each verdict. `unclear` ranks with unverified secrets, because it tells no more about them."""
 WORKING = frozenset({"live", "limited"})
 
+NOT_READ = "not read"
 UNSENT = MappingProxyType(
     {
         "unreadable": "the secret is no longer at its places, or these cannot be read twice, as a pipe",
+        NOT_READ: "the target that has the secret cannot be fetched or opened",
         "incomplete": "a value that the request needs does not stand near the secret",
         "alone": "it is the public half of a pair, and the secret half does not stand near it",
         "ambiguous": "several rules, or several values near the secret, fit equally well",
@@ -192,3 +194,4 @@ class SecretPlace(NamedTuple):
     role: str = ""
     name_hash: str = ""
     tags: tuple[str, ...] = ()
+    commit: str = ""

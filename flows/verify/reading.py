@@ -1,33 +1,36 @@
 """Reads secrets again from the targets in which they were found, because the lake stores only their hashes.
 
-Repositories are read as they are on this machine; they are not fetched. Each document is opened once per pass, for all
-the secrets sought in it.
+Repositories are first read as they are on this machine. What a mirror lacks is then fetched, one repository at a time.
+Each document is opened once per pass, for all the secrets sought in it.
 """
 
 from __future__ import annotations
 
 import os
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
-from functools import cache, lru_cache
-from itertools import product
+from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
+from functools import cache
+from itertools import chain, product
 from typing import TYPE_CHECKING
 
 from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.detect import enclosing, is_repository
-from gossip.connectors.git.remote.urls import is_remote, normal_url, parse_remote
-from gossip.connectors.git.repository import Repository
+from gossip.connectors.git.remote.hosts import origin_remote, repository_key
+from gossip.connectors.git.remote.urls import Remote, is_remote, normal_url, parse_remote
+from gossip.connectors.git.repository import origin_of
 from gossip.engine.decode.content import Content, Policy, contents
 from gossip.engine.findings import item_of
 from gossip.engine.rereading import Reading, Rereader, Sought
-from gossip.flows.targets.mirrors import MIRRORS_FOLDER
+from gossip.flows.targets.mirrors import MIRRORS_FOLDER, temporary_folder
 from gossip.flows.targets.sources import open_source
 from gossip.flows.targets.urls import is_elsewhere, is_url, url_target
-from gossip.schemas.errors import GossipError
-from gossip.schemas.live import SecretPlace
-from gossip.schemas.protocols import Document, RereadSource
+from gossip.schemas.errors import GossipError, RetryableError
+from gossip.schemas.live import NOT_READ, SecretPlace
+from gossip.schemas.protocols import Document, RereadSource, Source, close_source
+from gossip.schemas.summary import Loss
 from gossip.schemas.units import Target
 
 if TYPE_CHECKING:
@@ -36,42 +39,83 @@ if TYPE_CHECKING:
     from gossip.engine.live.model import Companion
     from gossip.flows.verify.candidates import Candidate
 
+    _Places = dict[Candidate, list[SecretPlace]]
+
 _OPEN_MAX = 8
 """Most sources kept open; each holds file handles for its packs."""
 PLACES_MAX = 8
 """Most occurrences that are read to recover one secret."""
+_FAILURES_MAX = 3
+"""After this many network failures in a row, a run fetches nothing more from a server."""
+_GONE = frozenset({"vanished", "missing-object"})
+"""The kinds of loss which say that a document is not there. The others say that it could not be read."""
 _EVERYTHING = Policy(archives=True, binary=True)
 
 
 class Targets:
-    """Resolves occurrences to their targets. `named(name, target_id)` returns the targets that may be meant."""
+    """Resolves occurrences to their targets.
 
-    def __init__(self, named: Callable[[str, str], list[Target]]) -> None:
-        self._named = cache(named)
-        self._opened = lru_cache(_OPEN_MAX)(open_source)
-        self._home = cache(_home)
+    `named(name, target_id)` returns the targets that may be meant, and `remote(target)` the server of a mirror.
+    """
+
+    def __init__(
+        self,
+        named: Callable[[str, str], list[Target]],
+        remote: Callable[[Target], Remote | None] = lambda _target: None,
+    ) -> None:
+        self._named, self._remote = cache(named), cache(remote)
+        self._opened: dict[Target, Source] = {}
+        """The open sources, the least recently used first."""
+        self._home = cache(self._home_of)
 
     @classmethod
-    def of_run(cls, targets: Iterable[Target]) -> Targets:
-        """Resolve among the targets of the current scan or watch."""
+    def of_run(cls, targets: Iterable[Target], remote: Callable[[int], Remote | None] = lambda _index: None) -> Targets:
+        """Resolve among the targets of the current scan or watch. Those with a `remote` may be fetched."""
         by_name = {target.name: target for target in targets}
-        return cls(lambda name, _id: [by_name[name]] if name in by_name else [])
+        by_key = cache(lambda: {_key(name): target for name, target in by_name.items()})
+
+        def named(name: str, _id: str) -> list[Target]:
+            found = by_name.get(name) or by_key().get(_key(name))  # an earlier run may have spelled it otherwise
+            return [found] if found else []
+
+        return cls(named, lambda target: remote(target.index))
 
     @classmethod
     def of_state(cls, folder: str, *, local: bool = False) -> Targets:
         """Resolve among all targets that were ever scanned with the state in `folder`, or only the `local` ones."""
-        named = _StateTargets(folder).named
-        return cls(lambda name, target_id: [] if local and is_url(name) else named(name, target_id))
+        state = _StateTargets(folder)
+        return cls(lambda name, target_id: [] if local and is_url(name) else state.named(name, target_id), state.remote)
 
-    def sources(self, place: SecretPlace) -> Iterator[RereadSource]:
-        """Yield the sources that may contain `place`, skipping those that cannot be opened."""
+    def __contains__(self, name: object) -> bool:
+        return bool(self._named(str(name), ""))
+
+    def sources(self, place: SecretPlace, failed: Callable[[], None] = lambda: None) -> Iterator[RereadSource]:
+        """Yield the sources that may contain `place`. They stay open until the next call.
+
+        `failed` is called for each one that cannot be opened.
+        """
+        self.close(keep=_OPEN_MAX)
         for target in self._named(place.target, place.target_id):
             try:
-                source = self._opened(target)
+                source = self._opened.pop(target) if target in self._opened else open_source(target)
             except (GossipError, OSError):
+                failed()
                 continue
-            if isinstance(source, RereadSource):
+            self._opened[target] = source
+            if target.kind == "lost" or (target.kind == "files" and not os.path.lexists(target.location)):
+                failed()
+            elif isinstance(source, RereadSource):
                 yield source
+
+    def close(self, keep: int = 0) -> None:
+        """Close all sources but the `keep` that were used last."""
+        while len(self._opened) > keep:
+            close_source(self._opened.pop(next(iter(self._opened))))
+
+    def mirror(self, place: SecretPlace) -> tuple[Target, Remote] | None:
+        """Return the mirror of `place` and its server, if it can be fetched."""
+        targets = self._named(place.target, place.target_id) if place.object_id else []
+        return next(((target, remote) for target in targets if (remote := self._remote(target))), None)
 
     def is_elsewhere(self, place: SecretPlace) -> bool:
         """Return whether reading `place` requires contacting a server."""
@@ -81,13 +125,16 @@ class Targets:
         """Return the servers of the repositories that contain `places`, from their URL or a clone's `origin`."""
         return {self._home(target) for place in places for target in self._named(place.target, place.target_id)}
 
+    def _home_of(self, target: Target) -> str:
+        url = remote.url if (remote := self._remote(target)) else ""
+        with suppress(GossipError, OSError):
+            root = enclosing(target.location) if not url and target.kind in {"files", "git"} else None
+            url = origin_of(root) if root else url
+        return normal_url(url).partition("/")[0] if url else ""
 
-def _home(target: Target) -> str:
-    with suppress(GossipError, OSError):
-        root = enclosing(target.location) if target.kind in {"files", "git"} else None
-        origin = root and Repository(root, target.name).git.setting("remote.origin.url")
-        return normal_url(origin).partition("/")[0] if origin else ""
-    return ""
+
+def _key(name: str) -> str:
+    return (repository_key(name) or normal_url(name)) if is_remote(name) else name
 
 
 class _StateTargets:
@@ -95,9 +142,12 @@ class _StateTargets:
 
     def __init__(self, folder: str) -> None:
         from gossip.connectors.state.folder import folders_of
+        from gossip.flows.run.identities import recorded_identities
 
         self._folder = folder
         self._folders = folders_of(folder)
+        self._identities = recorded_identities(folder)
+        self._mirrors: dict[Target, Remote] = {}
         self._by_id = cache(self._targets_by_id)
 
     def named(self, name: str, target_id: str) -> list[Target]:
@@ -119,13 +169,22 @@ class _StateTargets:
             for target in {_local(name, path), Target("files", path, name)}:
                 with suppress(GossipError, OSError):
                     source = open_source(target)
-                    found.setdefault(item_of(source.connector, source.instance).hex(), []).append(target)
+                    kept = self._identities.get(os.fsdecode(source.instance), source.instance)
+                    found.setdefault(item_of(source.connector, os.fsencode(kept)).hex(), []).append(target)
         return found
 
     def _mirror(self, name: str) -> Target:
         from gossip.connectors.git.remote.mirror import mirror_name
 
-        return Target("git", os.path.join(self._folder, MIRRORS_FOLDER, mirror_name(parse_remote(name))), name)
+        remote = replace(parse_remote(name), known_as=self._identities.get(normal_url(name), ""))
+        target = Target("git", os.path.join(self._folder, MIRRORS_FOLDER, mirror_name(remote)), name)
+        self._mirrors[target] = remote
+        return target
+
+    def remote(self, target: Target) -> Remote | None:
+        """Return the server of a mirror. The URL that it last fetched from is preferred: a name has no SSH user."""
+        named = self._mirrors.get(target)
+        return named and (origin_remote(origin_of(target.location)) or named)
 
 
 def _local(name: str, path: str) -> Target:
@@ -137,15 +196,68 @@ class Reader:
 
     def __init__(self, targets: Targets, key: TenantKey, detectors: Sequence[Callable[[], Detector]]) -> None:
         self.targets = targets
+        self.may_fetch = True
         self._rereaders = [Rereader(key, detector) for detector in detectors]
+        self._absent: set[SecretPlace] = set()
+        """The places whose document was not there."""
+        self._failed: set[SecretPlace] = set()
+        """The places that could not be looked at."""
+        self._failures = Counter[str]()
+        """The network failures in a row, by server."""
 
     def read(self, needed: Mapping[Candidate, tuple[Companion, ...]], *, local: bool) -> dict[Candidate, list[Reading]]:
         """Read each candidate's secret with the given companion values. With `local`, no server is contacted.
 
-        One reading is enough for a secret without companions. For the others, all occurrences are read.
+        One reading is enough for a secret without companions. For the others, all occurrences are read. A secret that
+        was not found, and has a place that could not be looked at, gets one reading that lacks `NOT_READ`.
         """
+        self._absent, self._failed = set(), set()
         readings: dict[Candidate, list[Reading]] = {candidate: [] for candidate in needed}
-        left = {candidate: self._in_order(candidate, local=local) for candidate in needed}
+        self._read(self.targets, {one: self._in_order(one, local=local) for one in needed}, needed, readings)
+        for (mirror, remote), places in self._lacking_in_mirrors(needed).items():
+            left = {one: its for one, its in places.items() if all(x.lacking for x in readings[one])}
+            if left and self.may_fetch and not local and self._failures[remote.host] < _FAILURES_MAX:
+                with suppress(OSError), self._fetched(mirror, remote, [*chain(*left.values())]) as fetched:
+                    self._read(fetched, left, needed, readings)
+        for candidate, found in readings.items():
+            if not found and not self._failed.isdisjoint(candidate.places):
+                found.append(Reading({}, NOT_READ))
+        return readings
+
+    def _lacking_in_mirrors(self, candidates: Iterable[Candidate]) -> dict[tuple[Target, Remote], _Places]:
+        lacking: dict[tuple[Target, Remote], _Places] = {}
+        for candidate in candidates:
+            for place in candidate.places:
+                if place in self._absent and is_remote(place.target):
+                    self._failed.add(place)  # only the server can say that it is gone
+                if place in self._failed and (mirror := self.targets.mirror(place)):
+                    lacking.setdefault(mirror, {}).setdefault(candidate, []).append(place)
+        return lacking
+
+    @contextmanager
+    def _fetched(self, mirror: Target, remote: Remote, places: list[SecretPlace]) -> Iterator[Targets]:
+        """Yield a temporary repository with as many of the documents of `places` as could be fetched."""
+        from gossip.connectors.git.remote.refetch import Refetch
+
+        with temporary_folder() as folder:
+            refetch = Refetch(remote, mirror.location, folder)
+            try:
+                refetch.fetch({place.object_id: place.commit for place in places})
+            except GossipError as err:
+                self._failures[remote.host] += isinstance(err, RetryableError) and not refetch.answered
+            else:
+                self._failures[remote.host] = 0
+                self._failed.difference_update(places)
+            with closing(Targets(lambda name, _id: [Target("git", refetch.path, name)])) as targets:
+                yield targets
+
+    def _read(
+        self,
+        targets: Targets,
+        left: _Places,
+        needed: Mapping[Candidate, tuple[Companion, ...]],
+        readings: dict[Candidate, list[Reading]],
+    ) -> None:
         while left := {candidate: places for candidate, places in left.items() if places}:
             documents: defaultdict[tuple[str, ...], dict[Sought, Candidate]] = defaultdict(dict)
             for candidate, places in left.items():
@@ -156,11 +268,10 @@ class Reader:
                     documents[document][Sought(place, companions)] = candidate
                 del places[:count]
             for document in sorted(documents):
-                for one, reading in self._in_document(list(documents[document])):
+                for one, reading in self._in_document(targets, list(documents[document])):
                     candidate = documents[document][one]
                     readings[candidate].append(reading)
                     left.pop(candidate, None)
-        return readings
 
     def _in_order(self, candidate: Candidate, *, local: bool) -> list[SecretPlace]:
         """Return the occurrences to read: local before remote, plain before decoded."""
@@ -168,17 +279,25 @@ class Reader:
         places = (place for place in candidate.places if not (local and elsewhere(place)))
         return sorted(places, key=lambda x: (elsewhere(x), bool(x.decode_path or x.container_path)))[:PLACES_MAX]
 
-    def _in_document(self, sought: list[Sought]) -> Iterator[tuple[Sought, Reading]]:
+    def _in_document(self, targets: Targets, sought: list[Sought]) -> Iterator[tuple[Sought, Reading]]:
         place, left = sought[0].place, set(sought)
-        combinations = product(self._rereaders, file_names(place), self.targets.sources(place), raw_paths(place.path))
+        places = [one.place for one in sought]
+
+        def lost(loss: Loss) -> None:
+            (self._absent if loss.kind in _GONE else self._failed).update(places)
+
+        sources = targets.sources(place, lambda: self._failed.update(places))
+        combinations = product(self._rereaders, file_names(place), sources, raw_paths(place.path))
         for rereader, name, source, path in combinations:
             first = rereader is self._rereaders[0]
             wanted = [one for one in sought if one in left and (first or one.place.decode_path)]
-            with suppress(GossipError, OSError):  # treated as if the occurrence were gone
-                texts = contents_of(source, path, place.object_id, name)
+            try:
+                texts = contents_of(source, path, place.object_id, name, lost)
                 for one, reading in rereader.read(texts, wanted) if wanted else ():
                     left.remove(one)
                     yield one, reading
+            except (GossipError, OSError) as err:
+                lost(Loss(getattr(err, "loss_kind", "unreadable"), place.path, ""))
 
 
 def file_names(place: SecretPlace) -> tuple[str, ...]:
@@ -186,8 +305,12 @@ def file_names(place: SecretPlace) -> tuple[str, ...]:
     return (place.path.rpartition("/")[2], "")[:: -1 if place.object_id else 1]
 
 
-def contents_of(source: RereadSource, path: bytes, object_id: str, name: str) -> Iterator[Content]:
+def contents_of(
+    source: RereadSource, path: bytes, object_id: str, name: str, lost: Callable[[Loss], None] = lambda _loss: None
+) -> Iterator[Content]:
     """Open a document again, and yield its contents as they are read under the file name `name`."""
     for opened in source.reopen(path, object_id):
         if isinstance(opened, Document):
             yield from contents(name, opened.chunks, _EVERYTHING, time.monotonic, opened.seekable)
+        elif isinstance(opened, Loss):
+            lost(opened)
