@@ -5,14 +5,17 @@ The mirror itself is only read. A watch may be scanning it, and decides which re
 
 from __future__ import annotations
 
+import gc
 import os
 import re
 from collections import deque
 from collections.abc import Mapping
+from contextlib import closing
 from pathlib import Path
 
 import pygit2
 
+from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, talking
@@ -49,6 +52,8 @@ class Refetch:
                 self._fetch_commit(commit)
             except GossipError as err:
                 failure = err
+            finally:
+                gc.collect()  # a connection whose fetch has failed is in a reference cycle, and would stay open
         if self._missing(commits):  # the refs of pull requests come last, because there may be very many
             Mirror(self._remote, self._folder, RefSelection(("refs/*", "HEAD"))).refresh()
         if borrowed and not os.path.isdir(self._mirror):
@@ -72,8 +77,8 @@ class Refetch:
         return True
 
     def _missing(self, commits: Mapping[str, str]) -> list[str]:
-        objects = pygit2.Odb(os.path.join(self.path, "objects"))
-        return sorted({commit for name, commit in commits.items() if name not in objects})
+        with closing(ObjectStore(Path(self.path, "objects"))) as store:
+            return sorted({commit for name, commit in commits.items() if not store.has(bytes.fromhex(name))})
 
     def _fetch_commit(self, commit: str) -> None:
         limits, received = FetchLimits(), deque[object](maxlen=1)
