@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, cast
 from blake3 import blake3
 
 from gossip.connectors.git.history.graph import read_graph
+from gossip.connectors.git.identity import kept_identity
 from gossip.connectors.git.modes.changes import INDEX, CommittedChange, StagedChange
 from gossip.connectors.git.modes.documents import open_object, open_pack, place_of
 from gossip.connectors.git.modes.history import Plan, WholeHistory
@@ -111,7 +112,7 @@ class GitSource:
     @property
     def instance(self) -> bytes:
         """The repository's identity, the same in every clone of it."""
-        return self._repository.identity()
+        return kept_identity(self._target, self._repository.identity())
 
     def web_link(self, finding: Finding) -> str:
         """The URL of a finding's line at the host of `origin`, or an empty string."""

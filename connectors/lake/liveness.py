@@ -28,6 +28,7 @@ _PLACES = f"""
 SELECT o.secret_hash, finding_id, w.rule_id, o.preview, o.validation, o.facts, o.target, path, line,
        coalesce(object_id, '') AS object_id, start, "end", decode_path, container_path, target_id,
        max(seen_at) OVER (PARTITION BY finding_id) AS seen_at, {FACT_SQL[NAME_HASH]} AS name_hash, tags,
+       coalesce(o."commit", '') AS "commit",
        if(w.level = 'low', o.confidence, w.confidence) AS confidence,
        if(w.level = 'low', coalesce(role, ''), {ROLE_SQL}) AS role
 FROM found o JOIN wanted w USING (tenant, finding_id) LEFT JOIN presence USING (tenant, occurrence_id)

@@ -22,6 +22,7 @@ from gossip.flows.process.launcher import check_recovery, peers
 from gossip.flows.run import scan as runs
 from gossip.flows.run.baseline import known_secrets
 from gossip.flows.run.config import scan_config
+from gossip.flows.run.identities import with_identities
 from gossip.flows.run.keys import given_key
 from gossip.flows.run.session import Session, held_state
 from gossip.flows.scan.options import ScanOptions
@@ -92,7 +93,8 @@ class Scan:
         use_stores(config, options)
         _use_kafka(config, options_dict("kafka_options", kafka_options))
         opened = _opened_state(options, config, tenant_key)
-        config = config if opened is None else replace(config, tenant_key=opened.tenant_key)
+        if opened is not None:
+            config = with_identities(replace(config, tenant_key=opened.tenant_key), opened, forks=False)
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(config.tenant_key)

@@ -61,7 +61,7 @@ class Scan:
         A caller that has a `detector` for these rules may pass it, if only one thread at a time will scan.
         """
         if "GOSSIP_GIT_HOSTS" in os.environ:
-            from gossip.connectors.git.remote.links import named_hosts
+            from gossip.connectors.git.remote.hosts import named_hosts
 
             named_hosts()  # a mistake is reported before the scan, and not at its first finding
         make = partial(detector_maker(config, compiling), observer=observer) if detector is None else lambda: detector

@@ -47,7 +47,10 @@ def run_scan(options: ScanOptions) -> int:
     check_outputs(named, options)
     known = baseline_of(options)
     to = topic_of(named, options, known)
-    with open_session(options, named, to) as session, fetching(named, options) as fetched:
+    with (
+        open_session(options, named, to) as session,
+        fetching(_identified(named, session, sources), options) as fetched,
+    ):
         sources.add(target for target in fetched.targets if target not in named.targets)
         config = replace(fetched, tenant_key=session.state.tenant_key) if session else fetched
         if known is not None and options.is_supplied("baseline"):
@@ -89,6 +92,18 @@ def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
         finally:
             report.abort()
     return report.summary
+
+
+def _identified(config: ScanConfig, session: Session | None, sources: OpenedSources) -> ScanConfig:
+    if session is None:
+        return config
+    from gossip.flows.run.identities import with_identities
+
+    found = with_identities(config, session.state)
+    if found.targets != config.targets:  # a source that is open has the identity of its own spelling
+        sources.close()
+        sources.add(target for target in found.targets if not is_waiting(target))
+    return found
 
 
 def _check_packages(options: ScanOptions) -> None:

@@ -20,6 +20,7 @@ from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.delivery import Delivery
 from gossip.flows.run.detector import build_detector, policy_of
+from gossip.flows.run.identities import with_identities
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
@@ -71,7 +72,7 @@ def run_shared_scan(options: ScanOptions) -> int:
         state = held.enter_context(held_state(folder, key, own.lake, own.storage_options, SHARDS))
         if known is not None:
             known.check_key(state.tenant_key, options.state)
-        config = replace(named, tenant_key=state.tenant_key)
+        config = with_identities(replace(named, tenant_key=state.tenant_key), state, shared=True)
         poller = Poller(config, remotes_of(config, own.targets), folder, keep=options.state is not None)
         return SharedScan(own, settings, state, poller, to).run(known)
 

@@ -49,7 +49,7 @@ def remotes_of(config: ScanConfig, typed: Iterable[str]) -> dict[int, Remote]:
     named: dict[str, Remote] = {}
     for remote in map(parse_remote, filter(is_remote, typed)):
         named.setdefault(remote.identity, remote)
-    return {t.index: named[parse_remote(t.location).identity] for t in config.targets if is_waiting(t)}
+    return {t.index: named[parse_remote(t.location).identity].of(t) for t in config.targets if is_waiting(t)}
 
 
 @contextmanager

@@ -148,7 +148,10 @@ class Poller:
         remote = self.remote(target.index)
         assert remote is not None
         return Mirror(
-            remote, self.folder, RefSelection.of(target), cancelled=lambda: not self.targets.has(target.location)
+            remote.of(target),
+            self.folder,
+            RefSelection.of(target),
+            cancelled=lambda: not self.targets.has(target.location),
         )
 
 

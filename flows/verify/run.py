@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from gossip.schemas.live import SecretPlace
     from gossip.schemas.permits import Permits
 
-_NO_ROW = frozenset({"not reached", "offline", "certificate", "proxy"})
+_NO_ROW = frozenset({"not read", "not reached", "offline", "certificate", "proxy"})
 """Reasons that say nothing about the secret, and are not written to the lake."""
 
 

@@ -35,6 +35,7 @@ _LEFT_OUT = MappingProxyType(
 _ADVICE = MappingProxyType(
     {
         "unreadable": "scan the changed files again",
+        "not read": "a scan of that target shows why",
         "incomplete": "if you know its server, use `--finding {id} --endpoint {name}=URL`",
         "host not allowed": "`--host {host}` allows it",
         "effect not allowed": "to accept this side effect, add `--effect {effects}`",
@@ -198,7 +199,8 @@ def _destination(run: Run, plan: RequestPlan) -> _Destination | None:
         return None
     if not hosts:
         unread = any(map(run.verifier.reader.targets.is_elsewhere, plan.candidate.places))
-        if not unread or plan.held_back not in {"unreadable", "incomplete"}:
+        unfetched = plan.held_back == "not read" and any(map(run.verifier.reader.targets.mirror, plan.candidate.places))
+        if not unfetched and (not unread or plan.held_back not in {"unreadable", "not read", "incomplete"}):
             return None
         own = [server.name for server in run.verifier.routes.own(check)]
         hosts = own or ([check.fixed_host, *check.regions] if check.fixed_host else [])

@@ -20,6 +20,7 @@ from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.detector import build_detector
+from gossip.flows.run.identities import with_identities
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
 from gossip.flows.service.health import TargetHealth
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
     from gossip.flows.service.endpoint import MetricsPage
     from gossip.flows.watch.verifying import BackgroundVerifier
     from gossip.operators.spread import WorkQueue
+    from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import Reporter
     from gossip.schemas.results import Result
 
@@ -122,9 +124,9 @@ class Watch(Service):
         settings = self._settings
         _use_kafka(settings)
         spare = SPARE_TARGETS + len(settings.config.targets)
-        poller = Poller(settings.config, settings.remotes, self._state.folder, spare=spare)
+        poller = Poller(self._identified(settings), settings.remotes, self._state.folder, spare=spare)
         poller.server_limit = settings.server_limit
-        config = self._scanned = poller.config
+        config = poller.config
         detector = build_detector(config)  # reject invalid rules before joining a share
         session = self._session(settings)
         scan = Scan(config, session, detector=detector)
@@ -155,6 +157,9 @@ class Watch(Service):
             report.close()
             self._lake.write("write the run's row", lambda: session.end(report.summary))
         return True
+
+    def _identified(self, settings: WatchSettings) -> ScanConfig:
+        return with_identities(settings.config, self._state, shared=self._machine is not None)
 
     def _session(self, settings: WatchSettings) -> Session:
         if self._machine is None:
@@ -206,7 +211,7 @@ class Watch(Service):
             return
         if self._verifier is not None:
             found, to = self.metrics.findings.total(), partial(self._topic, self._settings)
-            if self._verifier.tick(now, found, self._scanned, self._state, to):
+            if self._verifier.tick(now, found, cluster.poller, cluster.rounds, self._state, to):
                 self._lake.measure_soon()
         if self._machine is None or self._machine.status.leader:
             self._lake.tick(now, self._state, cluster.commits.totals()[0])
@@ -238,6 +243,7 @@ class Watch(Service):
                 raise MisuseError("lake, share, lease and same_paths change only when the watch is restarted")
             if found.listen != self._settings.listen:
                 raise MisuseError("listen changes only when the watch is restarted")
+            targets = self._identified(found).targets
             same = found.plan() == self._settings.plan()
             if not same:
                 build_detector(found.config)  # raises if the new rules are invalid
@@ -255,10 +261,9 @@ class Watch(Service):
             return
         self.say("settings have changed")
         poller = self._cluster.poller
-        if same and poller.change(found.config.targets, found.remotes):
+        if same and poller.change(targets, found.remotes):
             self._cluster.rounds.wake()
             self._health.list_changed(found.absent)
-            self._scanned = replace(poller.config, targets=tuple(poller.targets.current()))
             self._announce(found, self.metrics.rules)
         else:
             self.drain()

@@ -16,13 +16,15 @@ from gossip.flows.verify.reading import Targets
 from gossip.flows.verify.run import Run, Verifier
 from gossip.flows.verify.session import open_recorder
 from gossip.flows.verify.text import summary_lines
-from gossip.schemas.live import WORKING
+from gossip.schemas.live import NOT_READ, WORKING
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
+    from gossip.flows.targets.poller import Poller
     from gossip.flows.watch.options import WatchOptions
+    from gossip.operators.rounds import Rounds
     from gossip.schemas.config import ScanConfig
 
 Topic = Callable[[], "EventTopic | None"]
@@ -46,13 +48,13 @@ class BackgroundVerifier:
         self._began, self._found = -math.inf, 0
         self._was_running = False
 
-    def tick(self, now: float, found: int, config: ScanConfig, state: State, to: Topic) -> bool:
+    def tick(self, now: float, found: int, poller: Poller, rounds: Rounds, state: State, to: Topic) -> bool:
         """Start a round if one is due, given `found` findings so far. Returns whether one ended since the last call."""
         ended, age, new = self._was_running and not self._round.running, now - self._began, found != self._found
         if new and age >= max(self._every, EVERY_SECONDS):
             self.end()  # a backlog of revoked keys must not delay a new one; stopping loses no answer
         if age >= (min(self._every, GATHER_SECONDS) if new else self._every) and not self._round.running:
-            self._round.start("verify secrets", partial(_round, config, self._options, state, to))
+            self._round.start("verify secrets", partial(_round, poller, rounds, self._options, state, to))
             self._began, self._found, self._was_running = now, found, True
         elif ended:
             self._was_running = False
@@ -63,22 +65,37 @@ class BackgroundVerifier:
         self._round.wait(0)
 
 
-def _round(config: ScanConfig, options: WatchOptions, state: State, to: Topic) -> None:
+def _targets_here(poller: Poller, rounds: Rounds) -> Targets:
+    """The targets that this machine has or has read. A mirror that was removed to save space can be fetched again."""
+    targets = (target for target in poller.targets.current() if target.kind != "kafka")
+    here = (t for t in targets if is_elsewhere(t) or os.path.lexists(t.location) or rounds.read_at(t.index))
+    return Targets.of_run(here, poller.remote)
+
+
+def _round(poller: Poller, rounds: Rounds, options: WatchOptions, state: State, to: Topic) -> None:
     """Verify the targets available on this machine; other machines of a share verify theirs. Raises GossipError."""
     from gossip.connectors.lake.found import Wanted
     from gossip.connectors.lake.storage import LakeMissingError
 
-    here = {t.name: t for t in config.targets if t.kind != "kafka" and (is_elsewhere(t) or os.path.lexists(t.location))}
-    verifier = Verifier(config, options, Targets.of_run(here.values()))
+    here = _targets_here(poller, rounds)
+    verifier = Verifier(poller.config, options, here)
     try:
         candidates, _ = verifier.candidates_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
     except LakeMissingError:
         return  # nothing was committed yet
     with open_recorder(state, verifier.tenant, to(), lambda: None) as recorder:
-        run = Run.on(recorder.table, verifier, patient=True)
-        run.prepare(candidates)
-        run.verify(recorder, lambda _done, _total: None)
-    _log(run, quiet=options.quiet)
+        # Secrets that have to be fetched come last, so that a slow server does not delay the others.
+        for may_fetch in (False, True):
+            verifier.reader.may_fetch = may_fetch
+            run = Run.on(recorder.table, verifier, patient=True)
+            run.prepare(candidates)
+            candidates = [plan.candidate for plan in run.request_plans if plan.held_back == NOT_READ]
+            run.request_plans = [plan for plan in run.request_plans if may_fetch or plan.held_back != NOT_READ]
+            run.verify(recorder, lambda _done, _total: None)
+            recorder.recover()
+            _log(run, quiet=options.quiet)
+            if not candidates:
+                break
 
 
 def _log(run: Run, *, quiet: bool) -> None:

@@ -184,7 +184,7 @@ class Soak:
 
     def in_digests(self):
         """The number of secrets in all digests."""
-        return sum(digest["secrets"] for digest in list(self.receiver.others["digest"].values()))
+        return sum(digest["count"] for digest in list(self.receiver.others["digest"].values()))
 
     def faults(self):
         """Whatever breaks the promise that each secret is stored, and is announced once unless a kill came between."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gossip.connectors.git.identity import kept_identity
 from gossip.connectors.git.remote.urls import normal_url
 from gossip.schemas.errors import PermanentError
 from gossip.schemas.summary import Loss
@@ -31,7 +32,7 @@ class LostSource:
     @property
     def instance(self) -> bytes:
         """The identity that the repository would have had."""
-        return normal_url(self._target.location).encode("utf-8", "surrogateescape")
+        return kept_identity(self._target, normal_url(self._target.location).encode("utf-8", "surrogateescape"))
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Yield only a report with the loss."""

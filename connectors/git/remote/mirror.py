@@ -212,7 +212,7 @@ class Mirror:
         connect(self.remote, origin, callbacks)
         offered, head = heads(origin)
         self._answered = True
-        self._selection.verify(self.remote.name, offered)
+        self._selection.verify(self.remote.name, offered, head)
         return self._wanted(offered, head), head
 
     def _fetch_pushed(self, repository: Any) -> None:
@@ -267,7 +267,7 @@ class Mirror:
         valid = (name for name in offered if name.startswith("refs/") and pygit2.reference_is_valid_name(name))
         names = {name: offered[name] for name in valid if self._selection.mirrors(name, head)}
         loose = offered.get("HEAD")
-        if loose is not None and not head and loose not in names.values() and self._selection.mirrors("HEAD"):
+        if loose is not None and not head and self._selection.mirrors("HEAD"):
             names[DETACHED] = loose
         return names
 

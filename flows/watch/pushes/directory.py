@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import os
-import re
 import threading
 from collections import defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING
-from urllib.parse import unquote
 
+from gossip.connectors.git.remote.hosts import one_spelling
 from gossip.connectors.git.remote.urls import normal_url
 from gossip.connectors.share.pushes import target_key
 from gossip.flows.targets.sources import opened
@@ -21,37 +20,6 @@ if TYPE_CHECKING:
     from gossip.connectors.git.remote.urls import Remote
     from gossip.operators.target_list import TargetList
     from gossip.schemas.units import Target
-
-_RESPELLINGS = (
-    # Any server: SSH and HTTP use different ports.
-    (re.compile(r"^([^/]*):\d+/"), r"\1/"),
-    # Azure DevOps. Legacy hosts include the organisation; a repository named after its project may omit the project.
-    (re.compile(r"^(?:ssh\.dev\.azure|vs-ssh\.visualstudio)\.com/v3/"), "dev.azure.com/"),
-    (re.compile(r"^([^./]+)\.visualstudio\.com/"), r"dev.azure.com/\1/"),
-    (re.compile(r"/defaultcollection/"), "/"),
-    (re.compile(r"/_(?:git|ssh)/(?:_full/|_optimized/)?"), "/"),
-    (re.compile(r"^(dev\.azure\.com/[^/]+)/([^/]+)$"), r"\1/\2/\2"),
-    # Bitbucket Data Center: web pages, and HTTP URLs, which unlike SSH URLs may have a context path.
-    (re.compile(r"/(?:[^/]+/)?projects/([^/]+)/repos/([^/]+)(?:/browse)?$"), r"/\1/\2"),
-    (re.compile(r"/(?:[^/]+/)?users/([^/]+)/repos/([^/]+)(?:/browse)?$"), r"/~\1/\2"),
-    (re.compile(r"/(?:[^/]+/)?scm/([^/]+/[^/]+)$"), r"/\1"),
-)
-
-
-def one_spelling(identity: str) -> str:
-    """Reduce a URL from `normal_url` to host/owner/name, which is the same for all URLs of a repository.
-
-    It only matches events to targets, so a collision costs no more than an extra poll.
-
-    >>> one_spelling("ada.visualstudio.com/DefaultCollection/My%20Project/_git/App")
-    'dev.azure.com/ada/my project/app'
-    >>> one_spelling("example.org/bitbucket/scm/KEY/app"), one_spelling("example.org:7999/key/app")
-    ('example.org/key/app', 'example.org/key/app')
-    """
-    text = unquote(identity).lower()
-    for pattern, replacement in _RESPELLINGS:
-        text = pattern.sub(replacement, text, count=1)
-    return text
 
 
 class Directory:

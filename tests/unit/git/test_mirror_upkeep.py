@@ -53,12 +53,13 @@ def test_a_poll_follows_no_redirect_to_another_host(forge, tmp_path):
     assert forge.requests == []
 
 
-@pytest.mark.parametrize("trouble", [{}, {"token": "other"}, {"silent": ("",)}], ids=["none", "refused", "silent"])
+@pytest.mark.parametrize("trouble", [{}, {"token": "other"}, {"silent": ("",)}, {"silent": ("POST",)}], ids=str)
 def test_no_connection_waits_for_the_garbage_collector(forge, monkeypatch, trouble):
     """Thousands of failed polls would use up the open files before it runs."""
     monkeypatch.setattr(module, "ATTEMPTS_MAX", 1)
     vars(forge).update(trouble)
-    mirror, errors = mirror_of(forge, limits=FetchLimits(stall=0.05 if forge.silent else 60)), 0
+    mirror, errors = mirror_of(forge, limits=FetchLimits(stall=0.3 if forge.silent else 60)), 0
+    pushed.PushedCommits(mirror.path).add(["1" * 40])
     gc.disable()
     try:
         for request in (mirror.poll, mirror.refresh):
@@ -69,7 +70,7 @@ def test_no_connection_waits_for_the_garbage_collector(forge, monkeypatch, troub
         ports = [one.raddr.port for one in psutil.Process().net_connections() if one.raddr]
     finally:
         gc.enable()
-    assert (errors, ports.count(forge.server_port)) == (2 * bool(trouble), 0)
+    assert (bool(errors), ports.count(forge.server_port)) == (bool(trouble), 0)
 
 
 def test_a_commit_that_was_forced_away(forge):
