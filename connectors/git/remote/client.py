@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -272,9 +273,12 @@ def talking(remote: Remote, limits: FetchLimits, callbacks: Callbacks) -> Iterat
     pygit2.option(Option.SET_SERVER_TIMEOUT, int(limits.stall * 1000))
     try:
         yield
-    except GossipError:
-        raise
-    except (pygit2.GitError, KeyError, ValueError, OSError) as err:
+    except (GossipError, pygit2.GitError, KeyError, ValueError, OSError) as err:
+        # pygit2's frames are in a reference cycle, and would keep the connection open until a garbage collection.
+        traceback.clear_frames(err.__traceback__)
+        err.__traceback__ = None
+        if isinstance(err, GossipError):
+            raise
         raise explained(remote, err, callbacks) from None
 
 
@@ -298,6 +302,14 @@ def connect(remote: Remote, git: Any, callbacks: Callbacks) -> None:
     """Connect a libgit2 remote, through a proxy if the environment names one."""
     callbacks.at = _parsed(git.url) or remote
     git.connect(callbacks=callbacks, proxy=True)
+
+
+def fetch_one(remote: Remote, repository: Any, refspec: str, limits: FetchLimits, callbacks: Callbacks) -> None:
+    """Fetch one refspec from a repository's `origin`, on a connection of its own. Raises GossipError."""
+    with talking(remote, limits, callbacks):
+        origin = repository.remotes["origin"]
+        connect(remote, origin, callbacks)
+        origin.fetch([refspec], callbacks=callbacks, proxy=True)
 
 
 def heads(git: Any) -> tuple[dict[str, str], str]:

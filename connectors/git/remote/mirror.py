@@ -26,7 +26,7 @@ from pygit2.enums import Option
 from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import DETACHED, PUSHED, RefSelection
-from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, heads, talking
+from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, fetch_one, heads, talking
 from gossip.connectors.git.remote.mirror_folder import note_size
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.locks import locked
@@ -223,9 +223,7 @@ class Mirror:
             try:
                 with talking(self.remote, self._limits, callbacks):
                     if commit not in repository:
-                        origin = repository.remotes["origin"]
-                        connect(self.remote, origin, callbacks)
-                        origin.fetch([f"+{commit}:{PUSHED}{commit}"], callbacks=callbacks, proxy=True)
+                        fetch_one(self.remote, repository, commit, self._limits, callbacks)
                     if commit not in tips:
                         repository.references.create(f"{PUSHED}{commit}", pygit2.Oid(hex=commit), force=True)
             except (PermanentError, RetryableError) as err:

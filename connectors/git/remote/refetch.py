@@ -5,7 +5,6 @@ The mirror itself is only read. A watch may be scanning it, and decides which re
 
 from __future__ import annotations
 
-import gc
 import os
 import re
 from collections import deque
@@ -18,7 +17,7 @@ import pygit2
 from gossip.connectors.git.objects.store import ObjectStore
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, talking
+from gossip.connectors.git.remote.client import Callbacks, FetchLimits, fetch_one
 from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.urls import Remote
 from gossip.schemas.errors import GossipError, RetryableError
@@ -52,8 +51,6 @@ class Refetch:
                 self._fetch_commit(commit)
             except GossipError as err:
                 failure = err
-            finally:
-                gc.collect()  # a connection whose fetch has failed is in a reference cycle, and would stay open
         if self._missing(commits):  # the refs of pull requests come last, because there may be very many
             Mirror(self._remote, self._folder, RefSelection(("refs/*", "HEAD"))).refresh()
         if borrowed and not os.path.isdir(self._mirror):
@@ -85,11 +82,8 @@ class Refetch:
         for _ in range(2):
             callbacks = Callbacks(self._remote, limits, received.append, lambda: False)
             try:
-                with talking(self._remote, limits, callbacks):
-                    origin = pygit2.Repository(self.path).remotes["origin"]
-                    connect(self._remote, origin, callbacks)
-                    origin.fetch([commit], callbacks=callbacks, proxy=True)
-                    return
+                fetch_one(self._remote, pygit2.Repository(self.path), commit, limits, callbacks)
+                return
             except GossipError as err:
                 if received or not _NOT_OFFERED.search(str(err).lower()):
                     raise
