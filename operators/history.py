@@ -58,6 +58,10 @@ class Gathered:
         return self.plan.target
 
 
+class HistoryEnd(UnitResult):
+    """The last result of a history in a scan without a state."""
+
+
 class Collector:
     """Holds the history units and the matches of one target until its last unit has been scanned."""
 
@@ -204,7 +208,7 @@ def resolve(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> Iterat
     result = _of_walks(tools, gathered, walks, places)
     result.losses += (_named(loss, places) for unit in gathered.units for loss in unit.losses)
     result.totals.suppressed = tools.detector.suppressed - before
-    yield result
+    yield HistoryEnd(result.target, result.findings, result.losses, result.totals)
 
 
 def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> list[Result | Mark]:

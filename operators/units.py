@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
@@ -20,6 +20,7 @@ from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:
+    from gossip.operators.arrivals import Arrivals
     from gossip.schemas.memory import LedgerState
 
     LedgerAnswer = LedgerState | GossipError | OSError
@@ -39,6 +40,14 @@ class Once:
         """By target: the result of a ledger query made before the run began."""
         self.begun: dict[int, Iterator[Planned]] = {}
         """By target: a plan that was begun before the run."""
+        self.arrivals: Arrivals | None = None
+        """The fetches that run beside the scan, if there are any."""
+
+    def in_order(self, targets: Iterable[Target]) -> Iterator[int]:
+        """Yield the indexes of the local targets, and then wait for each of those that are being fetched."""
+        awaited = self.arrivals.awaited if self.arrivals else ()
+        yield from (target.index for target in targets if target.index not in awaited)
+        yield from self.arrivals or ()
 
     def plan(self, worker: Worker, target: int) -> Iterator[Planned]:
         """The plan of a target, which continues any earlier work on it."""

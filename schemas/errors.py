@@ -44,6 +44,10 @@ class MisuseError(GossipError):
     permanent = True
 
 
+class MissingRefError(MisuseError):
+    """A repository lacks the selected refs. In a list of targets this is only a loss."""
+
+
 def is_permanent(err: BaseException) -> bool:
     """Whether a retry is pointless. Unforeseen errors (a full disk, no memory, a bug) count as transient."""
     return isinstance(err, GossipError) and err.permanent

@@ -28,7 +28,7 @@ from gossip.connectors.git.modes.history import Plan, WholeHistory
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.repository import Checkout, Repository, Surroundings
 from gossip.engine.findings import display_path
-from gossip.schemas.errors import MisuseError, PermanentError
+from gossip.schemas.errors import MissingRefError, MisuseError, PermanentError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES, MessageBatch, is_message
 from gossip.schemas.observer import UNOBSERVED, Observer
 from gossip.schemas.protocols import BEFORE, Before, Opened
@@ -78,7 +78,11 @@ class GitSource:
         elif self._mode == "since":
             every_ref = bool(target.option("all_refs")) or not self._selection.everything
             self._change = CommittedChange(self._repository, self._store(), target.option("since"), every_ref=every_ref)
-        self._repository.check_selection()
+        try:
+            self._repository.check_selection()
+        except MisuseError as err:
+            self.close()
+            raise MissingRefError(str(err)) from err
         self._observer = UNOBSERVED
         self._files = EVERYTHING
 

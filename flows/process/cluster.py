@@ -262,7 +262,8 @@ def _follow(
             tick()
             due = time.monotonic() + TICK_SECONDS
         by_pipe = {child.pipe: child for child in children if not child.ended}
-        for pipe in wait(list(by_pipe), None if tick is None else TICK_SECONDS):
+        # A signal that comes just before the wait is handled only after it, so the wait is always short.
+        for pipe in wait(list(by_pipe), TICK_SECONDS):
             assert isinstance(pipe, Connection)
             child = by_pipe[pipe]
             try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack, nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.report.display import counted, visible
@@ -12,7 +13,7 @@ from gossip.flows.process.stdio import say, say_compiling, tell
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
 from gossip.flows.scan.execution import execute, has_bytewax
-from gossip.flows.scan.fetch_progress import fetching
+from gossip.flows.scan.fetch_progress import fetching, mirrors_max
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
 from gossip.flows.scan.settings import baseline_of, config_of_scan, open_session, topic_of, use_stores
@@ -25,6 +26,8 @@ from gossip.schemas.protocols import Reporter
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL, Summary
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from gossip.connectors.kafka.events import EventTopic
     from gossip.engine.rules.cache import Compiling
     from gossip.flows.run.delivery import Delivery
@@ -37,21 +40,21 @@ if TYPE_CHECKING:
 def run_scan(options: ScanOptions) -> int:
     """Run a scan and return its exit code. Raises MisuseError before anything is scanned, and the errors of outputs."""
     _check_packages(options)
+    mirrors_max(options)  # a mistake is reported before a state is made
     named = config_of_scan(options)
     if options.state is not None:
         from gossip.flows.scan.state_names import with_distinct_names
 
         named = with_distinct_names(named, options.state)
     use_stores(named, options)
-    sources = OpenedSources(target for target in named.targets if not is_waiting(target))
+    sources = _local_sources(named)
     check_outputs(named, options)
     known = baseline_of(options)
     to = topic_of(named, options, known)
     with (
         open_session(options, named, to) as session,
-        fetching(_identified(named, session, sources), options) as fetched,
+        fetching(_identified(named, session, sources), options, sources) as (fetched, backfill),
     ):
-        sources.add(target for target in fetched.targets if target not in named.targets)
         config = replace(fetched, tenant_key=session.state.tenant_key) if session else fetched
         if known is not None and options.is_supplied("baseline"):
             known.note_key(config.tenant_key)  # every state has its own key, so an error would rule out all states
@@ -59,13 +62,18 @@ def run_scan(options: ScanOptions) -> int:
             known.check_key(config.tenant_key, options.state)
         profiles = _profiles() if options.profile else None
         scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
-        verifying = _verifying(config, options, session, to) if options.verify else None
         health = scan.health(options.lists)
-        outputs = open_outputs(config, options, session, to)
+        extracts = backfill.extracts(config) if backfill else None
+        reread = extracts.config if extracts else config
+        verifying = _verifying(reread, options, session, to) if options.verify else None
+        outputs = open_outputs(reread, options, session, to, extracts.searched if extracts else None)
+        if backfill is not None:
+            backfill.bar = outputs.bar
         report = report_of(scan, options, outputs, known)
         report.health = health
         _say_repeated(config, options)
-        stopped = _run_and_close(scan, options, report, outputs.bar, profiles, verifying)
+        run = partial(execute, scan, report, options.jobs, profiles=profiles, backfill=backfill)
+        stopped = _run_and_close(scan, options, report, outputs.bar, run, verifying)
         if session is not None and stopped is None:
             _after(session, report, quiet=options.quiet)
         if stopped != EXIT_CLEAN and not options.quiet:
@@ -81,13 +89,12 @@ def run_scan(options: ScanOptions) -> int:
 def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
     """Run a scan whose findings go to `reporter`, and return its totals. Raises MisuseError and errors of the scan."""
     named = config_of_scan(options)
-    sources = OpenedSources(target for target in named.targets if not is_waiting(target))
-    with fetching(named, options) as config:
-        sources.add(target for target in config.targets if target not in named.targets)
+    sources = _local_sources(named)
+    with fetching(named, options, sources) as (config, backfill):
         scan = _scan(config, options, sources, None, UNOBSERVED)
         report = scan.report([reporter])
         try:
-            execute(scan, report, options.jobs)
+            execute(scan, report, options.jobs, backfill=backfill)
             report.close()
         finally:
             report.abort()
@@ -104,6 +111,10 @@ def _identified(config: ScanConfig, session: Session | None, sources: OpenedSour
         sources.close()
         sources.add(target for target in found.targets if not is_waiting(target))
     return found
+
+
+def _local_sources(named: ScanConfig) -> OpenedSources:
+    return OpenedSources((one for one in named.targets if not is_waiting(one)), listed=len(named.targets) > 1)
 
 
 def _check_packages(options: ScanOptions) -> None:
@@ -154,7 +165,7 @@ def _run_and_close(
     options: ScanOptions,
     report: RunReport,
     bar: ProgressBar | None,
-    profiles: Profiles | None,
+    run: Callable[[Callable[[], None]], None],
     verifying: Verifying | None,
 ) -> int | None:
     """Run the scan and end the report. Returns an exit code if the scan was stopped early, else None."""
@@ -171,7 +182,7 @@ def _run_and_close(
     delivery = _delivery(scan, report)
     try:
         try:
-            execute(scan, report, options.jobs, started, profiles)
+            run(started)
         except Interrupted as stop:
             report.interrupted(f"by {stop}")
             _end(scan, report, delivery, bar, None, complete=False)

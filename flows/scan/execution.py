@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
+from functools import cache, partial
 from importlib import import_module
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 
     from gossip.flows.process.recovery import Recovery
     from gossip.flows.run.scan import Scan
+    from gossip.flows.scan.backfill import Backfill
     from gossip.flows.scan.profile import Profiles
     from gossip.operators.units import LedgerAnswer, Planned
     from gossip.schemas.protocols import ResultWriter
@@ -49,11 +51,35 @@ def execute(
     jobs: int | None,
     started: Callable[[], None] = lambda: None,
     profiles: Profiles | None = None,
+    backfill: Backfill | None = None,
 ) -> None:
     """Scan all targets into the report. `started` is called after the last fork, so it may start threads.
 
     Raises Interrupted, ClusterError, and the errors of the outputs.
     """
+    if backfill is not None or sum(target.kind == "git" for target in scan.config.targets) > 1:
+        from gossip.flows.scan.target_ends import TargetEnds
+
+        then = partial(backfill.ended, scan, report) if backfill else lambda _target: None
+        ends = TargetEnds(scan.config.targets, then, incremental=scan.session is not None)
+        scan.worker.ended, report.on_result = ends.ended, ends.note
+
+    @cache  # a scan whose recovery store fails is run again
+    def start() -> None:
+        started()
+        if backfill is not None:
+            backfill.start()
+
+    with ExitStack() as held:
+        if backfill is not None:
+            backfill.attach(scan, report)
+            held.callback(backfill.fetches.stop)
+        _execute(scan, report, jobs, start, profiles)
+
+
+def _execute(
+    scan: Scan, report: RunReport, jobs: int | None, started: Callable[[], None], profiles: Profiles | None
+) -> None:
     if profiles is not None:
         profiles.started()
     with interruptible():
@@ -80,7 +106,7 @@ def execute(
     except RecoveryError:
         if not report.empty:  # the totals would count some units twice
             raise
-        _run_flow(scan, report, 1, lambda: None, profiles, None)  # `started` may have started threads: no fork
+        _run_flow(scan, report, 1, started, profiles, None)  # `started` may have started threads: no fork
     recovery.folder.discard()
 
 
@@ -153,7 +179,7 @@ def processes_for(scan: Scan) -> int:
     cpus, targets, incremental = usable_cpus(), scan.config.targets, scan.session is not None
     if cpus == 1 or any(target.location == STDIN for target in targets):
         return 1
-    if any(map(is_elsewhere, targets)) or (incremental and len(targets) > LEDGER_TARGETS_MAX):
+    if scan.once.arrivals or any(map(is_elsewhere, targets)) or (incremental and len(targets) > LEDGER_TARGETS_MAX):
         return cpus
     with scan.worker.observer.phase(ENUMERATE):
         if incremental and not _query_ledger(scan):

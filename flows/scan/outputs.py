@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from gossip.flows.scan.listing import ListReporter
     from gossip.flows.scan.options import ScanOptions
     from gossip.flows.scan.progress import ProgressBar
+    from gossip.flows.scan.today import Searched
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.excerpts import SourceLines
     from gossip.schemas.finding import SecretKey
@@ -44,9 +45,15 @@ class Outputs(NamedTuple):
     """The reporter, also in `reporters`, that prints the human-readable list of secrets."""
 
 
-def open_outputs(config: ScanConfig, options: ScanOptions, session: Session | None, to: EventTopic | None) -> Outputs:
+def open_outputs(
+    config: ScanConfig,
+    options: ScanOptions,
+    session: Session | None,
+    to: EventTopic | None,
+    searched: Mapping[str, Searched] | None = None,
+) -> Outputs:
     """Open all outputs, and exclude their files from the scan. Raises GossipError."""
-    shown = _report_options(config, options, session)
+    shown = _report_options(config, options, session, searched)
     bar, listing = _progress_bar(options), _listing(options, shown)
     reporters = _reporters(options, shown, bar, to, session, listing)
     leave_out_outputs()
@@ -84,7 +91,9 @@ def check_outputs(config: ScanConfig, options: ScanOptions) -> None:
         taken[place] = "another output"
 
 
-def _report_options(config: ScanConfig, options: ScanOptions, session: Session | None) -> Options:
+def _report_options(
+    config: ScanConfig, options: ScanOptions, session: Session | None, searched: Mapping[str, Searched] | None
+) -> Options:
     """The settings that all outputs share. Only those for people look at the targets again, and load what it takes."""
     lake = session.state.lake if session else None
     states: dict[SecretKey, Today] = {}
@@ -94,7 +103,8 @@ def _report_options(config: ScanConfig, options: ScanOptions, session: Session |
 
         # All outputs ask about the same findings when the scan has ended, so the targets are searched only once.
         if not states:
-            for key, state in today_of(config, lake, sorted(findings, key=Finding.sort_key), summary).items():
+            ordered = sorted(findings, key=Finding.sort_key)
+            for key, state in today_of(config, lake, ordered, summary, searched).items():
                 wanted = tuple(place for place in state.places if place.role in options.roles)
                 states[key] = state._replace(places=wanted or state.places)
         return states

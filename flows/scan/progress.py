@@ -33,6 +33,7 @@ class ProgressBar:
             transient=True,
         )
         self._task = self._progress.add_task("Looking for what to scan", total=None)
+        self._targets = self._found = ""
 
     def start(self) -> None:
         """Show the bar."""
@@ -42,8 +43,17 @@ class ProgressBar:
         """Remove the bar, at the end or to make room for output."""
         self._progress.stop()
 
+    def count_targets(self, ended: int, total: int) -> None:
+        """Measure the progress in targets from now on, because the size of those that are not fetched is unknown."""
+        self._targets = f"{ended:,} of {total:,} targets"
+        self._progress.update(self._task, completed=ended, total=total, description=f"{self._found}{self._targets}")
+
     def update(self, summary: Summary, planned_units: int) -> None:
         """Show new totals. The size of the remaining units is extrapolated, as a pack's unpacked size is unknown."""
+        if self._targets:
+            self._found = f"{progress_text(summary, None, 0)}, "
+            self._progress.update(self._task, description=f"{self._found}{self._targets}")
+            return
         total = summary.bytes * max(planned_units / summary.units, 1) if planned_units and summary.units else None
         (task,) = self._progress.tasks
         text = progress_text(summary, total, task.elapsed or 0)

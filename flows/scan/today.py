@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import closing
 from functools import cache, partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.today import UNCOMMITTED, Today, by_secret, commit_time, presence_of
 from gossip.engine.findings import display_path
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from datetime import datetime
 
+    from gossip.connectors.git.source import GitSource
     from gossip.connectors.lake.location import Location
     from gossip.engine.detect.detector import Detector
     from gossip.operators.presence import ValuePlace
@@ -27,32 +29,71 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 
+class Searched(NamedTuple):
+    """The places of some secrets in the current files of a repository."""
+
+    matched: dict[SecretKey, list[Finding]]
+    """The findings that are in these files."""
+    by_value: dict[SecretKey, list[Finding]]
+    """For secrets without such findings, the places of their values. One that may be there has an empty list."""
+
+
+def search_files(
+    config: ScanConfig,
+    target: Target,
+    detector: Callable[[], Detector],
+    secrets: Mapping[SecretKey, list[Finding]],
+    sought: Callable[[SecretKey], bool] = lambda _secret: True,
+) -> Searched:
+    """Find secrets in a repository's current files, the `sought` ones also by value. Raises GossipError, OSError."""
+    from gossip.connectors.git.source import GitSource
+
+    with closing(GitSource(target)) as source:
+        repository = _Repository(config, target.name, source, detector)
+        matched = {secret: repository.in_files(found) for secret, found in secrets.items()}
+        rest = [secret for secret in secrets if not matched[secret] and sought(secret)] if _sees_head(target) else []
+        return Searched(matched, repository.by_value({secret: secrets[secret] for secret in rest}))
+
+
 def today_of(
-    config: ScanConfig, lake: Location | None, findings: Sequence[Finding], summary: Summary
+    config: ScanConfig,
+    lake: Location | None,
+    findings: Sequence[Finding],
+    summary: Summary,
+    searched: Mapping[str, Searched] | None = None,
 ) -> dict[SecretKey, Today]:
-    """Return the state of each secret. `lake` is that of an incremental scan. Raises lake errors."""
+    """Return the state of each secret. `lake` is that of an incremental scan. Raises lake errors.
+
+    `searched` holds, by name, the targets that were searched before their mirrors were deleted.
+    """
     by_target: defaultdict[str, dict[SecretKey, list[Finding]]] = defaultdict(dict)
     for secret, found in by_secret(findings).items():
         by_target[found[0].target][secret] = found
     states = {finding.secret_key: Today("", ()) for finding in findings}
     detector, in_lake = cache(partial(build_detector, config)), cache(partial(_presences, lake))
+    complete = "interrupted" not in summary.losses
+
+    def sought(secret: SecretKey) -> bool:
+        return complete and (lake is None or in_lake().get(secret, False) is not False)
+
     for target in (target for target in config.targets if target.name in by_target):
         secrets = current = by_target[target.name]
         known: dict[SecretKey, bool | None] = {}
         if target.kind == "git" and target.option("mode") not in {"staged", "checkout"}:
             try:
-                repository = _Repository(config, target, detector)
-                current = {secret: repository.in_files(found) for secret, found in secrets.items()}
+                files = (searched or {}).get(target.name) or search_files(config, target, detector, secrets, sought)
             except (GossipError, OSError):  # the scan has already reported an unreadable HEAD
                 continue
-            if _sees_head(target) and "interrupted" not in summary.losses:
+            current = {secret: files.matched.get(secret, []) for secret in secrets}
+            if _sees_head(target) and complete:
                 # An incremental scan sees only new occurrences, but its lake knows which secrets are in the files.
                 known = {secret: in_lake().get(secret, False) for secret in secrets if not current[secret]}
-                sought = {secret: secrets[secret] for secret in known if lake is None or known[secret] is not False}
-                for secret, places in repository.by_value(sought).items():
-                    current[secret], known[secret] = places, known[secret] or None
+                for secret in filter(sought, known.keys() & files.by_value.keys()):
+                    current[secret], known[secret] = files.by_value[secret], known[secret] or None
         for secret, found in secrets.items():
             places = sorted(current[secret], key=lambda place: (bool(place.commit), place.path, place.line))
+            if target.name in (searched or ()):  # the secret may have been verified since
+                places = [one._replace(liveness=found[0].liveness, reopened=found[0].reopened) for one in places]
             unreachable = all(one.unreachable for one in found)
             presence = presence_of(in_files=bool(places) or known.get(secret), unreachable=unreachable)
             states[secret] = Today(presence if target.kind == "git" else "", tuple(places))
@@ -70,11 +111,8 @@ def _presences(lake: Location | None) -> Mapping[SecretKey, bool | None]:
 class _Repository:
     """The current files of a repository: those of HEAD and the uncommitted ones."""
 
-    def __init__(self, config: ScanConfig, target: Target, detector: Callable[[], Detector]) -> None:
-        from gossip.connectors.git.source import GitSource
-
-        self._config, self._name, self._detector = config, target.name, detector
-        self._source = GitSource(target)
+    def __init__(self, config: ScanConfig, name: str, source: GitSource, detector: Callable[[], Detector]) -> None:
+        self._config, self._name, self._source, self._detector = config, name, source, detector
         self._source.select(selection_of(config))
         self._head = self._source.head()
         self._path_of = cache(self._head.path_of)

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import os
 import threading
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.refs.selection import RefSelection
@@ -22,15 +23,16 @@ if TYPE_CHECKING:
     from gossip.connectors.git.remote.client import Progress
     from gossip.schemas.config import ScanConfig
 
+    Show = Callable[[str, Progress | None], None]
+
 REMOTE = "remote"
 """The option that marks a target as a URL that has not been fetched yet."""
 MIRRORS_FOLDER = "mirrors"
 """Name of the mirrors' folder within the state folder."""
-FETCHES_AT_ONCE = 4
+FETCHES_AT_ONCE = 8
+"""Most fetches from one server at once. Without a state, also the most mirrors of that server on disk."""
 _TEMPORARY = "gossip-mirrors-"
 _LOCK = "lock"
-
-Fetched = Target | BaseException
 
 
 def remote_target(text: str, index: int, options: dict[str, str]) -> Target:
@@ -57,7 +59,7 @@ def fetched(
     config: ScanConfig,
     typed: Iterable[str],
     state: str | None,
-    show: Callable[[str, Progress | None], None] = lambda _name, _progress: None,
+    show: Show = lambda _name, _progress: None,
 ) -> Iterator[ScanConfig]:
     """Yield the configuration with mirrors in place of remote targets. Without a state they are removed afterwards.
 
@@ -68,80 +70,74 @@ def fetched(
     if not waiting:
         yield config
         return
-    with temporary_folder() if state is None else nullcontext(os.path.join(state, MIRRORS_FOLDER)) as folder:
-        done = _fetch_all(waiting, remotes_of(config, typed), folder, show)
-        yield replace(config, targets=tuple(done.get(target.index, target) for target in config.targets))
+    from gossip.connectors.git.remote.mirror import mirror_name
+    from gossip.operators.server_pool import ServerPool
+
+    remotes, targets = remotes_of(config, typed), list(config.targets)
+    pool, stop = ServerPool(FETCHES_AT_ONCE), threading.Event()
+    with mirror_folder(state) as folder:
+        # Even a single fetch runs on a thread, so that a signal interrupts the caller at once.
+        one = partial(fetch, folder=folder, show=show, stop=stop, alone=len(targets) == 1)
+        try:
+            tasks = {i: pool.submit(remote.host, partial(one, targets[i], remote)) for i, remote in remotes.items()}
+            for index, task in tasks.items():
+                failure, path = task.result(), os.path.join(folder, mirror_name(remotes[index]))
+                targets[index] = as_lost(targets[index], failure) if failure else as_mirrored(targets[index], path)
+        finally:
+            stop.set()
+        pool.join()  # the caller may fork
+        yield replace(config, targets=tuple(targets))
 
 
-def _fetch_all(
-    targets: list[Target],
-    remotes: dict[int, Remote],
-    folder: str,
-    show: Callable[[str, Progress | None], None],
-) -> dict[int, Target]:
-    """Fetch in threads, so that a signal interrupts the caller at once. Returns after all threads have ended."""
-    import queue
+def fetch(
+    target: Target, remote: Remote, folder: str, show: Show, stop: threading.Event, *, alone: bool = False
+) -> str:
+    """Refresh the mirror of a target. Returns the reason if that fails, and otherwise an empty string.
 
-    todo: queue.SimpleQueue[Target] = queue.SimpleQueue()
-    done: queue.SimpleQueue[tuple[int, Fetched]] = queue.SimpleQueue()
-    stop = threading.Event()
-    for target in targets:
-        todo.put(target)
-
-    def work() -> None:
-        with suppress(queue.Empty):
-            while not stop.is_set():
-                target = todo.get_nowait()
-                try:
-                    done.put((target.index, _fetch(target, remotes[target.index], folder, show, stop)))
-                except BaseException as err:
-                    done.put((target.index, err))
-
-    threads = [threading.Thread(target=work, daemon=True) for _ in range(min(FETCHES_AT_ONCE, len(targets)))]
-    found: dict[int, Target] = {}
-    try:
-        for thread in threads:
-            thread.start()
-        for _ in targets:
-            index, result = done.get()
-            if isinstance(result, BaseException):
-                raise result
-            found[index] = result
-    finally:
-        stop.set()
-    for thread in threads:
-        thread.join()
-    return found
-
-
-def _fetch(
-    target: Target,
-    remote: Remote,
-    folder: str,
-    show: Callable[[str, Progress | None], None],
-    stop: threading.Event,
-) -> Target:
-    from gossip.connectors.git.remote.lost import REASON
+    A selected ref that is missing raises MisuseError only if the target is `alone` in its scan.
+    """
     from gossip.connectors.git.remote.mirror import Mirror
 
-    options = {key: value for key, value in target.options if key != REMOTE}
-    mirror = Mirror(
-        remote,
-        folder,
-        RefSelection.of(target),
-        progress=lambda progress: show(target.name, progress),
-        cancelled=stop.is_set,
-    )
+    if stop.is_set():
+        return "the scan was stopped"
+    mirror = Mirror(remote, folder, RefSelection.of(target), progress=partial(show, target.name), cancelled=stop.is_set)
     try:
         mirror.refresh()
-    except MisuseError:
-        raise
     except GossipError as err:
-        reason = str(err).removeprefix(f"{remote.name}: ")
-        return replace(target, kind="lost", options=tuple(sorted({**options, REASON: reason}.items())))
+        if alone and isinstance(err, MisuseError):
+            raise
+        return str(err).removeprefix(f"{remote.name}: ") or "it could not be fetched"
     finally:
         show(target.name, None)
-    return replace(target, location=mirror.path, options=tuple(sorted(options.items())))
+    return ""
+
+
+def as_mirrored(target: Target, path: str) -> Target:
+    """A remote target as the local repository at `path`."""
+    return replace(target, location=path, options=tuple(pair for pair in target.options if pair[0] != REMOTE))
+
+
+def as_lost(target: Target, reason: str) -> Target:
+    """A remote target as one whose scan is a loss."""
+    from gossip.connectors.git.remote.lost import REASON
+
+    options = (*(pair for pair in target.options if pair[0] != REMOTE), (REASON, reason))
+    return replace(target, kind="lost", options=tuple(sorted(options)))
+
+
+@contextmanager
+def mirror_folder(state: str | None) -> Iterator[str]:
+    """Yield the folder for the mirrors of a scan, which is temporary without a state. Raises MisuseError."""
+    if state is None:
+        with temporary_folder() as folder:
+            yield folder
+        return
+    folder = os.path.join(state, MIRRORS_FOLDER)
+    try:
+        os.makedirs(folder, mode=0o700, exist_ok=True)
+    except OSError as err:
+        raise MisuseError(f"mirror folder {folder}: {err.strerror or err}") from err
+    yield folder
 
 
 @contextmanager

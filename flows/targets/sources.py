@@ -8,11 +8,11 @@ from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from gossip.schemas.errors import MisuseError
+from gossip.schemas.errors import MissingRefError, MisuseError
 from gossip.schemas.protocols import close_source
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
     from importlib.metadata import EntryPoint, EntryPoints
 
     from gossip.schemas.protocols import Source
@@ -92,8 +92,11 @@ def _installed(name: str) -> EntryPoint:
 class OpenedSources:
     """Sources opened before a run forks, so that all workers see the same repository despite repacks or deletions."""
 
-    def __init__(self, targets: Iterable[Target]) -> None:
-        """Open the sources of `targets`; their errors propagate."""
+    def __init__(self, targets: Iterable[Target], *, listed: bool = False) -> None:
+        """Open the sources of `targets`. Their errors propagate, except that `listed` ones may lack a selected ref."""
+        self.resolve: Callable[[Target], Target] = lambda target: target
+        """Gives the target to open in place of one that was not opened in advance."""
+        self._listed = listed
         self._sources: dict[int, Source] = {}
         self._packs = 0
         self.add(targets)
@@ -102,7 +105,12 @@ class OpenedSources:
         """Open the sources of more targets; their errors propagate."""
         given = list(targets)
         for target in given:
-            source = open_source(target)
+            try:
+                source = open_source(target)
+            except MissingRefError:
+                if self._listed:
+                    continue  # its planner meets the same error, and reports a loss
+                raise
             prepare = getattr(source, "prepare", None)
             if prepare is not None and self._packs < PACKS_HELD_MAX:
                 self._packs += max(prepare(alone=len(given) == 1), 1)
@@ -112,7 +120,7 @@ class OpenedSources:
 
     def __call__(self, target: Target) -> Source:
         """Return the source of a target, for use by one thread per process."""
-        return self._sources.get(target.index) or open_source(target)
+        return self._sources.get(target.index) or open_source(self.resolve(target))
 
     def release(self, target: int, source: Source) -> None:
         """Take back a source. One that was opened in advance stays open, because another thread may have it too."""

@@ -64,7 +64,7 @@ class Scans:
             except type(error):
                 return
 
-    def _execute(self, scan: Scan, report: RunReport, *_rest: object) -> None:
+    def _execute(self, scan: Scan, report: RunReport, *_rest: object, **_named: object) -> None:
         stop_after, self.stop_after = self.stop_after, None
         for result in scan.results():
             result.findings = result.findings[:stop_after]
