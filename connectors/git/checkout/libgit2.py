@@ -70,6 +70,11 @@ class LibGit2:
         self._elsewhere = found != known
         """Whether libgit2 would look for the checkout at another place."""
 
+    def __del__(self) -> None:
+        """Free libgit2's copy of the index now. The collections of a pygit2 repository refer back to it."""
+        with suppress(AttributeError):  # it could not be opened
+            vars(self._git).clear()
+
     def _linked_root(self, location: str) -> str | None:
         """The root of a linked worktree that was opened by its root, else None.
 

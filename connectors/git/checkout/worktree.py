@@ -9,9 +9,10 @@ from __future__ import annotations
 import os
 import stat
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
+from weakref import proxy
 
 from gossip.connectors.git.checkout.index import HIDDEN, Changed, Index, read_index, times_of
 from gossip.connectors.git.history.trees import TreeReader, introduced
@@ -162,7 +163,9 @@ class Worktree:
         general = map(os.fsencode, (_SYSTEM_ATTRIBUTES, self._user_file("core.attributesfile", "attributes")))
         attributes = Attributes(self._root, general, os.fsencode(self._common / "info" / "attributes"))
         folders = (self._folder / "git-crypt" / "keys", self._common / "git-crypt" / "keys")
-        return Cleaning(self._root, self._git.form, attributes, self._blob, folders, self._has_program)
+        # Bound methods would make a reference cycle, which keeps the index until a garbage collection.
+        blob, has_program = partial(Worktree._blob, proxy(self)), partial(Worktree._has_program, proxy(self))
+        return Cleaning(self._root, self._git.form, attributes, blob, folders, has_program)
 
     def _user_file(self, setting: str, name: str) -> str:
         """The path of a per-user Git file: the value of `setting`, else Git's default location."""

@@ -10,7 +10,9 @@ they are compared as bytes, and only the part between their common prefix and su
 
 from __future__ import annotations
 
+import weakref
 from collections import OrderedDict
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.git.objects.loose import MissingObjectError
@@ -96,7 +98,8 @@ class TreeReader:
         self._store = store
         self._cache: OrderedDict[bytes, Tree] = OrderedDict()
         self._cached = 0
-        self.versions = Versions(self._apart)
+        # A bound method would make a reference cycle, which keeps the caches until a garbage collection.
+        self.versions = Versions(partial(TreeReader._apart, weakref.proxy(self)))
         self._lost: set[bytes] = set()
         self.losses: list[Loss] = []
 
