@@ -13,7 +13,7 @@ from gossip.flows.process.stdio import say, say_compiling, tell
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
 from gossip.flows.scan.execution import execute, has_bytewax
-from gossip.flows.scan.fetch_progress import fetching, mirrors_max
+from gossip.flows.scan.fetching import fetching, mirrors_max
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
 from gossip.flows.scan.settings import baseline_of, config_of_scan, open_session, topic_of, use_stores
