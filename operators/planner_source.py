@@ -21,6 +21,7 @@ from gossip.operators.requests import Requests
 from gossip.operators.rounds import Assigned, Polled
 from gossip.operators.spread import Spread
 from gossip.operators.target_list import TargetList
+from gossip.operators.turns import Turns
 from gossip.operators.units import Once
 from gossip.operators.worker import Worker
 from gossip.schemas.units import Target
@@ -33,6 +34,7 @@ class PlannerSource(FixedPartitionedSource[Emitted, Snapshot | None]):
         self, worker: Worker, schedule: Once | Polled, spread: Spread | None = None, epochs: Epochs | None = None
     ) -> None:
         self._worker, self._schedule, self._spread, self._epochs = worker, schedule, spread, epochs
+        self._turns = Turns(schedule.arrivals if isinstance(schedule, Once) else None)
 
     @cached_property
     def _requests(self) -> Requests:
@@ -78,7 +80,7 @@ class PlannerSource(FixedPartitionedSource[Emitted, Snapshot | None]):
         schedule, owns = self._schedule, partial(self._owns, for_part)
         part = Part(self._worker, self._targets[for_part], self._spread, self._epochs, resume_state, owns)
         if isinstance(schedule, Once):
-            return OncePlanner(part, schedule)
+            return OncePlanner(part, schedule, self._turns)
         if isinstance(schedule, Assigned):
             return AssignedPlanner(part, schedule, self._requests)
         return PollingPlanner(part, schedule, self._requests)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -13,8 +14,9 @@ from blake3 import blake3
 from gossip.engine.snapshots import Snapshot, packed, unpacked
 from gossip.operators.cursors import Cursor, Emitted
 from gossip.operators.epochs import Epochs
-from gossip.operators.pace import PacedPartition
+from gossip.operators.pace import Nap, PacedPartition
 from gossip.operators.spread import Spread
+from gossip.operators.turns import PLANS_AT_ONCE, Turns
 from gossip.operators.units import Once, Planned
 from gossip.operators.worker import Worker
 from gossip.schemas.observer import ENUMERATE
@@ -28,6 +30,12 @@ AHEAD_UNITS_MAX = 4096
 """Planning pauses while this many units wait, because every worker holds all of them."""
 _WAITING_SECONDS = 0.001
 """The pause while units wait to be taken."""
+_BEGIN_UNITS = 32
+"""No target is begun while this many units wait for each worker, so that targets end soon after they begin."""
+_FETCHING_SECONDS = 0.1
+"""A worker's longest sleep while the scan only waits for fetches."""
+_CLOSING_SECONDS = 0.25
+"""The time between two checks of a planner for sources that its worker can close."""
 
 
 def planner_of(target: Target) -> str:
@@ -94,21 +102,39 @@ class Planner(PacedPartition[Emitted]):
 
 
 class OncePlanner(Planner):
-    """Plans its targets once, one after the other."""
+    """Plans its targets once, one after the other. A remote one is planned when it has been fetched."""
 
-    def __init__(self, part: Part, schedule: Once) -> None:
+    def __init__(self, part: Part, schedule: Once, turns: Turns | None = None) -> None:
         super().__init__(part)
-        self._items = self._plans(schedule, part.targets)
-        self._more = True
-        self._set_giving(on=True)
+        self._schedule, self._turns = schedule, turns or Turns()
+        self._ready, self._left = self._turns.queue(part.targets), len(part.targets)
+        self._items: Iterator[Planned] | None = None
+        self._closing_at = 0.0
+        self._set_giving(on=self._more)
 
-    def _plans(self, schedule: Once, targets: Sequence[int]) -> Iterator[Planned]:
-        for target in targets:
-            if self._worker.rounds is not None:
-                self._worker.rounds.begin(target)
-            yield from schedule.plan(self._worker, target)
-        self._more = False
-        self._set_giving(on=False)
+    @property
+    def _more(self) -> bool:
+        """Whether there is something to plan now."""
+        if self._items is not None:
+            return True
+        if not self._ready or len(self._turns.planning) >= PLANS_AT_ONCE:
+            return False
+        return self._spread is None or self._spread.queue.left < _BEGIN_UNITS * self._spread.queue.workers
+
+    def _next_items(self) -> list[Planned]:
+        batch: list[Planned] = []
+        while len(batch) < BATCH_UNITS and self._more:
+            if self._items is None:
+                target = self._ready.popleft()
+                if self._worker.rounds is not None:
+                    self._worker.rounds.begin(target)
+                self._items = self._schedule.plan(self._worker, target)
+                self._turns.planning.add(self)
+            batch += islice(self._items, BATCH_UNITS - len(batch))
+            if len(batch) < BATCH_UNITS:
+                self._items, self._left = None, self._left - 1
+                self._turns.planning.discard(self)
+        return batch
 
     def _set_giving(self, *, on: bool) -> None:
         if self._spread is not None:
@@ -119,13 +145,18 @@ class OncePlanner(Planner):
 
         Once a source has ended, Bytewax makes workers do all remaining work at once and send nothing meanwhile.
         """
+        if (now := time.monotonic()) >= self._closing_at:
+            self._closing_at = now + _CLOSING_SECONDS
+            self._worker.tools.close_ended()
+        self._turns.catch_up()
         self._set_giving(on=self._more)
         waiting = 0 if self._spread is None else self._spread.queue.left
         if waiting >= AHEAD_UNITS_MAX:
             return []
         with self._worker.observer.phase(ENUMERATE):
-            batch = list(islice(self._items, BATCH_UNITS))
-        if not batch and not waiting:
+            batch = self._next_items()
+        self._set_giving(on=self._more)
+        if not (batch or waiting or self._left):
             raise StopIteration
         return batch
 
@@ -136,6 +167,14 @@ class OncePlanner(Planner):
         out would keep it from the walks that follow the last unit.
         """
         return _WAITING_SECONDS if len(self._worker.config.targets) > 1 else 0.0
+
+    def nap(self) -> Nap:
+        """The worker's longest sleep, which is long while there is nothing to do until a fetch ends."""
+
+        def busy() -> bool:
+            return not self._turns.only_fetching(self._worker.ended) or bool(self._spread and self._spread.queue.left)
+
+        return Nap() if busy() else Nap(_FETCHING_SECONDS, busy)
 
     def snapshot(self) -> Snapshot:
         """The cursor. The planner is not polled until the epoch is stored, so its worker may take units meanwhile."""

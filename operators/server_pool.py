@@ -35,6 +35,7 @@ class ServerPool:
         self._limit, self._lock = limit, threading.Lock()
         self._waiting: dict[tuple[Priority, str], deque[_Task]] = {}
         self._running: Counter[str] = Counter()
+        self._threads: list[threading.Thread] = []
 
     def submit(self, server: str, work: Callable[[], X], priority: Priority = Priority.NORMAL) -> Future[X]:
         """Queue a task. Its future can be cancelled until it starts."""
@@ -44,9 +45,18 @@ class ServerPool:
             self._start_all()
         return future
 
+    def join(self) -> None:
+        """Wait for the threads to end. Call it when all tasks are done."""
+        with self._lock:
+            threads = self._threads
+        for thread in threads:
+            thread.join()
+
     def _start_all(self) -> None:
         while (taken := self._take()) is not None:
-            threading.Thread(target=self._run, args=(taken,), name="request", daemon=True).start()
+            thread = threading.Thread(target=self._run, args=(taken,), name="request", daemon=True)
+            thread.start()
+            self._threads = [*filter(threading.Thread.is_alive, self._threads), thread]
 
     def _run(self, taken: tuple[str, _Task] | None) -> None:
         while taken is not None:

@@ -28,8 +28,8 @@ _DETECTION = (
 )
 _PERMITS = "--level --host --effect --endpoint --ca --rate"
 _VERIFY = ("Checking whether secrets work (these need --verify)", f"--verify --verify-every {_PERMITS}")
-_SAVED = ("Saved findings", "--state --no-state --lake --storage-option --tenant-key-file")
 _SERVICE = ("Running as a service", "--jobs --listen --metrics --log-format --quiet --debug")
+_SAVED = ("Saved findings", "--state --no-state --mirrors-max --lake --storage-option --tenant-key-file")
 _HOOK = (
     ("What the hook rejects", "--fail-on --baseline --report-only --whole-files --accept-incomplete"),
     _FILES,

@@ -201,6 +201,8 @@ _IDLE: Mapping[str, tuple[Row, ...]] = MappingProxyType(
             ),
             ("--verify-packs", lambda v: not v.history, "--no-history reads the files on disk, not Git's packs"),
             ("--ignored", lambda v: _kinds(v) <= {"history", "other"}, "no target is a worktree or a folder in one"),
+            ("--mirrors-max", lambda v: v.share, "it does not apply to --share"),
+            ("--mirrors-max", lambda v: not v.state, "without a state, each mirror is deleted after its scan"),
             ("--gitignore", lambda v: "folder" not in _kinds(v), "no target is scanned as a plain folder"),
             ("--verbose --all", _is_for_programs, "it changes the list of secrets, and stdout has another format"),
             ("--show-secrets", _hides_secrets, "only the formats text, jsonl, json and csv can hold secrets"),

@@ -87,6 +87,10 @@ class RunReport:
             target.index: [] for target in config.targets if new is not None and is_change(target)
         }
         """Findings by target that wait until the target's whole change has been scanned."""
+        self.on_findings: Callable[[list[Finding]], None] = lambda _findings: None
+        """Gets the findings for the outputs at once, even while they are held."""
+        self.on_result: Callable[[Result], None] = lambda _result: None
+        """Gets each result after it has been added."""
         self._planned_units = 0
         self._started = time.monotonic()
         self._closed = False
@@ -116,10 +120,12 @@ class RunReport:
             self._planned_units += result.planned_units
         if self._watcher is not None:
             self._watcher.update(summary, self._planned_units)
+        self.on_result(result)
 
     def _report(self, findings: list[Finding]) -> None:
         kept = [finding for finding in findings if self._count(finding)]
         self._withhold(findings, kept)
+        self.on_findings(kept)
         if self._held is None:
             self._write_out(kept)
         else:
@@ -162,9 +168,12 @@ class RunReport:
             self._raise()
 
     def _report_changes(self) -> None:
-        """Report the new findings of each change, and count the others."""
-        changes, self._changes = self._changes, {}
-        for target, found in changes.items():
+        for target in list(self._changes):
+            self.end_change(target)
+
+    def end_change(self, target: int) -> None:
+        """If a target is a change, report its new findings and count the others."""
+        if (found := self._changes.pop(target, None)) is not None:
             assert self._new is not None, "else there are no changes"
             new, losses = self._new(target, found)
             self.summary.add_losses(losses, target)

@@ -105,7 +105,7 @@ class Scan:
 
     def results(self) -> Iterator[Result]:
         """Scan in the calling thread, without a dataflow. An incremental scan yields each result once it is durable."""
-        items = (item for target in self.config.targets for item in self._target_results(target.index))
+        items = (item for target in self.once.in_order(self.config.targets) for item in self._target_results(target))
         if self.session is None:
             return cast("Iterator[Result]", items)  # only the plans of an incremental scan have marks
         from gossip.operators.commit import committed

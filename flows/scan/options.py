@@ -61,6 +61,9 @@ class ScanOptions(Permits, Configurable):
         metavar="DIR",
     )
     no_state: bool = option(False, "--no-state", f"Scan everything and keep no state, even if ${VARIABLE} is set.")
+    mirrors_max: str | None = option(
+        None, "--mirrors-max", "With --state: keep at most this much of fetched repositories.", metavar="SIZE"
+    )
     lake: str | None = option(None, "--lake", f"{LAKE_HELP} Needs --state or --share.", metavar="URI")
     storage_options: tuple[str, ...] = option((), "--storage-option", STORAGE_HELP, metavar="KEY=VALUE")
     share: str | None = option(

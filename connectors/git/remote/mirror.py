@@ -3,7 +3,7 @@
 A fetch puts a whole pack in place before it moves refs, so an interrupted one leaves a mirror that is merely out of
 date. The next refresh removes half-written files. Objects are never removed.
 
-Each fetch adds a pack, and each pack costs every reader two file handles. So the smallest packs are merged, which
+Each fetch adds a pack, and every reader has to map each pack. So the smallest packs are merged, which
 rewrites an object about log2(size) times in a mirror's life. Readers that have mapped the old packs can go on.
 """
 

@@ -52,6 +52,11 @@ def shrink(folder: str, bytes_max: int | None, in_use: Callable[[str], bool]) ->
     return total
 
 
+def size_of(mirror: str) -> int:
+    """The disk space of a mirror after its last fetch."""
+    return _fetched_and_size(mirror)[1]
+
+
 def _mirrors(folder: str) -> set[str]:
     with suppress(FileNotFoundError):
         return {os.path.join(folder, found[1]) for found in map(_OF_MIRROR.fullmatch, os.listdir(folder)) if found}
