@@ -19,7 +19,7 @@ class Arrivals:
         self._order, self._count = shared_counters(len(self.awaited)), shared_counters(1)
         self._failed = shared_counters(max(self.awaited) + 1)
         self._reasons: dict[int, str] = {}
-        self._log = SharedLog[dict[int, str]](self._reasons.update)
+        self._log = SharedLog(self._reasons.update)
         self._changed = threading.Condition()
 
     def announce(self, target: int, failure: str = "") -> None:
@@ -27,7 +27,7 @@ class Arrivals:
         with self._changed:
             if failure:
                 self._failed[target] = True
-                self._log.append({target: failure})
+                self._log.append([(target, failure)])
             self._order[self._count[0]] = target
             self._count[0] += 1
             self._changed.notify_all()
