@@ -48,6 +48,7 @@ class RedactedHead:
     def __init__(self, head: Head, maker: AuthorRedactingMaker) -> None:
         self._head = head
         self.current_files = getattr(head, "current_files", None)
+        self.additions = getattr(head, "additions", None)
         self.commit, self.date = head.commit, head.date
         self.author, self.email = maker.author(head.author, head.email)
 

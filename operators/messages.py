@@ -87,13 +87,14 @@ class PartitionJudge:
         detector: Detector,
         maker: FindingMaker,
         decided: Callable[[], frozenset[str]] = frozenset,
+        marked: Callable[[list[Finding]], list[Finding]] = list,
     ) -> None:
-        """`decided` returns the hashes of triaged secrets, which are not reported again."""
+        """`decided` returns the hashes of triaged secrets, which are not reported again. `marked` marks new ones."""
         self._judging = judging
         self._partition = partition
         self._detector = detector
         self._maker = maker
-        self._decided = decided
+        self._decided, self._marked = decided, marked
         self._window = PairWindow(detector.joiner, judging.pair_seconds)
         self._policy = Policy(archives=judging.archives, binary=True)
         self._quiet_keys: set[bytes] = set()
@@ -129,6 +130,8 @@ class PartitionJudge:
         decided = self._decided() if found else frozenset()
         least = self._judging.min_confidence
         result.findings = [one for one in found if one.confidence >= least and one.secret_hash not in decided]
+        if result.findings:
+            result.findings = self._marked(result.findings)
         latest = polled.messages[-1].timestamp if polled.messages else 0
         return JudgedMessages(position, polled.start, result, forwards, dead, latest)
 

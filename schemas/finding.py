@@ -148,9 +148,15 @@ class Finding(NamedTuple):
     """Whether it was found by the first scan of its target, or by a scan after the rules changed. Only with a state."""
     reopened: str = ""
     """Why a secret that was marked as fixed is open again; else empty."""
+    known: bool | None = None
+    """Whether its secret was known in the target before this scan, so that reports omit it. None without a state."""
+
+    def open_again(self, reason: str) -> Finding:
+        """Return this occurrence as the one that opens its fixed secret again."""
+        return self._replace(first_occurrence=True, known=False, reopened=reason)
 
     def to_record(self) -> dict[str, Any]:
-        """Return a flat mapping: `type`, the documented fields in order, then `link`, liveness and `secret` if set."""
+        """Return a flat mapping: `type`, the documented fields in order, then those that only some findings have."""
         record: dict[str, Any] = {"type": "finding"}
         record.update(zip(FINDING_FIELDS, _columns_of(self), strict=True))
         for name in _LISTS:
@@ -159,6 +165,10 @@ class Finding(NamedTuple):
         record["parts"] = [part._asdict() for part in self.parts]
         if self.link:
             record[LINK] = self.link
+        if self.known is not None:
+            record |= {"first_occurrence": self.first_occurrence, "backfill": self.backfill}
+        if self.reopened:
+            record["reopened"] = self.reopened
         if self.liveness is not None:
             record |= self.liveness.to_record()
         if self.secret is not None:
@@ -207,7 +217,7 @@ class Finding(NamedTuple):
 
 _NO_COLUMNS = (
     "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK,
-    "name_hash", "lowered", "cut_hash", "first_occurrence", "backfill", "reopened",
+    "name_hash", "lowered", "cut_hash", "first_occurrence", "backfill", "reopened", "known",
 )  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""

@@ -195,3 +195,5 @@ class SecretPlace(NamedTuple):
     name_hash: str = ""
     tags: tuple[str, ...] = ()
     commit: str = ""
+    fixed_at: datetime | None = None
+    """When the secret was marked as fixed in this target, if that is its status."""

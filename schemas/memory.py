@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol
 
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
-from gossip.schemas.protocols import Seen
+from gossip.schemas.protocols import Head, Seen
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,11 +53,24 @@ class LedgerState:
 
 
 class News(NamedTuple):
-    """The findings of a unit that are new and are to be reported."""
+    """The findings of a unit at new places. Those of secrets that the target had before are marked as `known`."""
 
     findings: list[Finding]
     settled: int = 0
     """Number of secrets that are left out because they have a triage decision."""
+
+
+class Additions(Protocol):
+    """Compares commits with their parents. The `Head` of a repository has one, as `additions`."""
+
+    incomplete: bool
+    """Whether a commit could not be compared."""
+
+    def commits(self, last: str, since: int) -> Iterator[str]:
+        """Yield HEAD and its ancestors, back to the commit `last` or to the Unix time `since`."""
+
+    def added(self, name: str, blobs: Container[str], since: int) -> str:
+        """Return one of `blobs` if a commit made since then has them in more files than its parents; else ""."""
 
 
 class Shard(Protocol):
@@ -71,6 +84,12 @@ class Shard(Protocol):
 
     def forget(self, target_id: str) -> None:
         """Drop the state of a target that gets no more units until it is planned again. Call it after a commit."""
+
+    def next_round(self, target_id: str) -> None:
+        """Begin another round of a target that was not forgotten: the secrets found so far are known from now on."""
+
+    def reopen(self, record: UnitRecord, head: Head) -> list[Finding]:
+        """Note in a `head` mark which fixed secrets are back, and return a finding of each. Then `add` the mark."""
 
     def last_head(self, record: UnitRecord) -> str:
         """Return the version of the last `head` unit of a record's target; empty if the rules have changed since."""

@@ -20,13 +20,14 @@ from gossip.schemas.ledger import DETAIL_CHARS_MAX, LOSS_NAMES_MAX, Event, RunRe
 from gossip.schemas.live import CheckRow, Facts
 from gossip.schemas.summary import Loss, Summary
 from gossip.schemas.tables import FORMER_ID, KIND_FOUND, LEDGER, NAME_HASH, OCCURRENCES, RUNS, TABLES, arrow_schema
-from gossip.schemas.triage import Verdict
+from gossip.schemas.triage import REOPENED, Verdict
 
 _END, _ESCAPED_END = ": ", ":\\x20"
 _LENGTH = re.compile(r"\((\d{1,18})\)\Z")
 _EVENT_FIELDS = frozenset(f.name for f in fields(Event)) - {"kind"}
 STORED_FIELDS = tuple(name for name in FINDING_FIELDS if name in {column.name for column in TABLES[OCCURRENCES]})
 """The fields of a finding that are also columns of the lake."""
+FINDING_ROW = tuple(name for name in STORED_FIELDS if name != "parts")
 _FINDING_COLUMNS = tuple(name for name in STORED_FIELDS if name != "target")
 
 Columns = dict[str, list[Any]]
@@ -77,14 +78,25 @@ def occurrence_columns(units: Iterable[Accepted], stamp: Stamp) -> Columns:
             columns[name] = [get(item) if type(item) is Finding else get(item) or None for item in items]
         else:
             columns[name] = [get(item) if type(item) is Finding else None for item in items]
-    columns["facts"] = [_stored_facts(item) if type(item) is Finding else None for item in items]
+    columns["facts"] = [_stored_facts(item) for item in items]
     columns["parts"] = [parts and [_part_text(part) for part in parts] for parts in columns["parts"]]
     columns[FORMER_ID] = [(item.former_id or None) if type(item) is Finding else None for item in items]
     columns["secret_bytes"] = [None if text is None else secret_bytes(text) for text in columns["preview"]]
     return columns
 
 
-def _stored_facts(finding: Finding) -> list[str]:
+def stored_finding(row: Sequence[Any]) -> Finding:
+    """Rebuild a finding from the columns FINDING_ROW. It lacks `parts` and the fields that the lake does not store."""
+    given = {name: value for name, value in zip(FINDING_ROW, row, strict=True) if value is not None}
+    facts = dict(text.partition("=")[::2] for text in given.get("facts", ()))
+    given |= {name: tuple(value) for name, value in given.items() if isinstance(value, list)}
+    given |= {LINK: facts.pop(LINK, ""), NAME_HASH: facts.pop(NAME_HASH, ""), "facts": tuple(facts.items())}
+    return Finding(**given)
+
+
+def _stored_facts(finding: Finding | Event) -> list[str] | None:
+    if isinstance(finding, Event):
+        return fact_texts(((REOPENED, finding.reopened),)) if finding.reopened else None
     more = (LINK, finding.link), (NAME_HASH, finding.name_hash)
     return fact_texts((*finding.facts, *(fact for fact in more if fact[1])))
 

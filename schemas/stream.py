@@ -200,6 +200,7 @@ ANSWER_HEADERS = (("gossip-schema", b"liveness/1"), ("content-type", b"applicati
 """Headers of an event that carries a row of the table `liveness`."""
 
 _TEXT = {"type": "string"}
+_FLAG = {"type": "boolean"}
 _HASH = {"type": "string", "pattern": "^[0-9a-f]{64}$"}
 _TEXTS = {"type": "array", "items": _TEXT}
 _COUNT = {"type": "integer", "minimum": 0}
@@ -238,7 +239,7 @@ _FIELDS: dict[str, Any] = {
     "author": _TEXT,
     "email": _TEXT,
     "date": _TEXT,
-    "unreachable": {"type": "boolean"},
+    "unreachable": _FLAG,
     "decode_path": _TEXTS,
     "container_path": _TEXTS,
     "validation": {"enum": ["valid", "invalid", "indeterminate", "none"]},
@@ -256,7 +257,8 @@ EVENT_SCHEMA: dict[str, Any] = {
     "title": "A secret that Gossip found",
     "description": f"Value of an event with the header gossip-schema={EVENT_VERSION}; its key is finding_id.",
     "type": "object",
-    "properties": _FIELDS | {"role": _TEXT, "link": _TEXT},
+    "properties": _FIELDS
+    | {"role": _TEXT, "link": _TEXT, "first_occurrence": _FLAG, "backfill": _FLAG, "reopened": _TEXT},
     "required": list(_FIELDS),
 }
 """JSON Schema of an event's value. No field holds the secret."""

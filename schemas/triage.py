@@ -17,6 +17,9 @@ OPEN_STATUSES = ("open", "accepted")
 KNOWN_STATES = ("open", "present", "removed", "reappeared")
 """All states of a finding but `retracted`."""
 REASON_CHARS_MAX = 1000
+REOPENED = "reopened"
+"""The fact of a `present` or `absent` event that says why a fixed secret is open again."""
+STILL_ACCEPTED = "the provider still accepts it"
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from typing import Any
 from gossip.engine.roles import NAMESPACES, PATTERNS
 from gossip.schemas.finding import EXPIRES, FORMLESS_TAGS, KEY_TAGS, LINK, LOCATION
 from gossip.schemas.tables import NAME_HASH
+from gossip.schemas.triage import REOPENED
 
 
 def _literal(text: str) -> str:
@@ -27,7 +28,7 @@ def rank_sql(value: str, ranks: Mapping[Any, int]) -> str:
 FACT_SQL = MappingProxyType(
     {
         name: f"coalesce(list_filter(facts, lambda fact: fact ^@ '{name}=')[1][{len(name) + 2}:], '')"
-        for name in (EXPIRES, LINK, LOCATION, NAME_HASH)
+        for name in (EXPIRES, LINK, LOCATION, NAME_HASH, REOPENED)
     }
 )
 """SQL for the values of some facts of an occurrence, by name. A fact that it lacks is empty."""

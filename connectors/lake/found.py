@@ -37,7 +37,7 @@ _LISTED_MAX = 1000
 _COLUMNS = """
 finding_id rule_id description level confidence status reason until decided_by decided_at state introduced first_seen
 last_seen removed_commit target secret_hash preview secret_bytes validation unreachable rule_fingerprint places paths
-target_id role finding_ids rule_ids tags occurrences
+target_id role finding_ids rule_ids tags reopened reopened_at occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
@@ -46,7 +46,7 @@ unreachable decode_path container_path location start end expires link role name
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
 PLACE_FIELDS = tuple(_PLACE_FIELDS.split())
-_TIMES = frozenset({"until", "decided_at", "introduced", "first_seen", "last_seen"})
+_TIMES = frozenset({"until", "decided_at", "reopened_at", "introduced", "first_seen", "last_seen"})
 _ORDER = "introduced, rule_id, finding_id"
 AT_HEAD = "coalesce(at_head, CASE WHEN regexp_full_match(first_path, '<(commit|tag) .*>') THEN false END)"
 """SQL for whether a secret is in the files. The lake does not record that of one which only messages hold."""
@@ -134,6 +134,8 @@ class Wanted:
     ids: tuple[str, ...] = ()
     liveness: tuple[str, ...] = ()
     """Results of verification: `live`, `limited`, `revoked`, `unclear`; or `unasked`."""
+    unrevoked_if_fixed: bool = False
+    """Whether to leave out the fixed secrets that their provider is known to refuse."""
 
 
 class Findings:
@@ -338,7 +340,7 @@ def _iso(column: str) -> str:
 
 def _conditions(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
     """Return SQL conditions on a view with one row per `key`, and the values of their parameters in order."""
-    conditions: list[str] = []
+    conditions = [f"NOT (status = 'fixed' AND {VERDICT} = 'revoked')"] * wanted.unrevoked_if_fixed
     values: list[Any] = []
 
     def one_of(condition: str, given: tuple[str, ...], times: int = 1) -> str:

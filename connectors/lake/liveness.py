@@ -24,11 +24,18 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
     from gossip.connectors.lake.table import LakeTable
 
+MAY_WORK = Wanted(statuses=(*OPEN_STATUSES, "fixed"), states=KNOWN_STATES, unrevoked_if_fixed=True)
+"""The secrets to verify. `fixed` is only a claim until the provider confirms it."""
+
+_CHOSEN = (
+    "tenant, finding_id, rule_id, confidence, level, secret_hash, if(status = 'fixed', decided_at, NULL) AS fixed_at"
+)
+_SECRETS = "SELECT count(DISTINCT secret_hash) FROM wanted WHERE fixed_at ISNULL OR rule_id IN (SELECT unnest($1))"
 _PLACES = f"""
 SELECT o.secret_hash, finding_id, w.rule_id, o.preview, o.validation, o.facts, o.target, path, line,
        coalesce(object_id, '') AS object_id, start, "end", decode_path, container_path, target_id,
        max(seen_at) OVER (PARTITION BY finding_id) AS seen_at, {FACT_SQL[NAME_HASH]} AS name_hash, tags,
-       coalesce(o."commit", '') AS "commit",
+       coalesce(o."commit", '') AS "commit", fixed_at,
        if(w.level = 'low', o.confidence, w.confidence) AS confidence,
        if(w.level = 'low', coalesce(role, ''), {ROLE_SQL}) AS role
 FROM found o JOIN wanted w USING (tenant, finding_id) LEFT JOIN presence USING (tenant, occurrence_id)
@@ -55,6 +62,10 @@ _COUNTS = """
 SELECT live, count(DISTINCT secret_hash) AS secrets FROM findings
 WHERE live IS NOT NULL AND status IN $statuses AND state IN $states GROUP BY ALL
 """
+_WORKING = """
+SELECT DISTINCT finding_id, live, live_at FROM occurrence_rows JOIN live_secrets USING (tenant, secret_hash)
+WHERE finding_id IN (SELECT unnest($1)) AND live IN ('live', 'limited') ORDER BY ALL
+"""
 _KNOWN = """
 SELECT r.*, live, live_at, live_reason, live_facts
 FROM (FROM liveness_rows WHERE tenant = $tenant QUALIFY seq = max(seq) OVER (PARTITION BY secret_hash)) r
@@ -70,9 +81,9 @@ def secret_places(
     Raises the errors of `views.query`.
     """
     with closing(connect(place)) as connection:
-        choose(connection, wanted, "tenant, finding_id, rule_id, confidence, level, secret_hash", view="findings")
+        choose(connection, wanted, _CHOSEN, view="findings")
         with Explained():
-            ((secrets,),) = connection.execute("SELECT count(DISTINCT secret_hash) FROM wanted").fetchall()
+            ((secrets,),) = connection.execute(_SECRETS, [[*rules, ""]]).fetchall()
         rows = _rows(connection, _PLACES, {"rules": [*rules, ""], "tenant": tenant, "most": most})
         return [SecretPlace(**row | _lists(row)) for row in rows], secrets
 
@@ -116,6 +127,16 @@ def has_target(place: Location, globs: Sequence[str]) -> bool:
     sql = "SELECT 1 FROM ledger_rows, (SELECT unnest($1) AS name) WHERE target = name OR target GLOB name LIMIT 1"
     with closing(connect(place)) as connection:
         return any(_rows(connection, sql, [list(globs)]))
+
+
+def working_findings(place: Location, ids: Sequence[str]) -> list[dict[str, Any]]:
+    """Return `finding_id`, `live` and `live_at` of those findings whose secrets worked when they were last verified."""
+    try:
+        place.table(LIVENESS)
+    except LakeMissingError:
+        return []
+    with closing(connect(place)) as connection:
+        return list(_rows(connection, _WORKING, [list(ids)]))
 
 
 def verdict_counts(place: Location) -> dict[str, int]:

@@ -6,7 +6,7 @@ import threading
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, cast
@@ -17,20 +17,33 @@ from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.triage import Verdicts
 from gossip.engine.identity import match_id, tenant_id
 from gossip.engine.incremental.ledger import ledger_state
+from gossip.engine.incremental.news import SecretRanks, Shown, backfill_of
 from gossip.engine.incremental.policies import LedgerRow, Running, Standing, standing
 from gossip.engine.incremental.records import Records, shard_of
-from gossip.engine.incremental.target import TargetMemory
+from gossip.engine.incremental.reopening import FixedSecret, LastScan, Row, fixed_secrets, reopenings
+from gossip.engine.incremental.target import SECRET_COLUMNS, TargetMemory, known_secrets
 from gossip.schemas.errors import MisuseError
-from gossip.schemas.ledger import KIND_ACCESS, KIND_HEAD, KIND_RULES, STATUS_OF_LABEL, ShardContext, UnitRecord
+from gossip.schemas.ledger import (
+    KIND_ACCESS,
+    KIND_HEAD,
+    KIND_RULES,
+    STATUS_OF_LABEL,
+    UNITS_WITHOUT_CONTENT,
+    ShardContext,
+    UnitRecord,
+)
 from gossip.schemas.memory import LedgerState, News, Shard
 from gossip.schemas.protocols import Seen
+from gossip.schemas.rows import FINDING_ROW, stored_finding
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
 
 if TYPE_CHECKING:
     from typing import Any
 
     from gossip.connectors.lake.location import Location
+    from gossip.schemas.finding import Finding
     from gossip.schemas.memory import Outbox, Unreported
+    from gossip.schemas.protocols import Head
     from gossip.schemas.rows import Columns
 
 _VERDICTS_PAUSE = timedelta(seconds=15)
@@ -57,6 +70,9 @@ class LakeMemory:
         self._outbox = outbox
         self.unreported: Unreported | None = None
         """Receives the new findings before they are committed, if the run has outputs that must get them."""
+        self.shown = Shown()
+        self.left: Mapping[str, set[str]] = {}
+        """By target id, the secrets that earlier runs have left for this one to report."""
         self.location = location
         self.context = context
         self.shards = shards
@@ -102,6 +118,12 @@ class LakeMemory:
             for seq, ordinal, *rest in rows:
                 row = LedgerRow((seq, ordinal), *rest)
                 yield row._replace(losses=row.losses or [])
+
+    def recorded_at(self, target_id: str, shard: int, row: LedgerRow) -> datetime:
+        """Return the time at which one of a target's ledger rows was written."""
+        where = self._of_target(target_id) | {"seq": row.moment[0]}
+        time: datetime = next(ledger_rows(self.tables, ("recorded_at",), shard_name(shard), where))[0]
+        return time
 
     def _of_target(self, target_id: str) -> dict[str, str | int]:
         return {"tenant": self.context.tenant, "target_id": target_id}
@@ -170,11 +192,11 @@ class LakeMemory:
         return None if self._outbox is None else self._outbox(number, self.written)
 
     def written(self, number: int, seq: int) -> set[str]:
-        """Ids of the occurrences of a shard's commit; none where it is not there."""
+        """Ids of the occurrences that a shard's commit has added or opened again; none where it is not there."""
         with suppress(LakeMissingError):
             found = self.location.table(OCCURRENCES)  # not cached: a shard may be between its check and its write
-            where: dict[str, str | int] = {"seq": seq, "kind": KIND_FOUND}
-            return {name for (name,) in found.rows(("occurrence_id",), shard_name(number), where)}
+            rows = found.rows(("occurrence_id", "kind", "facts"), shard_name(number), {"seq": seq})
+            return {name for name, kind, facts in rows if kind == KIND_FOUND or facts}
         return set()
 
 
@@ -200,6 +222,10 @@ class LakeShard:
         """By target id."""
         self._units: defaultdict[str, list[tuple[str, str]]] = defaultdict(list)
         """By target id, the (policy, unit id) pairs that were added or recalled."""
+        self._reopened: list[Finding] = []
+        """The findings of the secrets that the next record opens again."""
+        self._scanned: set[str] = set()
+        """The targets whose content this shard has got. Their later rounds are no backfill, even after a loss."""
 
     def add(self, record: UnitRecord) -> News | None:
         """Take a record; None where it is done already. Raises FencedError and errors of the storage."""
@@ -222,11 +248,47 @@ class LakeShard:
             self._memory.verdicts.invalidate()
         news = target.news.take(record.findings)
         self._units[record.target_id].append((record.policy, record.unit_id))
-        new = {finding.occurrence_id for finding in news.findings}
+        if record.kind not in UNITS_WITHOUT_CONTENT:
+            self._scanned.add(record.target_id)
+        new = {finding.occurrence_id: finding for finding in news.findings}
+        record.findings = [new.get(finding.occurrence_id, finding) for finding in record.findings]
+        again, self._reopened = self._reopened, []
         if self._memory.unreported is not None:  # first, because a full buffer commits at once
-            self._memory.unreported.add(record.target_id, news.findings)
-        self.commits.add(record, (f.occurrence_id for f in record.findings if f.occurrence_id not in new))
+            self._memory.unreported.add(record.target_id, [one for one in news.findings if not one.known] + again)
+        self.commits.add(record, (f.occurrence_id for f in record.findings if f.occurrence_id not in new), again)
         return news
+
+    def reopen(self, record: UnitRecord, head: Head) -> list[Finding]:
+        """Note in a `head` mark which fixed secrets are back, and return a finding of each. Then `add` the mark."""
+        target = self._targets.get(record.target_id) or self._load(record)
+        fixed = [secret for secret in self._fixed(record.target_id) if not secret.reopened]
+        if not fixed or self.commits.written.is_done(record.unit_id, target.policy):
+            return []
+        last = _last_scan(*self._memory.stands(record.target_id, self._number))
+        events = {event.occurrence_id: event for event in reopenings(fixed, head, record.events, last)}
+        if not events:
+            return []
+        record.events = [*(event for event in record.events if event.occurrence_id not in events), *events.values()]
+        rows = self._rows(record.target_id, ("kind", *FINDING_ROW))
+        found = (stored_finding(row) for kind, *row in rows if kind == KIND_FOUND)
+        back = {one.occurrence_id: one._replace(target=record.target) for one in found if one.occurrence_id in events}
+        self._reopened = [one.open_again(events[name].reopened) for name, one in back.items()]
+        return list(self._reopened)
+
+    def _fixed(self, target_id: str) -> list[FixedSecret]:
+        fixed = self._memory.verdicts.fixed(target_id)
+        return fixed_secrets(fixed, map(Row._make, self._rows(target_id, Row._fields))) if fixed else []
+
+    def _rows(self, target_id: str, columns: tuple[str, ...]) -> Iterator[tuple[Any, ...]]:
+        """Columns of a target's occurrences and events, as the lake has them after the next commit."""
+        yield from self._memory.found(target_id, self._number, columns)
+        buffered = self.commits.buffered(target_id)
+        yield from zip(*(buffered[name] for name in columns), strict=True)
+
+    def next_round(self, target_id: str) -> None:
+        """Begin another round of a target that was not forgotten: the secrets found so far are known from now on."""
+        if target_id in self._targets:
+            self._begin(target_id, *self._memory.stands(target_id, self._number))
 
     def close(self) -> None:
         """Close the outbox. Call this after the last commit."""
@@ -260,5 +322,24 @@ class LakeShard:
             partial(memory.found, target_id, self._number),
         )
         target = self._targets[target_id] = TargetMemory(memory.context.tenant, records, stands, rows, occurrences)
-        target.news.decided = memory.verdicts.on(target_id)
+        self._begin(target_id, stands, rows)
         return target
+
+    def _begin(self, target_id: str, stands: Standing, rows: list[LedgerRow]) -> None:
+        """Read what tells the new secrets of a target's next round from the others."""
+        memory, target = self._memory, self._targets[target_id]
+        news = target.news
+        news.decided = memory.verdicts.on(target_id)
+        # The decisions may have been read before a scan opened some of them again.
+        news.decided -= {secret.secret_hash for secret in self._fixed(target_id) if secret.reopened}
+        news.secrets = SecretRanks(memory.shown, memory.left.get(target_id, ()))
+        stored = self._rows(target_id, SECRET_COLUMNS) if target.owners or any(row.findings for row in rows) else ()
+        for known in known_secrets(stored, stands, _last_scan(stands, rows).seq, memory.verdicts.opened(target_id)):
+            news.secrets.know(*known)
+        times = partial(memory.recorded_at, target_id, self._number)
+        news.backfill = None if target_id in self._scanned else backfill_of(rows, stands, times, datetime.now(UTC))
+
+
+def _last_scan(stands: Standing, rows: list[LedgerRow]) -> LastScan:
+    end = max((row for row in rows if row.kind == KIND_HEAD), default=None)
+    return LastScan(end.moment[0], end.version.partition(" ")[0], end.policy == stands.policy) if end else LastScan()

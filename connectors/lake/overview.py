@@ -91,8 +91,10 @@ _DAY = "floor(epoch({}) / 86400)::INTEGER"
 _FINDINGS = """
 SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, preview, target, places,
        CASE WHEN NOT at_head THEN 'removed' ELSE state END AS state,
-       {introduced} AS introduced, {decided_at} AS decided, {until} AS until, validation, unreachable, reason,
-       decided_by, {verdict} AS verdict, floor(epoch(live_at) / 60)::BIGINT AS asked, live_reason AS unclear,
+       {introduced} AS introduced, {decided_at} AS decided, {until} AS until, validation, unreachable,
+       coalesce('It was marked as fixed by ' || decided_by || ', but ' || reopened || '.', reason) AS reason,
+       if(reopened ISNULL, decided_by, NULL) AS decided_by,
+       {verdict} AS verdict, floor(epoch(live_at) / 60)::BIGINT AS asked, live_reason AS unclear,
        array_to_string(live_facts, '; ') AS facts, said_by, role, strftime(expires, '%Y-%m-%dT%H:%M:%SZ') AS expires,
        array_to_string([one FOR one IN rule_ids IF one <> rule_id], ', ') AS other_rules,
        array_to_string([left(one, 12) FOR one IN finding_ids IF one <> finding_id], ' ') AS other_ids

@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.lake.storage import LakeMissingError
@@ -26,6 +27,7 @@ from gossip.schemas.tables import KIND_FOUND, LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Tables
+    from gossip.schemas.finding import Finding
     from gossip.schemas.memory import Outbox
 
 BUFFER_ROWS_MAX = 50_000
@@ -234,6 +236,8 @@ class CommitShard:
         self.outbox = outbox
         self._known: set[str] = set()
         """Ids of buffered occurrences that were reported before."""
+        self._again: list[Finding] = []
+        """Findings of the secrets that buffered events open again."""
         self._context = context
         self._buffer_rows = buffer_rows
         self._clock = clock
@@ -245,15 +249,16 @@ class CommitShard:
         self.tables.recover()
         self.written = Written(self.tables, context)
 
-    def add(self, record: UnitRecord, known: Iterable[str] = ()) -> bool:
+    def add(self, record: UnitRecord, known: Iterable[str] = (), again: Iterable[Finding] = ()) -> bool:
         """Buffer one unit; return False if it is already done and was dropped. May commit, and raise as `commit` does.
 
-        `known`: ids of its occurrences that the outbox need not send.
+        `known`: ids of its occurrences that the outbox need not send. `again`: other findings that it must send.
         """
         unit = self.written.accept(record)
         if unit is None:
             return False
         self._buffer.append(unit)
+        self._again += again
         self.waiting += len(unit.findings) + len(unit.events) + 1
         self._known.update({finding.occurrence_id for finding in unit.findings}.intersection(known))
         if self.waiting >= self._buffer_rows:
@@ -273,9 +278,12 @@ class CommitShard:
         """Empty the buffer into rows of both tables and stage its new findings. The commit must follow at once."""
         units, self._buffer, self.waiting = self._buffer, [], 0
         known, self._known = self._known, set()
+        again, self._again = self._again, []
         stamp = Stamp(self._context, self.shard, self.tables.seq, self._clock())
         if self.outbox is not None:
-            self.outbox.stage(stamp.seq, (f for unit in units for f in unit.findings if f.occurrence_id not in known))
+            known.update(finding.occurrence_id for finding in again)
+            new = (f for unit in units for f in unit.findings if f.occurrence_id not in known)
+            self.outbox.stage(stamp.seq, chain(new, again))
         return occurrence_columns(units, stamp), ledger_columns(units, stamp)
 
 

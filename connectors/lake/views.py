@@ -22,6 +22,7 @@ from gossip.schemas.errors import GossipError, MisuseError, PermanentError, Retr
 from gossip.schemas.finding import EXPIRES
 from gossip.schemas.roles import ROLE_RANKS
 from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TRIAGE, arrow_schema
+from gossip.schemas.triage import REOPENED, STILL_ACCEPTED
 
 if TYPE_CHECKING:
     import duckdb
@@ -121,7 +122,7 @@ _ROLES = str(sorted(ROLE_RANKS, key=lambda role: (ROLE_RANKS[role], not role)))
 def _grouped_view(key: str, merged: str, more: str = "") -> str:
     """Return SQL with one row per `key`. `merged` makes these rows from `grouped`, which has one per finding.
 
-    Retracted occurrences count only if the row has no others. `more` are further columns.
+    Retracted occurrences count only if the row has no others. `more` are further columns, each with its comma.
     """
     # Lists take the place of DISTINCT aggregates, which DuckDB computes even for a query that does not use them.
     return f"""
@@ -174,6 +175,7 @@ SELECT tenant, finding_id, g.rule_id, description, confidence, level,
        CASE WHEN NOT g.at_head AND NOT h.at_head THEN h.removed_at END AS removed_at,
        secret_hash, preview, secret_bytes, validation, unreachable, target, target_id, rule_fingerprint,
        v.live, v.live_at, v.live_reason, v.live_facts, {_ROLES}[coalesce(best_today, best_ever)] AS role, {more}
+       t.reopened, t.reopened_at
 FROM ({merged}) g LEFT JOIN heads h USING ({SECRET_KEY})
 LEFT JOIN triage t USING (tenant, finding_id) LEFT JOIN live_secrets v USING (tenant, secret_hash)
 """
@@ -224,7 +226,7 @@ SELECT DISTINCT l.tenant, l.target_id, l.secret_hash, o.secret_hash AS form FROM
 """
 """For each of `secrets`, the hashes of all its forms: a changed rule may match more or less of the same text."""
 
-_TRIAGE_VIEW = """
+_TRIAGE_VIEW = f"""
 WITH judged AS (
   SELECT DISTINCT t.*, o.target_id, o.secret_hash
   FROM triage_rows t LEFT JOIN (
@@ -234,22 +236,34 @@ WITH judged AS (
     SELECT tenant, former_id, target_id, secret_hash FROM occurrence_rows
     WHERE kind = 'found' AND former_id IN (SELECT finding_id FROM triage_rows)
   ) o ON o.tenant = t.tenant AND o.name = t.finding_id
-), forms AS ({forms}), last AS (
+), forms AS ({FORMS.format(secrets="judged")}), last AS (
   SELECT j.* REPLACE (f.form AS secret_hash)
   FROM judged j LEFT JOIN forms f USING (tenant, target_id, secret_hash)
   QUALIFY row_number() OVER (PARTITION BY tenant, target_id, coalesce(form, finding_id) ORDER BY seq DESC) = 1
 ), findings AS (
   SELECT DISTINCT tenant, target_id, secret_hash, finding_id FROM occurrence_rows
   SEMI JOIN last USING (tenant, target_id, secret_hash) WHERE kind = 'found'
+), disproofs AS (
+  SELECT tenant, f.target_id, f.secret_hash, seen_at AS since, {FACT_SQL[REOPENED]} AS why
+  FROM findings f JOIN occurrence_rows USING (tenant, finding_id) WHERE kind IN ('present', 'absent') AND len(facts) > 0
+  UNION ALL
+  SELECT tenant, target_id, secret_hash, asked_at, '{STILL_ACCEPTED}'
+  FROM findings JOIN liveness_rows USING (tenant, secret_hash) WHERE status IN ('live', 'limited')
+), again AS (
+  SELECT tenant, target_id, secret_hash, arg_min(why, since) AS reopened, min(since) AS reopened_at
+  FROM last JOIN disproofs USING (tenant, target_id, secret_hash)
+  WHERE status = 'fixed' AND since > decided_at AND why <> '' GROUP BY ALL
 )
 SELECT tenant, coalesce(f.finding_id, l.finding_id) AS finding_id,
        l.* EXCLUDE (tenant, finding_id),
        coalesce(status = 'accepted' AND until <= now(), false) AS expired,
-       CASE WHEN status = 'accepted' AND until <= now() THEN 'open' ELSE status END AS holds
+       CASE WHEN (status = 'accepted' AND until <= now()) OR reopened NOTNULL THEN 'open' ELSE status END AS holds,
+       reopened, reopened_at
 FROM last l LEFT JOIN findings f USING (tenant, target_id, secret_hash)
-""".replace("{forms}", FORMS.format(secrets="judged"))
+LEFT JOIN again USING (tenant, target_id, secret_hash)
+"""
 """Each finding with the last triage decision on its secret in its target, whichever rule's finding that was made on.
-`holds` is the status in effect now, since an acceptance may have expired.
+`holds` is the status in effect now, since an acceptance may have expired, and `fixed` may have turned out false.
 """
 
 _LIVE_SECRETS_VIEW = """
@@ -281,7 +295,7 @@ VIEWS = (
     ("liveness", "SELECT * FROM liveness_rows"),
     ("live_secrets", _LIVE_SECRETS_VIEW),
     ("findings", _grouped_view(KEYS["findings"], _WITH_STATE_OF_VALUE) + "ORDER BY first_seen, rule_id, finding_id"),
-    ("secrets", _grouped_view(SECRET_KEY, _BY_VALUE, "finding_ids, rule_ids, tags, expires")),
+    ("secrets", _grouped_view(SECRET_KEY, _BY_VALUE, "finding_ids, rule_ids, tags, expires,")),
     ("ledger", _LEDGER_VIEW),
     ("runs", "SELECT * FROM run_rows"),
 )

@@ -38,6 +38,10 @@ _SENTENCES: Final = MappingProxyType(
             "1 secret that was there before is left out; --whole-files reports it",
             "{:,} secrets that were there before are left out; --whole-files reports them",
         ),
+        "known": (
+            "1 secret that earlier scans found is left out; gossip findings lists it",
+            "{:,} secrets that earlier scans found are left out; see gossip findings",
+        ),
         "left-out": (
             "1 more finding is not in this file, which may hold no more; other formats have it",
             "{:,} more findings are not in this file, which may hold no more; other formats have them",
@@ -53,6 +57,10 @@ _SENTENCES: Final = MappingProxyType(
         "no-size": (
             "1 input of unknown size was scanned without regard to --max-file-size",
             "{:,} inputs of unknown size were scanned without regard to --max-file-size",
+        ),
+        "reopened": (
+            "1 secret that was marked as fixed is open again; findings show says why",
+            "{:,} secrets marked as fixed are open again; findings show says why",
         ),
         "repositories": (
             "1 repository in a folder was scanned without its history; name its root",

@@ -28,8 +28,8 @@ Kept = tuple[str, Finding]
 class Unreported:
     """The folder of unreported findings, as one run uses it. One process of the run adds, and one settles."""
 
-    def __init__(self, state: str) -> None:
-        self._folder = Path(state, FOLDER)
+    def __init__(self, state: str, folder: str = FOLDER) -> None:
+        self._folder = Path(state, folder)
         self._own = self._folder / f"{os.urandom(8).hex()}.jsonl"
         self._unsynced = False
 

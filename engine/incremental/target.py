@@ -8,12 +8,14 @@ rule, and not triaged), and which earlier findings a change of rules retracts or
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from datetime import datetime
 from typing import Any, NamedTuple
 
 from gossip.engine.identity import lowered_version, match_id, occurrence_id, tenant_id
 from gossip.engine.incremental.ledger import last_end
+from gossip.engine.incremental.news import Backfill, SecretRanks, Shown
 from gossip.engine.incremental.policies import LedgerRow, Standing
 from gossip.engine.incremental.records import Records
 from gossip.schemas.finding import Finding
@@ -21,7 +23,7 @@ from gossip.schemas.ledger import KIND_CHANGE, KIND_HEAD, KIND_RULES, Event, Uni
 from gossip.schemas.memory import News
 from gossip.schemas.tables import KIND_FOUND, KIND_RESTORED, KIND_RETRACTED
 
-COLUMNS = ("occurrence_id", "unit_id", "policy_hash", "rule_fingerprint", "kind", "secret_hash")
+COLUMNS = ("occurrence_id", "unit_id", "policy_hash", "rule_fingerprint", "kind")
 """The occurrence columns that are needed to tell which findings are new."""
 
 
@@ -45,7 +47,7 @@ class StoredPlace(NamedTuple):
         return 2 * shared >= finding.end - finding.start > 0 or (self.start, self.end) == (finding.start, finding.end)
 
 
-PLACE_COLUMNS = StoredPlace._fields[2:]
+PLACE_COLUMNS = StoredPlace._fields[1:]
 """Further columns, needed if the rules have changed."""
 
 
@@ -62,9 +64,8 @@ class TargetNews:
         """The hashes of secrets that have a triage decision."""
         self._counted: set[str] = set()
         """The hashes of triaged secrets that this scan has already counted."""
-        self.secrets: set[str] = set()
-        """The hashes of the secrets that the target is known to have."""
-        self.backfill = False
+        self.secrets = SecretRanks(Shown())
+        self.backfill: Backfill | None = None
 
     def know(self, occurrence: bytes, place: StoredPlace | None) -> None:
         """Register a stored occurrence as known. `place` is needed only if rules rescan known content."""
@@ -91,16 +92,15 @@ class TargetNews:
             occurrence = bytes.fromhex(finding.occurrence_id)
             if occurrence not in self._reported and self._before(finding) is None and not self._demoted(finding):
                 fresh.append(finding)
+            else:
+                self.secrets.carry_over(finding)
             self._reported.add(occurrence)
         reported = [finding for finding in fresh if finding.secret_hash not in self.decided]
         settled = {finding.secret_hash for finding in fresh} & self.decided - self._counted
         self._counted |= settled
-        return News([self._marked(finding) for finding in reported], len(settled))
-
-    def _marked(self, finding: Finding) -> Finding:
-        first = finding.secret_hash not in self.secrets
-        self.secrets.add(finding.secret_hash)
-        return finding._replace(first_occurrence=first, backfill=self.backfill)
+        if self.backfill is not None:
+            reported = [finding._replace(backfill=self.backfill.holds(finding)) for finding in reported]
+        return News(self.secrets.marked(reported), len(settled))
 
     def _demoted(self, finding: Finding) -> bool:
         """Whether a lowered occurrence was reported before at its full level, as when its file moves into the tests."""
@@ -183,6 +183,32 @@ Occurrences = Callable[[tuple[str, ...]], Iterable[tuple[Any, ...]]]
 """Returns the given columns of a target's occurrences and events, for all policies, in any order."""
 
 
+SECRET_COLUMNS = (
+    "kind", "seq", "ordinal", "policy_hash", "rule_fingerprint", "seen_at", "secret_hash", "confidence", "role",
+)  # fmt: skip
+
+
+def known_secrets(
+    rows: Iterable[tuple[Any, ...]], stands: Standing, last_seq: int, opened: Mapping[str, datetime]
+) -> Iterator[tuple[str, int, str | None]]:
+    """Yield the hash, confidence and role of the occurrences that make their secrets known. `rows`: SECRET_COLUMNS.
+
+    An occurrence does not count if it was found before its secret was `opened` again, or if it was retracted by the end
+    of the last complete scan, `last_seq`. A later retraction belongs to a rescan that may find the secret again.
+    """
+    doubtful = set()
+    events: dict[tuple[str, str], tuple[int, int, str]] = {}
+    for kind, seq, ordinal, policy, rule, seen_at, secret, confidence, role in rows:
+        if kind in (KIND_RETRACTED, KIND_RESTORED) and seq <= last_seq:
+            events[policy, rule] = max(events.get((policy, rule), (0, 0, "")), (seq, ordinal, kind))
+        elif kind == KIND_FOUND and (secret not in opened or seen_at >= opened[secret]):
+            if stands.holds(policy, rule):
+                yield secret, confidence, role
+            else:
+                doubtful.add(((policy, rule), (secret, confidence, role)))
+    yield from (found for rule, found in doubtful if rule not in events or events[rule][2] == KIND_RESTORED)
+
+
 class TargetMemory:
     """The state of one target. Loaded at its first record, not at planning, since others may write in between."""
 
@@ -195,7 +221,6 @@ class TargetMemory:
         """The unit that owns each valid occurrence."""
         self._learn(stands, {(row.policy, row.unit) for row in rows}, occurrences)
         end = last_end(rows, stands)
-        self.news.backfill = end is None
         self.head = end.version if end else ""
         """The version of the last `head` mark, committed or not."""
         self._opening, self._closing = ([], []) if end else change_marks(records, stands, occurrences(RULE_COLUMNS))
@@ -216,13 +241,12 @@ class TargetMemory:
         units: dict[str, str] = {}  # interns the unit ids
         # Places are needed only after a rule change, when known content can yield different matches.
         columns = COLUMNS if stands.settled else COLUMNS + PLACE_COLUMNS
-        for occurrence, unit, policy, fingerprint, kind, secret, *place in occurrences(columns):
+        for occurrence, unit, policy, fingerprint, kind, *place in occurrences(columns):
             if kind != KIND_FOUND:
                 continue
             name = bytes.fromhex(occurrence)
             if policy != stands.policy or (policy, unit) in recorded:
-                self.news.know(name, StoredPlace(fingerprint, secret, *place) if place else None)
-                self.news.secrets.add(secret)
+                self.news.know(name, StoredPlace(fingerprint, *place) if place else None)
             if policy == stands.policy:
                 self.owners[name] = units.setdefault(unit, unit)
             elif stands.holds(policy, fingerprint):

@@ -87,6 +87,8 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
     of_secret = {"rule_id": record["rule_id"], EXPIRES: max(place[EXPIRES] for place in places)}
     in_files = False if record["state"] == "open" and is_message(shown["path"]) else _IN_FILES.get(record["state"])
     remarks = [record["status"]] if record["status"] != "open" else []
+    if record["reopened"]:
+        remarks.append(f"open again: {record['reopened']}")
     if in_files is False and not any(place["object_id"] for place in places):
         in_files = None  # a plain file has no history
     if record["state"] == "reappeared" or (in_files is None and record["state"] != "open"):

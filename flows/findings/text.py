@@ -82,7 +82,10 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
 def _status(row: Mapping[str, Any]) -> str:
     if row["decided_by"] is None:
         return str(row["status"])
-    text = f"{row['status']} since {_time(row['decided_at'])} by {row['decided_by']}"
+    decided = f"{_time(row['decided_at'])} by {row['decided_by']}"
+    text = f"{row['status']} since {decided}"
+    if row["reopened"]:
+        text = f"open again since {_time(row['reopened_at'])}, because {row['reopened']}; marked as fixed {decided}"
     if row["until"] is not None:
         text += f", accepted until {_time(row['until'])}{', which is over' * (row['status'] == 'open')}"
     return f"{text}: {row['reason']}" if row["reason"] else text

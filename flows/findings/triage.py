@@ -38,7 +38,7 @@ _CSV_COLUMNS = (
     "finding_id", "rule_id", "description", "level", "confidence", "status", "reason", "until", "decided_by",
     "decided_at", "state", "introduced", "first_seen", "last_seen", "removed_commit", "target", "preview",
     "validation", "unreachable", "places", "authors", "occurrences", *Liveness._fields, "role", "finding_ids",
-    "rule_ids",
+    "rule_ids", "reopened",
 )  # fmt: skip
 
 
@@ -164,6 +164,7 @@ def moment(text: str, option: str, *, end: bool = False) -> datetime:
 def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
     """Record a triage decision for findings. Raises MisuseError and lake errors."""
     from gossip.connectors.lake.found import resolve
+    from gossip.connectors.lake.liveness import working_findings
     from gossip.connectors.lake.triage import record_verdicts
     from gossip.schemas.triage import Verdict
 
@@ -186,6 +187,13 @@ def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
         record_verdicts(place, [replace(proto, finding_id=finding) for finding in ids], tenant=tenant)
     count = sum(map(len, by_tenant.values()))
     say(f"gossip: marked {counted(count, 'finding')} as {'false positive' if status == 'false' else status}\n")
+    for row in working_findings(place, [one for ids in by_tenant.values() for one in ids]) if status == "fixed" else ():
+        name = row["finding_id"][:12]
+        say(
+            f"gossip: warning: {name} was {row['live']} when it was last verified, on {row['live_at']:%Y-%m-%d}. "
+            f"If it still works, it will be open again. Revoke it, then run:\n"
+            f"  {_verify_command(values, '--finding', name)}\n"
+        )
 
 
 def _login() -> str:

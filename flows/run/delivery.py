@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.state.unreported import Unreported
 from gossip.flows.process.child import run_in_child
 from gossip.schemas.errors import GossipError
+from gossip.schemas.results import Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -30,6 +31,10 @@ class Delivery:
         self._targets, self._report, self._memory = scan.config.targets, report, scan.session.memory
         self._memory.unreported = self._unreported = Unreported(scan.session.state.folder)
         report.track()
+        self._memory.shown = self._memory.shown._replace(roles=report.roles)
+        self._memory.left = left = defaultdict[str, set[str]](set)
+        for item, finding in self._unreported.earlier():
+            left[item].add(finding.secret_hash)
         self._others: list[Kept] | None = None
         """The findings that earlier runs have left for other targets; None until the scan is complete."""
 
@@ -57,6 +62,13 @@ class Delivery:
         if ours:
             self._report.add_earlier(run_in_child(due) if forks_later else due())
         self._others = [(item, finding) for item, found in left.items() for finding in found.values()]
+
+    def add_reopened(self, reopened: Iterable[Kept]) -> None:
+        """Report the fixed secrets that verification has opened again, in the same way as a scan's new findings."""
+        for target_id, finding in reopened:
+            index = next(target.index for target in self._targets if target.name == finding.target)
+            self._unreported.add(target_id, [finding])
+            self._report.write(Result(index, [finding]))
 
     def close(self) -> None:
         """Close the outputs, and forget the findings that they have. If one fails, its error is raised and all stay."""

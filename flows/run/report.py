@@ -64,8 +64,13 @@ class RunReport:
         self.earlier = 0
         """How many of the findings an earlier run has found, but could not report."""
         self.levels: Counter[str] = Counter()
-        """Findings by level. `secrets` is the same, but counts a secret that occurs in several places once."""
+        """The news by level: with a state the first occurrences of secrets, and without one all findings."""
         self.secrets: Counter[str] = Counter()
+        """The distinct secrets that were reported, by level."""
+        self.endless = False
+        """Whether the run is a service. It then keeps nothing for each secret, and `secrets` may count one twice."""
+        self._old: set[int] = set()
+        """The secrets that were left out because earlier scans have found them, as 8-byte hashes."""
         self._confidences: dict[int, int] = {}
         """The highest confidence of each secret, which decides its level, as it does in the lake."""
         self._seen: set[int] = set()
@@ -121,6 +126,9 @@ class RunReport:
         if self._watcher is not None:
             self._watcher.update(summary, self._planned_units)
         self.on_result(result)
+        if self.endless:
+            for kept in (self._confidences, self._seen, self._old, self._unplaced, summary.withheld):
+                kept.clear()
 
     def _report(self, findings: list[Finding]) -> None:
         kept = [finding for finding in findings if self._count(finding)]
@@ -203,10 +211,17 @@ class RunReport:
         if self.roles and finding.role not in self.roles:
             summary.suppressed["role"] += 1
             return False
+        if finding.known:
+            summary.notes["known"] += hash(finding.secret_key) not in self._old
+            self._old.add(hash(finding.secret_key))
+            return False
         self.threshold.add(finding)
         summary.findings += 1
+        if finding.reopened:
+            summary.notes["reopened"] += 1
         summary.unreachable += finding.unreachable
-        self.levels[finding.level] += 1
+        if finding.first_occurrence or finding.known is None:
+            self.levels[finding.level] += 1
         # Only 8 bytes are kept per secret. A collision (one in ten million, with a million secrets) skews a count.
         secret = hash(finding.secret_key)
         before = self._confidences.get(secret)

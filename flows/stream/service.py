@@ -48,6 +48,7 @@ if TYPE_CHECKING:
     from gossip.engine.detect.detector import Detector
     from gossip.flows.run.session import Session
     from gossip.flows.service.endpoint import MetricsPage
+    from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter, ResultWriter
     from gossip.schemas.results import Result
     from gossip.schemas.stream import StreamLedger
@@ -140,6 +141,7 @@ class StreamService(Service):
         self._logged = _ALL
         """This machine's partitions, as last logged."""
         self.report = Scan(plan.config, session, detector=detector).report(self.reporters)
+        self.report.endless = not plan.once
 
     def run(self) -> Summary:
         """Run and return the totals of all clusters. Raises ClusterError if restarts do not help, and output errors."""
@@ -180,14 +182,18 @@ class StreamService(Service):
         location, context = self._session.state.lake, self._session.context
         return StreamShard(location, context, self._plan.judging.item.hex(), partition, read_version)
 
-    def _decided(self) -> Callable[[], frozenset[str]]:
-        """A function that returns the hashes of the stream's secrets that have a triage decision."""
+    def _memory(self) -> tuple[Callable[[], frozenset[str]], Callable[[list[Finding]], list[Finding]]]:
+        """A function that returns the hashes of the secrets with a triage decision, and one that marks new secrets."""
         if self._session is None:
-            return frozenset
+            return frozenset, list
+        from gossip.connectors.lake.stream import StreamNews
         from gossip.connectors.lake.triage import Verdicts
 
-        verdicts = Verdicts(self._session.state.lake, self._plan.config.tenant, TRIAGE_DELAY)
-        return lambda: verdicts.on(self._plan.judging.item.hex())
+        session, target_id = self._session, self._plan.judging.item.hex()
+        lake = session.state.lake
+        verdicts = Verdicts(lake, self._plan.config.tenant, TRIAGE_DELAY)
+        news = StreamNews(lake, session.context, target_id, verdicts, session.memory.shown, once=self._plan.once)
+        return partial(verdicts.on, target_id), news.marked
 
     def cluster(self) -> bool:
         """Run a cluster on this machine's partitions. Returns True if it was stopped early, as by a change of them."""
@@ -247,10 +253,11 @@ class StreamService(Service):
         """Run a cluster from the stored positions; return whether it was stopped early. Raises ClusterError."""
         plan, config, rounds = self._plan, self._plan.config, Rounds(0)
         processes = plan.processes(len(mine))
+        memory = self._memory()
 
         def judge(partition: int) -> PartitionJudge:
             maker = FindingMaker(self._detector, config.tenant, config.tenant_key)
-            return PartitionJudge(plan.judging, partition, self._detector, maker, self._decided())
+            return PartitionJudge(plan.judging, partition, self._detector, maker, *memory)
 
         def make_flow(writer: Callable[[], ResultWriter], number: int) -> Dataflow:
             tune_stream_worker()

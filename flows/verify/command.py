@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.found import Wanted
-from gossip.connectors.lake.liveness import LivenessTable, findings_of_secrets, has_target
+from gossip.connectors.lake.liveness import MAY_WORK, LivenessTable, findings_of_secrets, has_target
 from gossip.connectors.objects.access import use_options
 from gossip.connectors.report.base import Output
 from gossip.connectors.state.folder import State, is_state, open_state
@@ -19,6 +19,7 @@ from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.lake_names import storage_options
 from gossip.flows.verify.reading import Targets
+from gossip.flows.verify.reopened import reopened_by, reopened_line
 from gossip.flows.verify.run import Outcome, Run, Verifier
 from gossip.flows.verify.session import verify_now
 from gossip.flows.verify.text import next_step, outcome_pieces, plan_lines, plan_pieces, stderr_text, summary_lines
@@ -26,7 +27,7 @@ from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import WORKING
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS, EXIT_INCOMPLETE, EXIT_SIGNAL
-from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
+from gossip.schemas.triage import KNOWN_STATES
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
@@ -55,12 +56,14 @@ def run_verify(options: VerifyOptions) -> int:
         _write(out, plan_pieces(run, fmt, out.columns))
         say("" if options.quiet else stderr_text(plan_lines(run, left_out)))
         return EXIT_CLEAN
-    run, stop = verify_now(verifier, candidates, state, _topic(options), again=options.again, quiet=options.quiet)
+    to = _topic(options)
+    run, stop = verify_now(verifier, candidates, state, to, again=options.again, quiet=options.quiet)
     outcomes = list(run.outcomes.values())
     _write(out, outcome_pieces(outcomes, left_out, fmt, out, everything=options.everything))
+    again = [reopened_line(finding) for _, finding in reopened_by(run, state.lake, to)]
     if not options.quiet:
         then = next_step(outcomes, options.state) if out.is_terminal else ()
-        say(stderr_text([*summary_lines(outcomes, left_out, run.paused_until), *then]))
+        say(stderr_text([*summary_lines(outcomes, left_out, run.paused_until), *again, *then]))
     return _exit_code(outcomes, exit_zero=options.exit_zero) if stop is None else EXIT_SIGNAL + stop.number
 
 
@@ -84,7 +87,7 @@ def _wanted(options: VerifyOptions, state: State) -> Wanted:
     chosen = Wanted(rules=options.rule_globs, targets=options.targets, states=KNOWN_STATES)
     if options.secrets:
         return replace(chosen, ids=findings_of_secrets(state.lake, options.secrets))
-    return replace(chosen, statuses=OPEN_STATUSES)
+    return replace(MAY_WORK, rules=chosen.rules, targets=chosen.targets)
 
 
 def _refuse_unmatched_filters(options: VerifyOptions, verifier: Verifier, state: State, *, found: bool) -> None:

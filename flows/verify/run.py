@@ -210,8 +210,12 @@ class Run:
         return self.verifier.key.check_key(part.encode() for part in parts).hex()
 
     def _is_fresh(self, candidate: Candidate) -> bool:
-        key = self._check_key(candidate)
-        return not self.again and holds(self._last(candidate), key, datetime.now(UTC), patient=self.patient)
+        key, last = self._check_key(candidate), self._last(candidate)
+        # An answer from before a secret was marked as fixed does not say whether that is true.
+        outdated = last and any(place.fixed_at and place.fixed_at > last.asked_at for place in candidate.places)
+        if last and outdated and last.said.status != "revoked" and candidate.check.effect != "counts":
+            return False
+        return not self.again and holds(last, key, datetime.now(UTC), patient=self.patient)
 
     def _may_have_new_values(self, candidate: Candidate) -> bool:
         """Return whether an occurrence found since the last verification may supply values that were missing."""
@@ -222,6 +226,8 @@ class Run:
 
     def _add(self, plan: RequestPlan) -> None:
         """Queue a plan, unless an unexpired answer exists and the plan has no new values to send."""
+        if not plan.attempts and all(place.fixed_at for place in plan.candidate.places):
+            return  # the file of a fixed secret is often gone, which must not make every later run incomplete
         last = self._last(plan.candidate)
         unchanged = last is not None and last.said.reason not in UNSENT and plan.with_key in {"", last.with_key}
         if unchanged and self._is_fresh(plan.candidate):

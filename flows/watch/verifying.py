@@ -8,16 +8,17 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from gossip.connectors.state.unreported import Unreported
 from gossip.engine.durations import option_seconds
 from gossip.flows.service.background import Background
 from gossip.flows.service.log import log
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.flows.verify.reading import Targets
+from gossip.flows.verify.reopened import reopened_by, reopened_line
 from gossip.flows.verify.run import Run, Verifier
 from gossip.flows.verify.session import open_recorder
 from gossip.flows.verify.text import summary_lines
 from gossip.schemas.live import NOT_READ, WORKING
-from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
@@ -26,10 +27,13 @@ if TYPE_CHECKING:
     from gossip.flows.watch.options import WatchOptions
     from gossip.operators.rounds import Rounds
     from gossip.schemas.config import ScanConfig
+    from gossip.schemas.finding import Finding
 
 Topic = Callable[[], "EventTopic | None"]
 """Opens the topic for results, if any. It is called in the background process."""
 
+_REOPENED = "reopened"
+"""The folder of the state in which a round leaves the findings that it has opened again, for the watch to report."""
 EVERY_SECONDS = 600.0
 GATHER_SECONDS = 10.0
 """Shortest time between two rounds for new findings. Each round reads the lake."""
@@ -47,10 +51,17 @@ class BackgroundVerifier:
         self._round = Background()
         self._began, self._found = -math.inf, 0
         self._was_running = False
+        self.report: Callable[[Finding], None] = lambda _finding: None
+        """Gets the finding of each fixed secret that a round has found to work."""
 
     def tick(self, now: float, found: int, poller: Poller, rounds: Rounds, state: State, to: Topic) -> bool:
         """Start a round if one is due, given `found` findings so far. Returns whether one ended since the last call."""
         ended, age, new = self._was_running and not self._round.running, now - self._began, found != self._found
+        if ended:
+            kept = Unreported(state.folder, _REOPENED)
+            for _, finding in kept.earlier():
+                self.report(finding)
+            kept.keep_only(())
         if new and age >= max(self._every, EVERY_SECONDS):
             self.end()  # a backlog of revoked keys must not delay a new one; stopping loses no answer
         if age >= (min(self._every, GATHER_SECONDS) if new else self._every) and not self._round.running:
@@ -74,16 +85,17 @@ def _targets_here(poller: Poller, rounds: Rounds) -> Targets:
 
 def _round(poller: Poller, rounds: Rounds, options: WatchOptions, state: State, to: Topic) -> None:
     """Verify the targets available on this machine; other machines of a share verify theirs. Raises GossipError."""
-    from gossip.connectors.lake.found import Wanted
+    from gossip.connectors.lake.liveness import MAY_WORK
     from gossip.connectors.lake.storage import LakeMissingError
 
     here = _targets_here(poller, rounds)
     verifier = Verifier(poller.config, options, here)
     try:
-        candidates, _ = verifier.candidates_in(state.lake, Wanted(statuses=OPEN_STATUSES, states=KNOWN_STATES), here)
+        candidates, _ = verifier.candidates_in(state.lake, MAY_WORK, here)
     except LakeMissingError:
         return  # nothing was committed yet
-    with open_recorder(state, verifier.tenant, to(), lambda: None) as recorder:
+    topic = to()
+    with open_recorder(state, verifier.tenant, topic, lambda: None) as recorder:
         # Secrets that have to be fetched come last, so that a slow server does not delay the others.
         for may_fetch in (False, True):
             verifier.reader.may_fetch = may_fetch
@@ -94,8 +106,18 @@ def _round(poller: Poller, rounds: Rounds, options: WatchOptions, state: State, 
             run.verify(recorder, lambda _done, _total: None)
             recorder.recover()
             _log(run, quiet=options.quiet)
+            _keep_reopened(run, state, topic)
             if not candidates:
                 break
+
+
+def _keep_reopened(run: Run, state: State, topic: EventTopic | None) -> None:
+    """Leave the fixed secrets that still work to the supervisor, which reports them."""
+    kept = Unreported(state.folder, _REOPENED)
+    for target_id, finding in reopened_by(run, state.lake, topic):
+        kept.add(target_id, [finding])
+        log(reopened_line(finding), "warning", target=finding.target, finding_id=finding.finding_id)
+    kept.sync()
 
 
 def _log(run: Run, *, quiet: bool) -> None:

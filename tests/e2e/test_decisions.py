@@ -61,7 +61,7 @@ class Work:
 
 @pytest.mark.parametrize("change", CHANGES)
 def test_a_decision_outlives_the_rule(change: str, tmp_path: Path) -> None:
-    """The secret is neither news nor open again, and so is the other one; a new place of that one is news."""
+    """The secret is neither news nor open again, and so is the other one, even at a new place."""
     before, after = CHANGES[change]
     work = Work(tmp_path, before)
     assert {found["path"] for found in work.scan().findings} == {"1.txt", "2.txt"}
@@ -89,7 +89,7 @@ def test_a_decision_outlives_the_rule(change: str, tmp_path: Path) -> None:
     assert list(work.findings("--rule", "token")) == ["2.txt"]
     work.edit("more")
     ran = work.scan()
-    assert ([found["path"] for found in ran.findings], ran.summary["notes"]) == (["2.txt"], {"settled": 1})
+    assert (ran.findings, ran.summary["notes"]) == ([], {"known": 1, "settled": 1})
 
 
 def test_decisions_become_a_baseline(tmp_path: Path) -> None:

@@ -92,6 +92,23 @@ def test_what_was_decided_on_is_not_sent(place: Place) -> None:
     assert place.paths() == Counter(["000.txt", "001.txt", "again-001.txt"])
 
 
+def test_events_say_what_is_new(place: Place) -> None:
+    """A copy of a known secret is sent and not reported. A copy of a fixed one opens it again."""
+    place.write(1)
+    (found,) = place.scan("-f", "jsonl").findings
+    (place.tree / "copy").write_bytes((place.tree / "000.txt").read_bytes())
+    assert place.scan().code == 0
+    assert gossip("findings", "fix", found["finding_id"], "--state", str(place.folder / "state")).code == 0
+    (place.tree / "again").write_bytes((place.tree / "000.txt").read_bytes())
+    assert place.scan().code == 1
+    events = [json.loads(record.value) for record in place.events()]
+    assert [(one["path"], one["first_occurrence"], one["backfill"], one.get("reopened")) for one in events] == [
+        ("000.txt", True, True, None),
+        ("copy", False, False, None),
+        ("again", True, False, "it was put into a file again"),
+    ]
+
+
 def test_a_scan_without_a_state(place: Place) -> None:
     """Every finding is an event of the schema; stdout is left alone unless it is asked for."""
     place.write(FILES)

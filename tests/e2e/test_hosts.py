@@ -122,7 +122,7 @@ def hosts(tmp_path: Path, rules: str, scanned: Any) -> Iterator[Hosts]:
 def test_two_processes_remember_as_one(hosts: Hosts, scanned: Any) -> None:
     """The same findings and rows, under one run; a second run reports nothing, and has a row of its own."""
     succeed(*hosts.pair(output=str(hosts.folder / "unused.jsonl")))
-    assert hosts.report().findings == scanned[1].findings
+    assert hosts.report().plain_findings == scanned[1].plain_findings
     assert hosts.report().summary["status"] == "complete"
     assert not (hosts.folder / "unused.jsonl").exists(), "the first process writes the report"
     assert occurrences(hosts.lake) == scanned[2]
@@ -170,7 +170,7 @@ def test_a_lake_in_a_bucket(hosts: Hosts, scanned: Any, tmp_path_factory: pytest
         options |= {"access_key_id": s3.KEY, "secret_access_key": s3.WORD}
         hosts.keywords |= {"lake": "s3://bucket/lake", "storage_options": options}
         succeed(*hosts.pair())
-        assert hosts.report().findings == scanned[1].findings
+        assert hosts.report().plain_findings == scanned[1].plain_findings
         succeed(*hosts.pair())
         assert hosts.report().findings == []
 
@@ -180,7 +180,7 @@ def test_two_processes_that_remember_nothing(hosts: Hosts, scanned: Any) -> None
     (hosts.folder / "key").write_text(KEY)
     hosts.keywords |= {"state": None, "lake": None, "tenant_key_file": str(hosts.folder / "key")}
     succeed(*hosts.pair())
-    assert hosts.report().findings == scanned[1].findings
+    assert hosts.report().plain_findings == scanned[1].plain_findings
 
 
 def test_a_run_with_losses_ends(hosts: Hosts, tmp_path_factory: pytest.TempPathFactory) -> None:
@@ -208,7 +208,7 @@ def test_one_process_needs_only_its_state(hosts: Hosts, scanned: Any, workers: s
     """With threads too. Findings go to stdout, the lake lies in the folder, and the key comes from a file."""
     (hosts.folder / "key").write_text(KEY)
     ran = ended(hosts.start(0, "-w", workers, key="", lake=None, output=None, tenant_key_file=f"{hosts.folder}/key"))
-    assert (ran.code, ran.findings) == (0, scanned[1].findings), ran.err.decode()
+    assert (ran.code, ran.plain_findings) == (0, scanned[1].plain_findings), ran.err.decode()
     assert occurrences(hosts.folder / "state-0/lake") == scanned[2]
 
 

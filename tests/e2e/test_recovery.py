@@ -349,7 +349,7 @@ def test_the_flow_resumes_under_bytewax(
     report = Ran(0, (tmp_path / "found.jsonl").read_bytes(), b"")
     assert (report.summary["status"], len(logged(tmp_path))) == ("complete", UNITS if same and not state else 0)
     if same:
-        assert report.findings == world.calm.findings
+        assert report.plain_findings == world.calm.plain_findings
         assert not state or tables(tmp_path / "lake") == world.tables
     else:
         assert [found["path"] for found in report.findings] == ["in-tree"]

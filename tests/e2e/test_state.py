@@ -79,6 +79,7 @@ def test_a_repository_that_changes(tmp_path: Path, state: Path, seed: int) -> No
     loose: list[bytes] = []
     seen: set[str] = set()
     nowhere: set[str] = set()
+    known: set[str] = set()
     for step in range(1, 7):
         which = draw.randrange(len(heads))
         files = dict(trees[which])
@@ -91,7 +92,9 @@ def test_a_repository_that_changes(tmp_path: Path, state: Path, seed: int) -> No
         writer.blob(loose[-1])  # nothing leads to it yet
         now = fresh(str(rules), tmp_path, str(tmp_path / "repo"))
         found = run(state, str(rules), [str(tmp_path / "repo")], 1)
-        assert placed(found) == placed(now) - seen
+        old = {one["occurrence_id"] for one in now.findings if one["secret_hash"] in known}
+        assert placed(found) == placed(now) - seen - old
+        known |= {one["secret_hash"] for one in found.findings}
         assert ids(found) - placed(found) <= ids(now) - placed(now)
         seen |= placed(now)
         nowhere |= ids(found) - placed(found)

@@ -163,7 +163,7 @@ def test_a_lake_keeps_findings_once(kafka: Kafka, rules: str, tmp_path: Path) ->
     topic, out, state = filled(kafka), kafka.topic("found"), str(tmp_path / "state")
     assert len(stream(kafka, topic, rules, "--state", state).findings) == 5
     assert stream(kafka, topic, rules, "--state", state).code == 0
-    kafka.send(topic, [{"value": TOKEN, "partition": 1}])
+    kafka.send(topic, [{"value": plain_token(4711), "partition": 1}])
     assert stream(kafka, topic, rules, "--state", state).code == 1
     ran = stream(kafka, topic, rules, "--state", state, "--to", kafka.url(out))
     assert (ran.code, len(kafka.read(out))) == (1, 6)  # the topic begins where its own position says

@@ -110,7 +110,7 @@ def test_what_is_only_borrowed_is_not_reported(tmp_path: Path, rules: str) -> No
     assert shown(ran.findings) == sorted(wanted)
 
 
-def test_a_remembered_scan_reports_it_again_with_its_place(tmp_path: Path, rules: str) -> None:
+def test_a_remembered_scan_stores_it_again_with_its_place(tmp_path: Path, rules: str) -> None:
     """Once as unreachable; once a ref leads there, as another occurrence of the same finding. Both stay in the lake."""
     writer, names = deleted_branch(tmp_path / "repo")
     target, state = str(tmp_path / "repo"), tmp_path / "state"
@@ -119,13 +119,7 @@ def test_a_remembered_scan_reports_it_again_with_its_place(tmp_path: Path, rules
     assert run(state, rules, [target], 1).findings == []
     writer.ref("refs/heads/again", names["second"])
     third = run(state, rules, [target], 1)
-    placed = [(blob(1), "d/gone.ini", names["first"], False), (blob(2), "e.ini", names["second"], False)]
-    assert shown(third.findings) == sorted(placed)
-    before = {f["object_id"]: (f["finding_id"], f["occurrence_id"]) for f in first.findings}
-    for found in third.findings:
-        finding, occurrence = before[found["object_id"]]
-        assert found["finding_id"] == finding
-        assert found["occurrence_id"] != occurrence
+    assert (third.findings, third.summary["notes"]) == ([], {"known": 2})
     sql = "SELECT first_commit, places, unreachable FROM findings ORDER BY ALL"
     rows = gossip("query", sql, "--state", str(state), "-f", "jsonl").records
     assert [(row["places"], row["unreachable"]) for row in rows if not row["first_commit"]] == [(1, True)]

@@ -175,7 +175,7 @@ def test_the_public_server_through_a_proxy(desk: Desk, tmp_path: Path, origin: s
 
 
 def test_what_is_decided_or_unsure_is_left_out(desk: Desk, provider: Provider, tmp_path: Path) -> None:
-    """An accepted one is asked about; a fixed one, and a guess, when somebody says so."""
+    """Accepted and fixed ones are asked about; a false one, and a guess, when somebody says so."""
     rules, (accepted, fixed, false) = tmp_path / "rules.toml", tokens(3)
     rules.write_text("[extend]\nuseDefault = true\n" + own_rule(confidence=5))
     found = desk.scan("--rules", rules, a=lines_of([accepted, fixed, false]) + "acme_kqzvwxjhy\n").findings
@@ -183,10 +183,10 @@ def test_what_is_decided_or_unsure_is_left_out(desk: Desk, provider: Provider, t
     for line, verb in enumerate(("accept", "fix", "false"), 1):
         assert desk.run("findings", verb, ids[line], "--reason", "So.", "--state", desk.state).code == 0
     options = (*provider.all, "--rules", rules, "--host", "acme.example")
-    assert (desk.verify(*options).summary["left_out"], provider.tokens) == ({"below-level": 1}, {accepted: 1})
-    desk.verify(*options, "--finding", ids[2][:12])
+    assert (desk.verify(*options).summary["left_out"], provider.tokens) == ({"below-level": 1}, {accepted: 1, fixed: 1})
+    desk.verify(*options, "--finding", ids[3][:12])
     desk.verify(*options, "--level", "medium")
-    assert provider.tokens == {accepted: 1, fixed: 1, "acme_kqzvwxjhy": 1}
+    assert provider.tokens == {accepted: 1, fixed: 1, false: 1, "acme_kqzvwxjhy": 1}
 
 
 def test_a_rule_file_allows_nothing_and_a_tie_asks_nobody(desk: Desk, provider: Provider, tmp_path: Path) -> None:
@@ -351,7 +351,8 @@ def test_a_scan_that_verifies(desk: Desk, provider: Provider, jobs: str) -> None
 def test_a_remembered_scan_that_verifies(desk: Desk, provider: Provider) -> None:
     """It keeps its answers, and uses those that it has; the end of a long standard input cannot be read again."""
     desk.scan("--verify", *provider.all, a=lines_of([ONE]))
-    assert [one["live"] for one in desk.scan("--verify", *provider.all, b=lines_of([ONE])).findings] == ["live"]
+    (desk.root / "other").write_text(lines_of([ONE]))
+    assert [one["live"] for one in desk.scan("other", "--verify", *provider.all).findings] == ["live"]
     assert (verdicts(desk.verify(*provider.all)), provider.tokens) == (["live"], {ONE: 1})
     ran = desk.run("scan", "-", "--verify", *provider.all, stdin=b"line\n" * 2_000_000 + lines_of([ONE]).encode())
     assert (ran.code, [one["live_reason"] for one in ran.findings], provider.tokens) == (3, ["unreadable"], {ONE: 1})

@@ -51,6 +51,20 @@ def test_a_watch_asks_about_what_is_new_and_again_in_time(desk: Desk, provider: 
         assert [line for line in watch.said if "live: " in line] == [said]
 
 
+def test_a_fixed_secret_that_works_is_reported_again(desk: Desk, provider: Provider) -> None:
+    """It is counted too, although nothing has changed in the target."""
+    provider.reply = lambda _heard: LIVE
+    (desk.tree / "a").write_text(lines_of(tokens(1)))
+    with _watching(desk, "--verify", "--verify-every", "1s", *provider.all, "--metrics", "127.0.0.1:0") as watch:
+        url = address(watch)
+        watch.until(lambda w: w.findings)
+        assert desk.run("findings", "fix", watch.findings[0]["finding_id"], "--state", desk.state).code == 0
+        watch.until(lambda _: samples(url).get(("gossip_findings_total", "high")) == 2)
+        assert watch.stop() == 0
+    told = [(one["first_occurrence"], one.get("reopened")) for one in watch.findings]
+    assert told == [(True, None), (True, "the provider still accepts it")]
+
+
 def test_wrong_permits_stop_a_watch_at_its_start(desk: Desk) -> None:
     """In one line."""
     (desk.root / "watch.yaml").write_text("targets: [tree]")

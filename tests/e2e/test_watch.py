@@ -145,7 +145,7 @@ def test_settings_that_change(world: World) -> None:
 
 
 def test_what_a_baseline_knows_is_kept_and_not_reported(world: World) -> None:
-    """The lake gets everything. A secret that is taken out of the baseline is reported where it comes next."""
+    """The lake gets everything. A secret that is taken out of the baseline is reported in a target that is new to it."""
     key = world.folder / "key"
     key.write_text("5a" * 32)
     options = ("--tenant-key-file", str(key), "--rules", str(world.folder / "rules.toml"))
@@ -154,15 +154,17 @@ def test_what_a_baseline_knows_is_kept_and_not_reported(world: World) -> None:
     world.config.write_text(f"baseline: known\n{CONFIG}")
     with world.watch("--tenant-key-file", str(key)) as watch:
         watch.until(lambda w: w.paths == ["one"])
-        world.write("copy", 1)
+        world.commit("copy", 1)
         world.write("two", 502)
         watch.until(lambda w: w.paths == ["one", "two"])
+        world.commit("second", 2)
+        watch.until(lambda w: "second" in w.paths)
         known.write_text(known.read_text().splitlines()[0] + "\n")
         watch.until(lambda w: w.heard("settings have changed"))
         world.write("again", 1)
         watch.until(lambda w: "again" in w.paths)
-        assert (watch.stop(), watch.paths) == (0, ["again", "one", "two"])
-    assert world.kept() == ["again", "copy", "first", "one", "two"]
+        assert (watch.stop(), watch.paths) == (0, ["again", "one", "second", "two"])
+    assert world.kept() == ["again", "copy", "first", "one", "second", "two"]
 
 
 def test_a_target_that_goes_and_comes(world: World) -> None:

@@ -45,6 +45,12 @@ class Ran:
         return sorted(found, key=lambda record: json.dumps(record, sort_keys=True))
 
     @property
+    def plain_findings(self) -> list[dict[str, Any]]:
+        """Findings in a total order, without the fields that only a run with a state has."""
+        found = ({k: v for k, v in one.items() if k not in ("first_occurrence", "backfill")} for one in self.findings)
+        return sorted(found, key=lambda record: json.dumps(record, sort_keys=True))
+
+    @property
     def summary(self) -> dict[str, Any]:
         """The last line."""
         last = self.records[-1]

@@ -222,8 +222,8 @@ function drawAdvice(row) {
   if (of.decided_by(row)) {
     const until = of.until(row) && `until ${day(of.until(row))}`;
     say(text(joined([`${STATUS[status]} since ${day(of.decided(row))}`, until, `by ${of.decided_by(row)}`])));
-    if (of.reason(row)) say(text(of.reason(row)));
   }
+  if (of.reason(row)) say(text(of.reason(row)));
   const form = findings.data.forms[of.validation(row)], expires = of.expires(row);
   if (form) say(`It is ${form}.`);
   if (expires) say(text(`It ${new Date(expires) <= Date.now() ? "expired" : "expires"} on ${expires.slice(0, 10)}.`));

@@ -43,3 +43,14 @@ def test_the_surest_place_gives_a_secret_its_level() -> None:
         run = report()
         run.write(UnitResult(0, order))
         assert +run.secrets == {"high": 1}
+
+
+def test_a_service_counts_new_secrets_and_keeps_none() -> None:
+    """A new secret counts once however many places it has, and a known one is only noted."""
+    run, sizes = report(), set()
+    run.endless = True
+    for number in range(3):
+        places = [finding(number, known=False, first_occurrence=first) for first in (True, False)]
+        run.write(UnitResult(0, [*places, finding(10 + number, known=True)]))
+        sizes.add(sum(len(one) for one in (vars(run) | vars(run.summary)).values() if isinstance(one, set | dict)))
+    assert (run.levels, run.summary.findings, run.summary.notes, len(sizes)) == ({"high": 3}, 6, {"known": 3}, 1)

@@ -38,6 +38,9 @@ class _Shard:
     def close(self) -> None:
         self._said.append("close")
 
+    def next_round(self, target_id: str) -> None:
+        self._said.append("next round")
+
     def forget(self, target_id: str) -> None:
         self._said.append("forget")
 
