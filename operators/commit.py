@@ -89,6 +89,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         """By number: the lease generation for which a shard was opened, and the shard."""
         self._progress: defaultdict[int, TargetProgress] = defaultdict(TargetProgress)
         self._waiting: list[Result] = []
+        self._kept: dict[int, str] = {}
+        """The ids of the clones whose round has ended. Their shard has not forgotten them."""
         self._added = False
         """Whether a record was added since the last commit."""
         self._due: datetime | None = None
@@ -129,6 +131,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         """There is no state to resume from: the ledger says what is done."""
 
     def _take(self, arrived: Result | Mark) -> None:
+        if target_id := self._kept.pop(arrived.target, ""):
+            self._shard_of(target_id).next_round(target_id)
         progress = self._progress[arrived.target]
         for item in progress.arrive(arrived):
             if isinstance(item, Mark):
@@ -162,6 +166,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             files = getattr(head, "current_files", None)
             find = self._value_paths(files, searched_commit(shard.last_head(record))) if files else None
             record.events, whole = presence(head, shard.seen(record.target_id), find)
+            if reopened := shard.reopen(record, head):
+                self._waiting.append(Result(mark.target, reopened))
             # HEAD may have moved since the plan was made, and the next scan trusts the commit in the version.
             if not whole or searched_commit(record.version) not in ("", head.commit):
                 record.version = ""  # no target has this version, so the next scan compares again
@@ -223,4 +229,6 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         # A clone of the same repository may still be under way.
         if progress.target_id and all(other.target_id != progress.target_id for other in self._progress.values()):
             self._shard_of(progress.target_id).forget(progress.target_id)
+        else:
+            self._kept[target] = progress.target_id
         self._rounds.end(target, lost=progress.lost)

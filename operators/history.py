@@ -216,8 +216,14 @@ def resolve_units(tools: Tools, gathered: Gathered, walks: list[WalkResult]) -> 
     before = tools.detector.suppressed.copy()
     places = _places(tools, gathered, walks)
     results: list[Result | Mark] = []
-    for unit in gathered.units:
-        found = [_placed(tools, gathered.target, match, places) for match in unit.matches]
+
+    def age(match: RedactedMatch) -> tuple[bool, tuple[int, bytes]]:
+        own = places.get(match.object_id)
+        return (own[0].place.unreachable, own[0].order) if own else (True, (0, b""))
+
+    # Oldest first, because the commit step calls the first occurrence of a secret that it gets the first one.
+    for unit in sorted(gathered.units, key=lambda unit: sorted(map(age, unit.matches))[:1]):
+        found = [_placed(tools, gathered.target, match, places) for match in sorted(unit.matches, key=age)]
         result = UnitResult(gathered.target, [finding for finding in found if finding is not None])
         result.losses = [_named(loss, places) for loss in unit.losses]
         if unit.record is not None:

@@ -127,6 +127,8 @@ class Event:
     email: str = ""
     date: str = ""
     path: str = ""
+    reopened: str = ""
+    """Why the occurrence's secret, which was marked as fixed, is open again."""
 
     def __post_init__(self) -> None:
         if self.kind in {KIND_RETRACTED, KIND_RESTORED} and not self.rule_fingerprint:

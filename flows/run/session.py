@@ -71,6 +71,7 @@ class Session:
             running=running,
             outbox=self._outbox(),
         )
+        self.memory.shown = self.memory.shown._replace(min_confidence=config.min_confidence)
         self._keep_identities()
 
     def _keep_identities(self) -> None:

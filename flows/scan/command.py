@@ -226,6 +226,8 @@ def _end(
             delivery.add_earlier(lambda target: scan.worker.tools.item(target.index))
         if verifying is not None:
             report.release(verifying.verified)
+            if delivery is not None:
+                delivery.add_reopened(verifying.reopened)
             report.summary.unverified = verifying.unverified
 
 

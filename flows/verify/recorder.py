@@ -54,7 +54,7 @@ class Recorder:
 
     def recover(self) -> None:
         """Commit the journal's rows that the lake lacks, then clear it. No thread may add rows meanwhile."""
-        rows = self._journal.left()
+        rows, self._waiting = self._journal.left(), []
         runs = (one for run in {row.run_id for row in rows} for one in self.table.rows_of("run_id", run))
         written = {(one["run_id"], one["secret_hash"]) for one in runs if one["status"] != "asking"}
         self.table.append([row for row in rows if (row.run_id, row.secret_hash) not in written])

@@ -38,6 +38,7 @@ from gossip.flows.watch.settings import WatchSettings, load_settings
 from gossip.flows.watch.upkeep import LakeUpkeep, MirrorUpkeep
 from gossip.operators.rounds import Assigned, Polled, Rounds
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
+from gossip.schemas.results import Result
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -48,8 +49,8 @@ if TYPE_CHECKING:
     from gossip.flows.watch.verifying import BackgroundVerifier
     from gossip.operators.spread import WorkQueue
     from gossip.schemas.config import ScanConfig
+    from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
-    from gossip.schemas.results import Result
 
 RELOAD_SECONDS = 30.0
 """Time between two reloads of the settings, which expand globs again. Edited files are noticed within a second."""
@@ -140,10 +141,13 @@ class Watch(Service):
         report = scan.report(self.reporters, settings.known)
         self._health.begin(poller.targets, schedule, settings.absent)
         self.metrics.begin(rounds, commits, rules=rules)
+        report.endless = True
         self.show()
         self._cluster = _Cluster(poller, rounds, commits, MirrorUpkeep(poller, rounds))
         self._announce(settings, rules)
         journal = Journal(report, poller.targets, self.target_log, quiet=self.quiet, metrics=self.metrics)
+        if self._verifier is not None:
+            self._verifier.report = partial(self._reopened, journal)
         try:
             with (
                 self._pushes.receiving(settings, poller, schedule, self._state),
@@ -181,6 +185,11 @@ class Watch(Service):
         if self._machine is not None:
             self._machine.count(result)
         journal.write(result)
+
+    def _reopened(self, journal: Journal, finding: Finding) -> None:
+        """Report and count a fixed secret that its provider still accepts."""
+        if finding.target in self._health.indexes:
+            journal.write(Result(self._health.indexes[finding.target], [finding]))
 
     def _topic(self, settings: WatchSettings) -> EventTopic | None:
         """The topic for findings, if any. Raises ClusterError if Kafka does not answer, so that the watch retries."""

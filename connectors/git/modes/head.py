@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from blake3 import blake3
 
 from gossip.connectors.disk.presence import DiskHead, raw_paths
+from gossip.connectors.git.history.additions import CommitAdditions
 from gossip.connectors.git.history.graph import author_of, parse_commit, tree_of
 from gossip.connectors.git.history.trees import TreeEntry, TreeReader, files_of, introduced, tree_entry
 from gossip.connectors.git.packs.entries import parse_entries
@@ -52,6 +53,11 @@ class RepositoryHead:
     @cached_property
     def _trees(self) -> TreeReader:
         return TreeReader(self._store, self._selection)
+
+    @property
+    def additions(self) -> CommitAdditions:
+        """Compares commits with their parents."""
+        return CommitAdditions(self._store, TreeReader(self._store, self._selection), self.commit)
 
     @cached_property
     def _author(self) -> tuple[str, str, str]:
