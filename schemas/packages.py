@@ -25,6 +25,7 @@ EXTRAS: Final[Mapping[str, str]] = MappingProxyType(
     {
         "adlfs": "azure",
         "aiohttp": "http",
+        "apprise": "notify",
         "gcsfs": "gcs",
         "kafka": "kafka",
         "paramiko": "sftp",
