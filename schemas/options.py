@@ -20,6 +20,7 @@ KEY_HELP = (
     "against the hashes. A state folder keeps its key in tenant.key."
 )
 LAKE_HELP = "Save the tables of findings (the lake) in this folder or bucket instead of the state folder."
+NOTIFY_HELP = "Announce new secrets at URL: signed JSON for http(s)://, or a service such as slack://. Repeatable."
 
 
 class Option(NamedTuple):

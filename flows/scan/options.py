@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE
 from gossip.flows.settings.options import Configurable
-from gossip.schemas.options import KAFKA_HELP, KEY_HELP, LAKE_HELP, option
+from gossip.schemas.options import KAFKA_HELP, KEY_HELP, LAKE_HELP, NOTIFY_HELP, option
 from gossip.schemas.permits import Permits
 from gossip.schemas.roles import ROLES
 
@@ -32,6 +32,7 @@ class ScanOptions(Permits, Configurable):
         None, "--to", "Send findings to this topic, kafka://host/topic, instead of to stdout.", metavar="URL"
     )
     kafka_options: tuple[str, ...] = option((), "--kafka-option", KAFKA_HELP, metavar="KEY=VALUE")
+    notify: tuple[str, ...] = option((), "--notify", NOTIFY_HELP, metavar="URL")
     staged: bool = option(False, "--staged", "Scan only the staged changes.")
     since: str | None = option(
         None, "--since", "Scan only what HEAD adds to this commit, branch or tag. REV is not a date.", metavar="REV"

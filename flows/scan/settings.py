@@ -15,6 +15,7 @@ from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
+    from gossip.flows.notify.scan import ScanNotifier
     from gossip.flows.run.baseline import KnownSecrets
     from gossip.flows.run.session import Session
     from gossip.flows.scan.options import ScanOptions
@@ -66,6 +67,15 @@ def baseline_of(options: ScanOptions) -> KnownSecrets | None:
     from gossip.flows.run.baseline import known_secrets
 
     return known_secrets(options.baseline)
+
+
+def notifier_of(options: ScanOptions) -> ScanNotifier | None:
+    """Return the notifier of `--notify`, if that is given. Raises MisuseError."""
+    if not options.notify:
+        return None
+    from gossip.flows.notify.scan import ScanNotifier
+
+    return ScanNotifier(options.notify, change=options.staged or options.since is not None, quiet=options.quiet)
 
 
 def topic_of(config: ScanConfig, options: ScanOptions, known: KnownSecrets | None) -> EventTopic | None:

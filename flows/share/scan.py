@@ -16,6 +16,7 @@ from gossip.engine.durations import option_seconds
 from gossip.engine.incremental.records import TRANSIENT_LOSSES
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.command_line import command
+from gossip.flows.process.errors import interruptible
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.delivery import Delivery
@@ -26,7 +27,7 @@ from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import held_state
 from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
-from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, topic_of, use_stores
+from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, notifier_of, topic_of, use_stores
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
 from gossip.flows.service.loop import Service
@@ -43,6 +44,7 @@ from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.state.folder import State
+    from gossip.flows.notify.scan import ScanNotifier
     from gossip.flows.run.baseline import KnownSecrets
     from gossip.flows.scan.options import ScanOptions
     from gossip.flows.share.session import SharedSession
@@ -57,7 +59,7 @@ def run_shared_scan(options: ScanOptions) -> int:
 
     Raises MisuseError before anything is scanned, ClusterError if restarts fail, and the errors of outputs.
     """
-    settings = _settings(options)
+    settings, notifier = _settings(options), notifier_of(options)
     with ExitStack() as held:
         folder = options.state or os.path.join(held.enter_context(temporary_folder()), "state")
         own = replace(options, state=folder, no_progress=True)
@@ -74,7 +76,7 @@ def run_shared_scan(options: ScanOptions) -> int:
             known.check_key(state.tenant_key, options.state)
         config = with_identities(replace(named, tenant_key=state.tenant_key), state, shared=True)
         poller = Poller(config, remotes_of(config, own.targets), folder, keep=options.state is not None)
-        return SharedScan(own, settings, state, poller, to).run(known)
+        return SharedScan(own, settings, state, poller, to).run(known, notifier)
 
 
 def _settings(options: ScanOptions) -> ShareSettings:
@@ -111,13 +113,15 @@ class SharedScan(Service):
         self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
         """The transient losses of each target's last round. A retry, on any machine, may still read that content."""
 
-    def run(self, known: KnownSecrets | None) -> int:
+    def run(self, known: KnownSecrets | None, notifier: ScanNotifier | None = None) -> int:
         """Scan until all shards have ended or a signal arrives, and return the exit code."""
         config, options = self._poller.config, self._options
         self._join()  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
         report = self._report = report_of(self._scan, options, outputs, known)
         self._delivery = Delivery(self._scan, report)
+        if notifier is not None:
+            notifier.attach(self._scan, known, options.roles, shared=True)
         self.take_signals()
         try:
             self.loop()
@@ -129,6 +133,9 @@ class SharedScan(Service):
             self._upkeep.wait(0)
         if not options.quiet:
             say_summary(report, config, options, known, outputs.listing, self._next_steps(parked))
+        if notifier is not None and parked is not None:
+            with interruptible():
+                notifier.send_shared(report.summary, parked, self._session.context.run_id)
         if parked is None and self.stopped is not None:
             return EXIT_SIGNAL + self.stopped
         return report.summary.exit_code(exit_zero=options.exit_zero or not report.threshold.reached)

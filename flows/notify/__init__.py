@@ -1,0 +1,1 @@
+"""`--notify`: decides what scans and watches announce, and when."""
