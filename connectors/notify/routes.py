@@ -90,7 +90,7 @@ def parse_routes(given: object, where: str) -> tuple[Route, ...]:
 
 
 def _route(entry: object, where: str) -> Route:
-    keys = entry if isinstance(entry, dict) else {"url": entry}
+    keys: dict[str, Any] = entry if isinstance(entry, dict) else {"url": entry}
     if not isinstance(keys.get("url"), str) or not set(keys) <= set(_KEYS):
         raise MisuseError(f"{where}: must be a URL, or a mapping with url and any of {', '.join(_KEYS[1:])}")
     levels = _words(keys, "level", LEVELS, where)
@@ -106,7 +106,7 @@ def _route(entry: object, where: str) -> Route:
     if not route.is_webhook:
         from gossip.connectors.notify.services import Service
 
-        Service(route)
+        Service(url, name)
     elif not _is_web_address(url):
         raise MisuseError(f"{where}: not a valid URL; check its host and port, and percent-encode special characters")
     return route

@@ -8,14 +8,13 @@ from contextvars import ContextVar
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.notify.text import worded
+from gossip.connectors.notify.text import as_markdown, worded
 from gossip.connectors.notify.webhook import Failure
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.packages import require
 
 if TYPE_CHECKING:
     from gossip.connectors.notify.messages import Message
-    from gossip.connectors.notify.routes import Route
 
 _FAILURES: ContextVar[list[Failure]] = ContextVar("failures")
 
@@ -23,8 +22,8 @@ _FAILURES: ContextVar[list[Failure]] = ContextVar("failures")
 class Service:
     """The client of one receiver. Creating it contacts nobody, and raises MisuseError if the URL is invalid."""
 
-    def __init__(self, route: Route) -> None:
-        require(route.name, "apprise")
+    def __init__(self, url: str, name: str) -> None:
+        require(name, "apprise")
         import apprise
 
         logging.getLogger("apprise").propagate = False  # its records repeat URLs
@@ -34,9 +33,9 @@ class Service:
         )  # fmt: skip
         self._plugin: Any = None
         with suppress(Exception):  # so may its errors
-            self._plugin = apprise.Apprise.instantiate(route.url, asset)
+            self._plugin = apprise.Apprise.instantiate(url, asset)
         if self._plugin is None:
-            raise MisuseError(f"{route.name}: Apprise does not accept this URL; see docs/use/notify.md")
+            raise MisuseError(f"{name}: Apprise does not accept this URL; see docs/use/notify.md")
         if self._plugin.overflow_mode == apprise.OverflowMode.UPSTREAM:  # a long text would be refused every time
             self._plugin.overflow_mode = apprise.OverflowMode.TRUNCATE
         self._takes_id = getattr(self._plugin, "dedup", "") is None
@@ -47,11 +46,14 @@ class Service:
         """Send a message once."""
         _observe_responses()
         title, body = worded(message)
+        form = "text"
+        if self._plugin.notify_format == "markdown":  # as for Teams; Apprise's own conversion would break the links
+            form, body = "markdown", as_markdown(body)
         urgency = "failure" if message.get("level") == "high" else "warning"
         if self._takes_id:
             self._plugin.dedup = message["id"]
         _FAILURES.set(failures := [Failure("the service was not reached, or has refused the message")])
-        sent = self._client.notify(body, title, "success" if message["type"] == "recovered" else urgency, "text")
+        sent = self._client.notify(body, title, "success" if message["type"] == "recovered" else urgency, form)
         return None if sent else failures[-1]
 
 

@@ -71,6 +71,15 @@ def worded(message: Message) -> tuple[str, str]:
     return title, "\n".join([*head, *lines, *([f"And {more:,} more."] if more else [])])
 
 
+def as_markdown(body: str) -> str:
+    """Return a body as paragraphs with links. Its untrusted text is inert already, and so holds no web address."""
+    return re.sub(r"(https?://([^/\s]+)\S*)", _markdown_link, body).replace("\n", "\n\n")
+
+
+def _markdown_link(found: re.Match[str]) -> str:
+    return f"[{found[1] if len(found[1]) <= _FIELD_CHARS_MAX // 2 else found[2]}]({found[1]})"
+
+
 def _secret(message: Message) -> tuple[str, str]:
     facts = {
         "Target": _address(message["target"]),

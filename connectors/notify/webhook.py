@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from urllib import request
 from urllib.parse import unquote_to_bytes, urlsplit
 
-import gossip
 from gossip.connectors.locks import locked
 from gossip.connectors.notify.text import worded
 from gossip.engine.retry import retry_after
@@ -79,7 +78,7 @@ class Webhook:
         parts = urlsplit(url)
         login, _, host = parts.netloc.rpartition("@")
         self._url, self._key = parts._replace(netloc=host).geturl(), key
-        self._headers = {"Content-Type": "application/json", "User-Agent": f"gossip/{gossip.__version__}"}
+        self._headers = {"Content-Type": "application/json", "User-Agent": "gossip"}
         if login:
             pair = unquote_to_bytes(login if ":" in login else f"{login}:")
             self._headers["Authorization"] = f"Basic {base64.b64encode(pair).decode()}"

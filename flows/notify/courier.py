@@ -33,7 +33,7 @@ class Courier:
         self, receiver: str, route: Route, key: bytes | None, queue: Queue, shared: SharedNotices | None
     ) -> None:
         self._receiver, self._queue, self._shared = receiver, queue, shared
-        self._client = Webhook(route.url, key) if route.is_webhook else Service(route)
+        self._client = Webhook(route.url, key) if route.is_webhook else Service(route.url, route.name)
         self.name = route.name
         self.woken, self.stopped = threading.Event(), threading.Event()
         self.sent = self.failures = self._failures_in_a_row = 0

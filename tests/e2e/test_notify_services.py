@@ -51,7 +51,8 @@ def _to_the_mock(provider: Provider, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def _send(url: str) -> Failure | None:
-    return Service(*parse_routes(url, "notify")).send(MESSAGE)
+    (route,) = parse_routes(url, "notify")
+    return Service(route.url, route.name).send(MESSAGE)
 
 
 @pytest.mark.parametrize("url", URLS)
