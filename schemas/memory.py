@@ -121,6 +121,16 @@ class Unreported(Protocol):
         """Make the added findings durable."""
 
 
+class Announcer(Protocol):
+    """Queues the notifications of new secrets. A GossipError from it ends the run."""
+
+    def add(self, target_id: str, findings: list[Finding]) -> None:
+        """Make their messages durable. Call it before the findings are committed."""
+
+    def committed(self) -> None:
+        """Let the messages be sent."""
+
+
 class Memory(Protocol):
     """The stored state that an incremental scan reads and extends. Each process may have its own instance."""
 

@@ -136,6 +136,8 @@ class Summary(Totals):
     """The name of the settings file that was read, if any."""
     withheld: set[tuple[str, str]] = field(default_factory=set, kw_only=True, repr=False, compare=False)
     """The hash and the preview of each secret that was found and not reported. Source lines mask these too."""
+    unread: dict[str, str] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
+    """The error of each target that could not be read at all, by its name."""
     _lost: set[tuple[int, str, str]] = field(default_factory=set, repr=False)
 
     @property
@@ -145,7 +147,10 @@ class Summary(Totals):
 
     def add_losses(self, losses: list[Loss], target: int = -1) -> None:
         """Count every loss of a target, an object once; name the first LOSSES_NAMED_MAX of each kind."""
+        name = self.targets[target] if 0 <= target < len(self.targets) else None
         for loss in losses:
+            if name and loss.kind in {"unreadable", PARKED} and loss.where in {name, "."}:
+                self.unread[name] = loss.detail
             if loss.kind in _OBJECT_LOSSES:
                 key = (target, loss.kind, loss.where)
                 if key in self._lost:

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.lake.location import Location
     from gossip.schemas.finding import Finding
-    from gossip.schemas.memory import Outbox, Unreported
+    from gossip.schemas.memory import Announcer, Outbox, Unreported
     from gossip.schemas.protocols import Head
     from gossip.schemas.rows import Columns
 
@@ -73,6 +73,7 @@ class LakeMemory:
         self.shown = Shown()
         self.left: Mapping[str, set[str]] = {}
         """By target id, the secrets that earlier runs have left for this one to report."""
+        self.announcer: Announcer | None = None
         self.location = location
         self.context = context
         self.shards = shards
@@ -176,6 +177,8 @@ class LakeMemory:
         if self.unreported is not None:
             self.unreported.sync()
         commit_together(cast("LakeShard", shard).commits for shard in shards)
+        if self.announcer is not None:
+            self.announcer.committed()
         self.verdicts.end_pause()
 
     def recover(self, shards: Iterable[int] | None = None) -> None:
@@ -255,6 +258,8 @@ class LakeShard:
         again, self._reopened = self._reopened, []
         if self._memory.unreported is not None:  # first, because a full buffer commits at once
             self._memory.unreported.add(record.target_id, [one for one in news.findings if not one.known] + again)
+        if self._memory.announcer is not None:
+            self._memory.announcer.add(record.target_id, news.findings + again)
         self.commits.add(record, (f.occurrence_id for f in record.findings if f.occurrence_id not in new), again)
         return news
 

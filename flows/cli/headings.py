@@ -76,7 +76,10 @@ HEADINGS = MappingProxyType(
             ),
             _FILES,
             _DETECTION,
-            ("Output", "--json --role --show-secrets --pass-low --exit-zero --no-progress --to --kafka-option"),
+            (
+                "Output",
+                "--json --role --show-secrets --pass-low --exit-zero --no-progress --notify --to --kafka-option",
+            ),
             _VERIFY,
             _SAVED,
             ("Scanning on several machines", "--share --lease --same-paths"),
@@ -97,7 +100,7 @@ HEADINGS = MappingProxyType(
             ("Output", "--format --all --to --kafka-option --exit-zero --quiet --debug"),
             _SAVED,
         ),
-        "watch": ((_EVERYDAY, "--state --format --output"), _FILES, _VERIFY, _SAVED, _SERVICE),
+        "watch": ((_EVERYDAY, "--state --format --output --notify"), _FILES, _VERIFY, _SAVED, _SERVICE),
     }
 )
 """Command -> its headings with their flags. The first mention of a flag counts. Subcommands inherit their group's."""

@@ -11,7 +11,7 @@ from gossip.flows.cli.options import declared, logged, permit_options, service_o
 from gossip.flows.run.lake_names import STORAGE_HELP
 from gossip.flows.watch.options import WatchOptions
 from gossip.schemas.detection import DETECTION_OPTIONS
-from gossip.schemas.options import KEY_HELP, LAKE_HELP
+from gossip.schemas.options import KEY_HELP, LAKE_HELP, NOTIFY_HELP
 from gossip.schemas.permits import refuse_idle_permits
 
 
@@ -23,6 +23,7 @@ from gossip.schemas.permits import refuse_idle_permits
 @click.option("-j", "--jobs", type=click.IntRange(1, 256), metavar="N", help="Processes; default: one per CPU.")
 @click.option("-f", "--format", "fmt", type=click.Choice(["text", "jsonl"]), help="Format of stdout.")
 @click.option("-o", "--output", "outputs", multiple=True, metavar="FILE", help="Write to FILE (.jsonl, .txt) too.")
+@click.option("--notify", multiple=True, metavar="URL", help=NOTIFY_HELP)
 @click.option("--tenant-key-file", metavar="FILE", help=KEY_HELP)
 @click.option("--verify", is_flag=True, help="Send new secrets to their providers to check if they work.")
 @click.option(

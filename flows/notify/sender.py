@@ -8,9 +8,11 @@ import stat
 import threading
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from dataclasses import astuple
+from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.notify.queue import KEPT_DAYS
+from gossip.connectors.notify.routes import Route
 from gossip.connectors.report.display import counted
 from gossip.flows.notify.courier import Courier
 from gossip.flows.service.log import log
@@ -19,7 +21,6 @@ from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
     from gossip.connectors.notify.queue import Queue
-    from gossip.connectors.notify.routes import Route
     from gossip.connectors.notify.shared import SharedNotices
 
     Receivers = dict[str, list[Route]]
@@ -36,7 +37,7 @@ class Sender:
     def __init__(self, queue: Queue, shared: SharedNotices | None) -> None:
         self._queue, self._shared = queue, shared
         self.cells = shared_counters(FAILURES + 1)
-        self.settings = SharedLog(self._configure)
+        self._settings = SharedLog(self._configure)
         """The receivers and the signing key, each time that they change."""
         self._pipe = os.pipe()
         os.set_blocking(self._pipe[1], False)
@@ -45,6 +46,11 @@ class Sender:
         self._couriers: dict[str, tuple[Courier, threading.Thread]] = {}
         self._published: dict[Courier, tuple[int, int, str]] = {}
         self._lock, self._collect_due = threading.Lock(), 0.0
+
+    def configure(self, receivers: Receivers, key: bytes | None) -> None:
+        """Hand the receivers and the signing key to the sender, which need not run yet."""
+        fields = {name: [*map(astuple, routes)] for name, routes in receivers.items()}
+        self._settings.append((fields, None if key is None else key.hex()))
 
     def wake(self) -> None:
         """Make the sender look at the queue and the cells."""
@@ -70,11 +76,13 @@ class Sender:
                 os.read(self._pipe[0], 1 << 16)
         self._stop()
 
-    def _configure(self, settings: tuple[Receivers, bytes | None]) -> None:
-        self._receivers, self._key = settings
+    def _configure(self, record: list[Any]) -> None:
+        receivers, key = record
+        self._receivers = {name: [_route_from(*fields) for fields in routes] for name, routes in receivers.items()}
+        self._key = None if key is None else bytes.fromhex(key)
 
     def _step(self) -> None:
-        self.settings.catch_up()
+        self._settings.catch_up()
         self._match_couriers()
         self._route(digest=False)
         asked = self.cells[DIGESTS]
@@ -136,6 +144,10 @@ class Sender:
             courier.woken.set()
         for _, thread in self._couriers.values():
             thread.join()
+
+
+def _route_from(url: str, written: str, name: str, *conditions: list[str]) -> Route:
+    return Route(url, written, name, *map(tuple, conditions))
 
 
 def _drop_sockets() -> None:

@@ -47,7 +47,7 @@ class Notifier:
         self._shared = None if share is None else SharedNotices(store_of(state.lake, f"_notify/watch-{share}"))
         self._sender = sender.Sender(self._queue, self._shared)
         self._cells = self._sender.cells
-        self._sending, self._reading = Background(), Background()
+        self._sending, self._reading = Background(urgent=True), Background()
         self._routes: tuple[Route, ...] = ()
         self._delay, self._timer = math.inf, DigestTimer()
         self._outages: Outages | None = None
@@ -65,7 +65,7 @@ class Notifier:
         if routes != self._routes:
             key = signing_key(self._state.folder) if any(route.is_webhook for route in routes) else None
             self._outages = self._outages or Outages(self._queue)
-            self._sender.settings.append((by_receiver(routes, self._state.tenant_key), key))
+            self._sender.configure(by_receiver(routes, self._state.tenant_key), key)
             self._routes, self._cells[sender.ON] = routes, bool(routes)
             self._verified[0] = self._tried = 0
             self._sender.wake()

@@ -67,13 +67,18 @@ def tune_stream_worker() -> None:
     """Replace the scan settings in a stream's worker, which runs for weeks. Call it before the worker has threads.
 
     The Kafka client leaves each request and its response in a reference cycle, so fetched data stays until a
-    collection, and its network threads need the GIL promptly. Allocation is tuned only with glibc.
+    collection, and its network threads need the GIL promptly.
     """
-    import ctypes
-
     gc.set_threshold(_STREAM_GARBAGE_OBJECTS, 10, 10)
     sys.setswitchinterval(_STREAM_SWITCH_SECONDS)
     _set_slack(0)
+    tune_for_weeks()
+
+
+def tune_for_weeks() -> None:
+    """Make glibc keep little freed memory, in this process and those that it forks. It must have no threads yet."""
+    import ctypes
+
     with contextlib.suppress(OSError, AttributeError):
         library = ctypes.CDLL(None)
         library.mallopt(_M_ARENA_MAX, _ARENAS)

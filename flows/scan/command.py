@@ -16,7 +16,7 @@ from gossip.flows.scan.execution import execute, has_bytewax
 from gossip.flows.scan.fetching import fetching, mirrors_max
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
-from gossip.flows.scan.settings import baseline_of, config_of_scan, open_session, topic_of, use_stores
+from gossip.flows.scan.settings import baseline_of, config_of_scan, notifier_of, open_session, topic_of, use_stores
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
 from gossip.schemas.config import ScanConfig
@@ -49,7 +49,7 @@ def run_scan(options: ScanOptions) -> int:
     use_stores(named, options)
     sources = _local_sources(named)
     check_outputs(named, options)
-    known = baseline_of(options)
+    known, notifier = baseline_of(options), notifier_of(options)
     to = topic_of(named, options, known)
     with (
         open_session(options, named, to) as session,
@@ -69,6 +69,9 @@ def run_scan(options: ScanOptions) -> int:
         outputs = open_outputs(reread, options, session, to, extracts.searched if extracts else None)
         if backfill is not None:
             backfill.bar = outputs.bar
+        if notifier is not None:
+            notifier.attach(scan, known, options.roles)
+            outputs.reporters.append(notifier)
         report = report_of(scan, options, outputs, known)
         report.health = health
         _say_repeated(config, options)
@@ -82,8 +85,9 @@ def run_scan(options: ScanOptions) -> int:
             verdicts = verifying.said if verifying else ""
             still_open = "" if stopped or report.summary.findings else _still_open(scan)
             say_summary(report, config, options, known, outputs.listing, verdicts=verdicts, still_open=still_open)
+        unsent = notifier.send(report.summary) if notifier and stopped is None else EXIT_CLEAN
         passes = options.exit_zero or not report.threshold.reached
-        return report.summary.exit_code(exit_zero=passes) if stopped is None else stopped
+        return (report.summary.exit_code(exit_zero=passes) or unsent) if stopped is None else stopped
 
 
 def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:

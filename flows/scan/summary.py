@@ -187,7 +187,7 @@ def _words(options: ScanOptions, only: Collection[str] | None = None) -> Iterato
     yield from (f"./{target}" if target.startswith("-") else target for target in options.targets)
     overriding = options.typed.intersection(options_of(Configurable))
     for name, one in options_of(ScanOptions).items():
-        if only is None or name in only:
+        if name != "notify" and (only is None or name in only):  # its URLs hold tokens
             yield from chain.from_iterable(one.spelled(getattr(options, name), typed=name in overriding))
 
 

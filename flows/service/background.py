@@ -23,7 +23,9 @@ _NICENESS = 3
 class Background:
     """Runs one task at a time, in a child process. A failure is only logged."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, urgent: bool = False) -> None:
+        """Unless they are `urgent`, the tasks have a lower priority than the scan."""
+        self._niceness = 0 if urgent else _NICENESS
         self._process: BaseProcess | None = None
 
     @property
@@ -36,11 +38,11 @@ class Background:
         if self.running:
             return False
 
-        def behind_the_scan() -> None:
-            os.nice(_NICENESS)
+        def run() -> None:
+            os.nice(self._niceness)
             work()
 
-        self._process = start_child("gossip-background", behind_the_scan, log_failure(what))
+        self._process = start_child("gossip-background", run, log_failure(what))
         return True
 
     def wait(self, seconds: float) -> None:

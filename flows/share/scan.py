@@ -34,9 +34,9 @@ from gossip.flows.service.loop import Service
 from gossip.flows.share.health import SharedHealth
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import SCAN
-from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, item_named, shared_key
+from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
-from gossip.flows.targets.poller import Poller
+from gossip.flows.targets.poller import Poller, item_named
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL

@@ -15,6 +15,7 @@ class WatchOptions(Permits, ServiceOptions):
     config: str
     state: str
     listen: str | None = None
+    notify: tuple[str, ...] = ()
     verify: bool = False
     verify_every: str | None = None
     exclude: tuple[str, ...] = ()

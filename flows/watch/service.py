@@ -6,9 +6,7 @@ ledger and the snapshots carry progress over to the next one.
 
 from __future__ import annotations
 
-import math
 import signal
-import time
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
@@ -16,9 +14,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import counted
 from gossip.connectors.state.folder import unparked_of
+from gossip.flows.notify.watch import Notifier
 from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.recovery import Recovery
-from gossip.flows.process.tuning import usable_cpus
+from gossip.flows.process.tuning import tune_for_weeks, usable_cpus
 from gossip.flows.run.detector import build_detector
 from gossip.flows.run.identities import with_identities
 from gossip.flows.run.scan import Scan
@@ -34,10 +33,11 @@ from gossip.flows.share.session import WATCH, SharedSession
 from gossip.flows.targets.poller import Poller
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.pushes.service import Pushes
-from gossip.flows.watch.settings import WatchSettings, load_settings
+from gossip.flows.watch.reloading import RELOAD_SECONDS, Reloader
+from gossip.flows.watch.settings import WatchSettings
 from gossip.flows.watch.upkeep import LakeUpkeep, MirrorUpkeep
 from gossip.operators.rounds import Assigned, Polled, Rounds
-from gossip.schemas.errors import GossipError, MisuseError, RetryableError
+from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.results import Result
 
 if TYPE_CHECKING:
@@ -52,8 +52,6 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
 
-RELOAD_SECONDS = 30.0
-"""Time between two reloads of the settings, which expand globs again. Edited files are noticed within a second."""
 SPARE_TARGETS = 4096
 """A cluster has room for this many added targets, and for as many again as it began with."""
 
@@ -80,30 +78,25 @@ class Watch(Service):
     ) -> None:
         """Load the settings. Raises MisuseError if they are invalid."""
         super().__init__(reporters, page, quiet=options.quiet)
-        self._path = options.config
         self._state, self._pushes = state, pushes
         self.recovery = Recovery(state.folder, "watch")
         self._processes = options.jobs or usable_cpus()
-        self._given = options
-        self._settings = load_settings(self._path, tenant_key=state.tenant_key, given=options)
-        """The settings of the running cluster; while it drains, those of the next one."""
+        self._reloader = Reloader(options, state.tenant_key)
         share = self._settings.share
         self._machine = None if share is None else Machine(share, state, self.say)
         self._health = TargetHealth(state.folder) if share is None else SharedHealth(state, share.name)
         self.metrics.health = self._health
+        self._notifier = Notifier(state, share.name if share else None)
+        self._notifier.configure(self._settings.notify, self._settings.unreadable_after)
         self._verifier = _verifier(options, self._settings)
         self._cluster: _Cluster
-        self._signature = self._settings.signature()
-        self._rejected: object = None
-        """The signature of the last settings that failed to load, so that the warning is logged once."""
-        self._last_signature: tuple[object, ...] = ()
         self._lake = LakeUpkeep(None if page is None else self.metrics.gauges)
-        self._reload_due = time.monotonic() + RELOAD_SECONDS
 
     def run(self) -> None:
         """Run until a signal arrives. Raises ClusterError if restarts fail, and the errors of outputs."""
+        tune_for_weeks()
         self.take_signals()
-        signal.signal(signal.SIGHUP, self._reload_soon)
+        signal.signal(signal.SIGHUP, lambda _number, _frame: self._reloader.reload_soon())
         try:
             self.loop()
         except ClusterError as err:
@@ -111,14 +104,17 @@ class Watch(Service):
             log(f"giving up: {why}", "error")
             raise
         finally:
+            self._notifier.close()
             self._lake.end()
             if self._verifier is not None:
                 self._verifier.end()
         assert self.stopped is not None, "a watch has no last cluster"
         self.say(f"stopped by {self.stopped.name}; everything that was found is in the lake")
 
-    def _reload_soon(self, _number: int, _frame: object) -> None:
-        self._reload_due = 0.0
+    @property
+    def _settings(self) -> WatchSettings:
+        """The settings of the running cluster; while it drains, those of the next one."""
+        return self._reloader.settings
 
     def cluster(self) -> bool:
         """Run a cluster with the present settings; another one always follows."""
@@ -142,6 +138,7 @@ class Watch(Service):
         self._health.begin(poller.targets, schedule, settings.absent)
         self.metrics.begin(rounds, commits, rules=rules)
         report.endless = True
+        self._notifier.attach(scan, settings.known, poller.targets, rounds)
         self.show()
         self._cluster = _Cluster(poller, rounds, commits, MirrorUpkeep(poller, rounds))
         self._announce(settings, rules)
@@ -215,6 +212,10 @@ class Watch(Service):
             self._machine.tick()
         cluster = self._cluster
         self._health.tick(now)
+        leader = self._machine is None or self._machine.status.leader
+        self._notifier.unreadable(self._health.failing())
+        self._notifier.tick(now, leader=leader)
+        self.metrics.notifications = self._notifier.backlog()
         self.metrics.mirror_bytes, self.metrics.pushes = cluster.mirrors.size, self._pushes.counts()
         if self.draining:
             return
@@ -222,19 +223,14 @@ class Watch(Service):
             found, to = self.metrics.findings.total(), partial(self._topic, self._settings)
             if self._verifier.tick(now, found, cluster.poller, cluster.rounds, self._state, to):
                 self._lake.measure_soon()
-        if self._machine is None or self._machine.status.leader:
+        if leader:
             self._lake.tick(now, self._state, cluster.commits.totals()[0])
         cluster.mirrors.tick(now, self._settings.mirrors_max)
         if self._unparked():
             self.drain()
-        elif self._reload_is_due(now):
-            self._reload()
-            self._reload_due = now + RELOAD_SECONDS if self._settings.has_paths or self._rejected else math.inf
-
-    def _reload_is_due(self, now: float) -> bool:
-        """Whether to reload the settings. A file that has changed since the last tick may be only half written."""
-        before, self._last_signature = self._last_signature, self._settings.signature()
-        return before == self._last_signature and (now >= self._reload_due or before != self._signature)
+        else:
+            self._reloader.tick(now, self._apply)
+            self.metrics.rejected_settings = self._reloader.rejections
 
     def _unparked(self) -> bool:
         """Whether a user has unparked units since the cluster began."""
@@ -243,29 +239,13 @@ class Watch(Service):
         before, self._state = self._state, replace(self._state, unparked=unparked_of(self._state.folder))
         return self._state.unparked != before.unparked
 
-    def _reload(self) -> None:
-        """Reload the settings. The running cluster takes over their targets; any other change needs a new one."""
-        signature = self._settings.signature()
-        try:
-            found = load_settings(self._path, tenant_key=self._state.tenant_key, given=self._given)
-            if (found.lake, found.share) != (self._settings.lake, self._settings.share):
-                raise MisuseError("lake, share, lease and same_paths change only when the watch is restarted")
-            if found.listen != self._settings.listen:
-                raise MisuseError("listen changes only when the watch is restarted")
-            targets = self._identified(found).targets
-            same = found.plan() == self._settings.plan()
-            if not same:
-                build_detector(found.config)  # raises if the new rules are invalid
-        except (GossipError, OSError) as err:
-            if self._rejected != signature:
-                self._rejected = signature
-                self.metrics.rejected_settings += 1
-                log(f"settings are kept as they were: {err}", "warning")
-            self._signature = signature
-            return
-        before, self._settings, self._rejected = self._settings, found, None
-        # The signature from before the reading is kept, so that a change in the meantime causes another reload.
-        self._signature = signature
+    def _apply(self, found: WatchSettings) -> None:
+        """Hand new targets to the running cluster, or drain it for any other change. Raises GossipError."""
+        before, targets = self._settings, self._identified(found).targets
+        same = found.plan() == before.plan()
+        if not same:
+            build_detector(found.config)  # raises if the new rules are invalid
+        self._notifier.configure(found.notify, found.unreadable_after)
         if same and (found.config, found.remotes, found.absent) == (before.config, before.remotes, before.absent):
             return
         self.say("settings have changed")

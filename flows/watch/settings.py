@@ -13,6 +13,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationEr
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
+from gossip.connectors.notify.routes import Route, parse_routes
 from gossip.connectors.objects.access import logins_digest
 from gossip.engine.durations import seconds_of
 from gossip.engine.paths.options import bytes_of
@@ -109,6 +110,8 @@ class WatchFile(_DetectionKeys):
     share: str | None = Field(None, coerce_numbers_to_str=True)
     lease: Duration | None = None
     same_paths: bool = False
+    notify: Any = None
+    notify_unreadable_after: Annotated[float, BeforeValidator(seconds_of), Field(ge=0)] = 900.0
     mirrors_max: str | None = Field(None, coerce_numbers_to_str=True)
     server_limit: int = Field(SERVER_LIMIT, ge=1, le=64)
 
@@ -166,6 +169,8 @@ class WatchSettings:
     """Whether a target is a path or a glob, which may stand for something else without a change to any of `files`."""
     listen: str | None = None
     """The address for webhooks, which cannot change while the watch runs."""
+    notify: tuple[Route, ...] = ()
+    unreadable_after: float = 0.0
 
     def plan(self) -> tuple[object, ...]:
         """Return a value that changes whenever the running cluster must be restarted. Targets are not in it."""
@@ -238,6 +243,8 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         rules and _stat(rules),
         not all(_is_url(name) for _, name in given_names),
         listen=file.listen if given is None or given.listen is None else given.listen,
+        notify=parse_routes(file.notify, f"{path}: notify") + parse_routes(given and given.notify, "--notify"),
+        unreadable_after=file.notify_unreadable_after,
     )
 
 
