@@ -155,6 +155,10 @@ class LakeTable:
 
     def refresh(self) -> None:
         """Read the commits of other writers."""
+        if self.location.local is not None:  # the library would list the whole log, which has thousands of entries
+            log, version = os.path.join(self.location.local, self.name, "_delta_log"), self.delta.version()
+            if not os.path.exists(f"{log}/{version + 1:020d}.json") and os.path.exists(f"{log}/{version:020d}.json"):
+                return
         with guarded("read its log", self.shown):
             self.delta.update_incremental()
 

@@ -74,7 +74,8 @@ def is_of_recovery(text: str) -> bool:
 
 def root_cause(err: BaseException) -> BaseException:
     """The exception that our own code raised, beneath those that Bytewax wrapped around it."""
-    while err.__cause__ is not None and not isinstance(err, GossipError):
+    # `run_single` raises these three from the error that wraps them, so their causes lead in a circle.
+    while err.__cause__ is not None and not isinstance(err, GossipError | Interrupted | BrokenPipeError):
         err = err.__cause__
     return err
 

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from unittest.mock import Mock
+import os
 
 import pytest
 
 from gossip.connectors.state.folder import open_state
 from gossip.flows.service.background import Background
-from gossip.flows.service.endpoint import MetricsPage
-from gossip.flows.watch import service
-from gossip.flows.watch.options import WatchOptions
+from gossip.flows.service.metrics import LakeGauges
+from gossip.flows.watch.upkeep import LakeUpkeep
 
 
 @pytest.fixture
@@ -20,23 +19,21 @@ def measured_at(tmp_path, monkeypatch):
     The lake has files from the second `filled` on, and an earlier measurement is still running in the seconds `busy`.
     """
 
-    def run(filled, busy=()):
-        config, folder, started = tmp_path / "watch.yaml", str(tmp_path / "state"), []
-        config.write_text("targets: [.]\n")
-        (tmp_path / "state").mkdir()
-        monkeypatch.setattr(service, "time", Mock(monotonic=lambda: 0.0))
-        watch = service.Watch(WatchOptions(config=str(config), state=folder), open_state(folder), [], Mock(MetricsPage))
+    def run(filled, busy=(), commits=range(70)):
+        state, gauges, started = open_state(str(tmp_path)), LakeGauges(), []
+        upkeep, log = LakeUpkeep(gauges), tmp_path / "lake" / "ledger" / "_delta_log"
+        log.mkdir(parents=True)
 
         def start(_background, _what, _work):
-            if second in busy:
-                return False
             started.append(second)
-            watch.metrics.gauges.put(parked=0, files=int(second >= filled), size=0)
-            return True
+            gauges.put(parked=0, files=int(second >= filled), size=0)
 
         monkeypatch.setattr(Background, "start", start)
+        monkeypatch.setattr(Background, "running", property(lambda _background: second in busy))
         for second in range(70):
-            watch.tick(second)
+            if second in commits:
+                os.utime(log, (second, second))
+            upkeep.tick(second, state, 0)
         return started
 
     return run
@@ -55,3 +52,8 @@ def test_an_empty_lake_is_measured_again_soon(measured_at):
 def test_a_measurement_that_is_due_follows_a_running_one(measured_at):
     """It is not put off for another minute."""
     assert measured_at(filled=0, busy=range(62, 65)) == [0, 2, 65]
+
+
+def test_an_unchanged_lake_is_not_measured_again(measured_at):
+    """A measurement costs as much as hundreds of polls."""
+    assert measured_at(filled=0, commits=[0]) == [0]
