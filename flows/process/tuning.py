@@ -79,6 +79,7 @@ def tune_for_weeks() -> None:
     """Make glibc keep little freed memory, in this process and those that it forks. It must have no threads yet."""
     import ctypes
 
+    os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")  # Arrow's own pool keeps its peak for each thread
     with contextlib.suppress(OSError, AttributeError):
         library = ctypes.CDLL(None)
         library.mallopt(_M_ARENA_MAX, _ARENAS)

@@ -99,6 +99,18 @@ def test_other_errors_keep_the_snapshots(recovery: Recovery, error: Exception) -
     assert (raised.value, recovery.folder.path.exists(), recovery.ready()) == (error, True, recovery)
 
 
+def test_a_closed_output_ends_the_flow(recovery: Recovery) -> None:
+    """Its error and the one that Bytewax wraps around it are each other's causes."""
+
+    def write(_item):
+        raise BrokenPipeError
+
+    flow = Dataflow("flow")
+    op.output("out", op.map("write", op.input("in", flow, TestingSource([1])), write), TestingSink([]))
+    with pytest.raises(BrokenPipeError):
+        run_single(flow, recovery)
+
+
 @pytest.mark.parametrize("damage", ["deleted", "garbage", "truncated", "no partition", "no table", "later schema"])
 def test_the_errors_of_bytewax_are_recognised(recovery: Recovery, damage: str) -> None:
     """They have no type of their own. Here the damage comes after the check."""
