@@ -64,6 +64,8 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
     units = histories = size = 0
     try:
         with worker.tools.holding(target):
+            if worker.incremental and answer is None:
+                answer = ledger_answer(worker, target)
             for item in _prepared(worker, target, _plan(worker, target, answer)):
                 if isinstance(item, ScanUnit):
                     units, size = units + 1, size + item.bytes
@@ -71,17 +73,19 @@ def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> 
                     histories += 1
                 yield item
     except (GossipError, OSError) as err:
-        report = unreadable_report(worker, target, (unreadable(worker.tools.name(target), err),))
+        report = unreadable_report(worker, target, (unreadable(worker.tools.name(target), err),), answer)
         yield replace(report, units=units, histories=histories, bytes=size)
 
 
-def unreadable_report(worker: Worker, target: int, losses: tuple[Loss, ...]) -> PlanReport:
+def unreadable_report(
+    worker: Worker, target: int, losses: tuple[Loss, ...], answer: LedgerAnswer | None = None
+) -> PlanReport:
     """The plan of a target that cannot be read. The first one of an outage has the mark for the ledger."""
     report = PlanReport(target, 0, 0, 0, losses)
-    if worker.incremental:
+    if worker.incremental and not isinstance(answer, Exception):
         with suppress(GossipError, OSError):  # without the target's id or the ledger, the loss is still reported
-            records = worker.tools.records(target)
-            return replace(report, opening=records.outage(ledger_state(worker, target), losses[0]), item=records.item)
+            records, state = worker.tools.records(target), answer or ledger_state(worker, target)
+            return replace(report, opening=records.outage(state, losses[0]), item=records.item)
     return report
 
 
@@ -105,14 +109,21 @@ def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[
 
 def _plan(worker: Worker, target: int, answer: LedgerAnswer | None) -> Iterator[Planned]:
     source = worker.tools.source(target)
-    if not worker.incremental:
+    if answer is None:
         return source.plan()
     from gossip.engine.incremental.plan import incremental_plan
 
     if isinstance(answer, Exception):
         raise answer
-    state = ledger_state(worker, target) if answer is None else answer
-    return incremental_plan(cast("IncrementalSource", source), worker.tools.records(target), state)
+    return incremental_plan(cast("IncrementalSource", source), worker.tools.records(target), answer)
+
+
+def ledger_answer(worker: Worker, target: int) -> LedgerAnswer:
+    """The result of `ledger_state` or its error, which is kept so that a store that is down is not waited for twice."""
+    try:
+        return ledger_state(worker, target)
+    except (GossipError, OSError) as err:
+        return err
 
 
 def ledger_state(worker: Worker, target: int) -> LedgerState:

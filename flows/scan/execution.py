@@ -16,8 +16,7 @@ from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
 from gossip.flows.targets.naming import STDIN
 from gossip.flows.targets.urls import is_elsewhere
-from gossip.operators.units import has_history, ledger_state
-from gossip.schemas.errors import GossipError
+from gossip.operators.units import has_history, ledger_answer
 from gossip.schemas.observer import ENUMERATE, OUTPUT
 from gossip.schemas.results import PlanResult, Result
 from gossip.schemas.units import HistoryUnit, ScanUnit
@@ -29,7 +28,7 @@ if TYPE_CHECKING:
     from gossip.flows.run.scan import Scan
     from gossip.flows.scan.backfill import Backfill
     from gossip.flows.scan.profile import Profiles
-    from gossip.operators.units import LedgerAnswer, Planned
+    from gossip.operators.units import Planned
     from gossip.schemas.protocols import ResultWriter
     from gossip.schemas.units import Target
 
@@ -201,15 +200,11 @@ def _query_ledger(scan: Scan) -> bool:
     """
     from gossip.flows.process.child import run_in_child
 
-    def answer(target: int) -> LedgerAnswer:
-        try:
-            return ledger_state(scan.worker, target)
-        except (GossipError, OSError) as err:
-            return err  # the planner reports it, so that a store that is down is not waited for twice
-
     targets = [target.index for target in scan.config.targets]
     try:
-        scan.once.answers = run_in_child(lambda: {target: answer(target) for target in targets}, _load_libraries)
+        scan.once.answers = run_in_child(
+            lambda: {target: ledger_answer(scan.worker, target) for target in targets}, _load_libraries
+        )
     except ClusterError:
         return False
     return True

@@ -209,20 +209,8 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
             f"{path}: none of its targets is there: {', '.join(absent[:3]) or 'no glob matches anything'}"
         )
     config = scan_config(names, tenant_key=tenant_key, **file.detection(rules=rules, **filters))
-    typed, targets = list(names), []
-    remotes: dict[int, Remote] = {}
-    for target in config.targets:
-        entry = options[typed[target.index]]
-        selection = RefSelection(tuple(entry.refs), tuple(entry.exclude_refs))
-        selection.check()
-        if not selection.everything and target.kind != "git":
-            raise MisuseError(f"{path}: {target.name}: not a Git repository, and so without refs to choose")
-        if is_waiting(target):
-            remotes[target.index] = parse_remote(typed[target.index])
-        more = {"interval": repr(entry.interval or file.interval), **selection.options()}
-        more |= {"gitignore": "yes"} if entry.gitignore else {}
-        more |= {"ignored": "yes"} if entry.ignored else {}
-        targets.append(replace(target, options=tuple(sorted({**dict(target.options), **more}.items()))))
+    targets = [_with_options(path, one, options[names[one.index]], file.interval) for one in config.targets]
+    remotes = {target.index: parse_remote(names[target.index]) for target in targets if is_waiting(target)}
     for name, address in (("events", file.events), ("to", file.to)):
         if address is not None:
             _check_topic(f"{path}: {name}", address, file.kafka)
@@ -238,14 +226,26 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         file.lake if file.lake is None or "://" in file.lake else os.path.join(base, os.path.expanduser(file.lake)),
         _share(path, file, targets),
         logins_digest(target.location for target in targets),
-        None if file.mirrors_max is None else bytes_of(file.mirrors_max, f"{path}: mirrors_max"),
-        file.server_limit,
-        rules and _stat(rules),
-        not all(_is_url(name) for _, name in given_names),
+        mirrors_max=None if file.mirrors_max is None else bytes_of(file.mirrors_max, f"{path}: mirrors_max"),
+        server_limit=file.server_limit,
+        rules_version=rules and _stat(rules),
+        has_paths=not all(_is_url(name) for _, name in given_names),
         listen=file.listen if given is None or given.listen is None else given.listen,
         notify=parse_routes(file.notify, f"{path}: notify") + parse_routes(given and given.notify, "--notify"),
         unreadable_after=file.notify_unreadable_after,
     )
+
+
+def _with_options(path: str, target: Target, entry: Entry, interval: float) -> Target:
+    """A target with the options of its entry in the file at `path`. Raises MisuseError."""
+    selection = RefSelection(tuple(entry.refs), tuple(entry.exclude_refs))
+    selection.check()
+    if not selection.everything and target.kind != "git":
+        raise MisuseError(f"{path}: {target.name}: not a Git repository, and so without refs to choose")
+    more = {"interval": repr(entry.interval or interval), **selection.options()}
+    more |= {"gitignore": "yes"} if entry.gitignore else {}
+    more |= {"ignored": "yes"} if entry.ignored else {}
+    return replace(target, options=tuple(sorted({**dict(target.options), **more}.items())))
 
 
 def _filters(file: WatchFile, base: str, files: list[str], given: WatchOptions | None) -> dict[str, Any]:

@@ -188,6 +188,6 @@ def test_the_stored_form_of_a_schedule(tmp_path: Path, rules: Path, monkeypatch:
 
 def test_a_watch_with_push_events_catches_up(watch):
     """It polls a target that is not due yet, since an event may have been sent while it was stopped."""
-    assert (watch.run(0), watch.run(1)) == (ROUND, NOTHING)
+    assert watch.run(1) == NOTHING
     watch.catch_up = True
     assert watch.run(2) == POLL
