@@ -35,10 +35,22 @@ class _Loader(yaml.SafeLoader):
         return value
 
 
-def read_yaml(data: str | bytes) -> Any:
+class _UniqueKeysLoader(_Loader):
+    """Also rejects a repeated key, of which PyYAML would silently keep only the last."""
+
+    def compose_mapping_node(self, anchor: Any) -> yaml.MappingNode:
+        node, seen = super().compose_mapping_node(anchor), set[str]()
+        for key in (key for key, _ in node.value if isinstance(key, yaml.ScalarNode) and key.value != "<<"):
+            if key.value in seen:
+                raise yaml.composer.ComposerError(problem="this key is given twice", problem_mark=key.start_mark)
+            seen.add(key.value)
+        return node
+
+
+def read_yaml(data: str | bytes, *, unique_keys: bool = False) -> Any:
     """The value of a YAML text. Any fault raises ValueError, which gives the position but quotes no content."""
     try:
-        return yaml.load(data, _Loader)  # noqa: S506 - a safe loader
+        return yaml.load(data, _UniqueKeysLoader if unique_keys else _Loader)  # noqa: S506 - a safe loader
     except yaml.YAMLError as err:
         raise ValueError(_unspaced(data) or _said(err)) from err
     except Exception as err:  # a tag's constructor can raise any error for a value that does not fit

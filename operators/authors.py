@@ -37,6 +37,12 @@ class AuthorRedactingMaker(FindingMaker):
         name, email = self.author(place.author, place.email)
         return place if (name, email) == (place.author, place.email) else place._replace(author=name, email=email)
 
+    def safe_path(self, path: str, secret_hash: str, preview: str) -> str:
+        """A path without the secrets that a rule finds in it, and without the one that has this hash and preview."""
+        data, size = path.encode(errors="replace"), int(preview.rpartition("(")[2].rstrip(")") or 0)
+        starts = (at for at in range(len(data) - size + 1) if self._hash(data[at : at + size]).hex() == secret_hash)
+        return self.author(_replaced(data, 0, [(at, at + size) for at in starts] if size else []), "")[0]
+
     def finding(self, redacted: RedactedMatch, place: Place, target: str, item: bytes) -> Finding | None:
         """See `FindingMaker.finding`."""
         return super().finding(redacted, self.safe(place), target, item)

@@ -178,6 +178,8 @@ class PollingPlanner(Planner):
 
     def _take_answer(self, followed: Followed, request: Future[Answer], when: float) -> None:
         followed.request, answer = None, request.result()
+        followed.pushed = answer.unreachable and (followed.pushed or followed.urgent)
+        followed.lacks_commits = bool(answer.losses) and not answer.unreachable
         if self._targets.get(followed.index) is not followed:
             if followed.index not in self._targets:
                 self._requests.release(followed.index)

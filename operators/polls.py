@@ -36,6 +36,10 @@ class Followed:
     request: Future[Answer] | None = None
     urgent: bool = False
     """Whether the last request followed a push event."""
+    pushed: bool = False
+    """Whether a push event has come that no successful request has followed."""
+    lacks_commits: bool = False
+    """Whether the last fetch could not get a commit that an event named."""
     running: bool = False
     failures: int = 0
     called: int = 0
@@ -48,7 +52,11 @@ class Followed:
     @property
     def wait(self) -> float:
         """The seconds between the end of a round and the next poll, without jitter."""
-        return max(self.interval, RETRY.wait(self.failures)) if self.failures else self.interval
+        if not self.failures:
+            return self.interval
+        if self.lacks_commits:  # the server works, so the polls go on as usual
+            return min(self.interval, RETRY.base)
+        return max(0.0 if self.pushed else self.interval, RETRY.wait(self.failures))
 
     def stored(self, to_wall: float, *, overdue: bool) -> dict[str, Any]:
         """The form for JSON. `to_wall` is the wall clock less the monotonic one."""

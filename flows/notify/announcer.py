@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.notify.messages import Notice, secret_message
+from gossip.connectors.notify.messages import Message, Notice, secret_message
 from gossip.flows.run.baseline import KnownSecrets
 
 if TYPE_CHECKING:
@@ -45,8 +45,19 @@ class Announcer:
             # Each fix gives one message at most, whether a commit or a verdict disproves it first.
             fixed = self.scan.session.memory.verdicts.fixed(target_id).get(finding.secret_hash)
             again = str(round(fixed.timestamp() * 1e6)) if fixed else finding.occurrence_id
-        message = secret_message(target_id, finding._asdict(), self._rules.get(finding.rule_id), again)
-        return Notice(message, finding.backfill)
+        return Notice(self._message(target_id, finding._asdict(), again), finding.backfill)
+
+    def _message(self, target_id: str, found: dict[str, Any], again: str) -> Message:
+        """Return the message of a secret. A file may be named after it, and then the link holds it too."""
+        maker, paths = self.scan.worker.tools.maker, [found["path"] or "", *found.get("container_path", ())]
+        safe = [maker.safe_path(path, found["secret_hash"], found["preview"] or "") for path in paths]
+        if safe != paths:
+            found = found | {
+                "path": safe[0],
+                "container_path": safe[1:],
+                "link": "",
+            }
+        return secret_message(target_id, found, self._rules.get(found["rule_id"]), again)
 
     def add(self, target_id: str, findings: Sequence[Finding]) -> None:
         """Stage the new secrets among findings that are about to be committed."""
@@ -80,9 +91,7 @@ class Announcer:
         assert self.scan.session is not None, "only a state keeps verdicts"
         baseline = {one.secret_hash for one in self.known.baseline.entries} if self.known else set()
         new = self.queue.unknown(
-            Notice(
-                secret_message(row["target_id"], row, self._rules.get(row["rule_id"]), row["again"]), news=row["news"]
-            )
+            Notice(self._message(row["target_id"], row, row["again"]), news=row["news"])
             for row in verified_secrets(self.scan.session.state.lake, self.scan.config.tenant, verdicts)
             if row["secret_hash"] not in baseline and self._is_wanted(row["confidence"], row["role"])
         )

@@ -19,10 +19,20 @@ LIST_BYTES_MAX = 64 << 20
 
 def names_in(path: str) -> list[str]:
     """Return the targets in a file with one per line, skipping `#` comments. Raises MisuseError."""
+    from gossip.connectors.git.remote.urls import is_remote, parse_remote
     from gossip.engine.usertext import read_text
 
     lines = (line.strip() for line in read_text(path, most=LIST_BYTES_MAX, names=True).split("\n"))
-    return [line for line in lines if line and not line.startswith("#")]
+    names = {number: line for number, line in enumerate(lines, 1) if line and not line.startswith("#")}
+    for number, name in names.items():
+        try:
+            if is_remote(name):
+                parse_remote(name)
+        except MisuseError as err:
+            if hides_login(name):
+                continue  # it gets a message of its own later, which is sure not to show the login
+            raise MisuseError(f"{path}, line {number}: {err}") from err
+    return list(names.values())
 
 
 def distinct(paths: Iterable[str]) -> list[str]:

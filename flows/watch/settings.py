@@ -124,7 +124,7 @@ def read_watch_file(path: str) -> WatchFile:
     """Read and validate the file. Raises MisuseError, which names the location in the file."""
     text = read_text(path, most=CONFIG_BYTES_MAX)
     try:
-        found = read_yaml(text)
+        found = read_yaml(text, unique_keys=True)
     except ValueError as err:
         raise MisuseError(f"{path}: not YAML: {err}") from err
     if not isinstance(found, dict):
@@ -204,6 +204,8 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
             else:
                 absent.append(without_credentials(name, message=True))
     names = distinct(options)
+    if not given_names:
+        raise MisuseError(f"{path}: its lists are empty, and a watch needs at least one target")
     if not names:
         raise MisuseError(
             f"{path}: none of its targets is there: {', '.join(absent[:3]) or 'no glob matches anything'}"

@@ -188,7 +188,7 @@ class Soak:
 
     def faults(self):
         """Whatever breaks the promise that each secret is stored, and is announced once unless a kill came between."""
-        line = [sys.executable, "-m", "gossip", "query", "--state", "state", "-f", "csv", "SELECT path FROM findings"]
+        line = [sys.executable, "-m", "gossip", "query", "--state", "state", "-f", "csv", "SELECT path FROM found"]
         stored = Counter(subprocess.check_output(line, cwd=self.folder, env=environment(), text=True).split()[1:])
         planted = Counter([*self.pushes, *self.old])
         repeated = [

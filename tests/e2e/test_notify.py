@@ -55,6 +55,15 @@ def test_scans_without_a_state(desk: Desk, provider: Provider) -> None:
     assert (ran.code, ran.error_lines) == (3, [said])
 
 
+def test_a_file_that_is_named_after_a_secret(desk: Desk, provider: Provider) -> None:
+    """Neither its path nor its link gives the secret away, even where no rule would match the name."""
+    _commit(desk.tree, f"x{SECRETS[0]}x {SECRETS[1]}.ini", SECRETS[0])
+    desk.run("scan", desk.tree, "--notify", f"{provider.url}/")
+    assert not [secret for secret in SECRETS for heard in provider.heard if secret[4:] in heard.text]
+    places = {(one["path"], one["link"]) for one in _messages(provider, "/")[0]["secrets"]}
+    assert ("x[redacted]x [redacted].ini", "") in places
+
+
 def test_a_state_announces_each_secret_once(desk: Desk, provider: Provider) -> None:
     """A message outlives an outage, is signed with the state's key, and its URL is stored nowhere."""
     notify = ("--notify", f"{provider.url}/kqzvwx")

@@ -238,6 +238,8 @@ def test_another_execution_on_the_same_lake_ends_it(world: World) -> None:
         ("targets: [", "watch.yaml: not YAML: line 1, column 11: expected the node content, but found '<stream end>'"),
         ("targets: []", "watch.yaml: targets: List should have at least 1 item after validation, not 0"),
         ("targets: [nowhere]", "watch.yaml: none of its targets is there: "),
+        ("targets: [.]\ntargets: [..]", "watch.yaml: not YAML: line 2, column 1: this key is given twice"),
+        ("targets: [{file: /dev/null}]", "watch.yaml: its lists are empty, and a watch needs at least one target"),
         ("targets: ['none*']", "watch.yaml: none of its targets is there: no glob matches anything"),
         ("targets: ['-']", "targets: standard input cannot be watched; use `gossip scan -`"),
         ("targets: [tree]\ninterval: 0", "watch.yaml: interval: Input should be greater than or equal to 0.1"),

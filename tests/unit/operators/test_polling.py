@@ -10,7 +10,7 @@ import pytest
 from gossip.operators import polling
 from gossip.operators.planners import Part
 from gossip.operators.polling import PollingPlanner
-from gossip.operators.polls import RETRY
+from gossip.operators.polls import RETRY, Followed
 from gossip.operators.rounds import Polled, Rounds
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import RetryableError
@@ -153,6 +153,23 @@ def test_a_target_that_cannot_be_looked_at() -> None:
     fake.now += 1.0
     fake.prints[0] = b"2"
     assert len(fake.batches()) == 2
+
+
+def test_a_push_is_retried_before_the_interval() -> None:
+    """A short outage must not delay its secret by a whole interval."""
+    fake = _Fake("900")
+    fake.prints[0] = RetryableError("host unreachable")
+    fake.rounds.call(0)
+    assert len(fake.batches()) == 1
+    fake.rounds.end(0, lost=True)
+    assert fake.batches() == []
+    fake.prints[0], fake.now = b"1", RETRY.base
+    assert len(fake.batches()) == 2
+
+
+def test_a_missing_pushed_commit_causes_no_back_off() -> None:
+    """The rest of the repository can be read."""
+    assert [Followed(0, "", each, 0, failures=5, lacks_commits=True).wait for each in (1, 900)] == [1, RETRY.base]
 
 
 def test_what_was_not_read_is_planned_again() -> None:
