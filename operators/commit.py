@@ -21,7 +21,6 @@ from gossip.engine.incremental.records import shard_of
 from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
 from gossip.operators.rounds import Assignments
-from gossip.operators.target_list import TargetList
 from gossip.operators.worker import Worker
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
 from gossip.schemas.live import SecretPlace
@@ -46,6 +45,8 @@ class CommitHooks(NamedTuple):
     """Gets the seconds that each commit took."""
     assignments: Assignments | None = None
     """The assignments of a machine that shares its shards with others."""
+    polled: bool = False
+    """Whether the targets are polled, so that somebody waits for each new secret."""
 
 
 @operator
@@ -79,10 +80,11 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         failed: Callable[[BaseException], None] = lambda _err: None,
         took: Callable[[float], None] = lambda _seconds: None,
         assignments: Assignments | None = None,
+        polled: bool = False,  # noqa: FBT001, FBT002 - a field of the hooks
     ) -> None:
         assert worker.memory is not None, "only an incremental scan commits"
         self._memory, self._rounds, self._heads = worker.memory, worker.rounds, worker.head
-        self._worker = worker
+        self._worker, self._polled = worker, polled
         self._clock, self._observer = worker.steady, worker.observer
         self._failed, self._took, self._assignments = failed, took, assignments
         self._shards: dict[int, tuple[int, Shard]] = {}
@@ -103,7 +105,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         self.take(values)
         if self._due is None and (self._waiting or self._added):
             self._due = max(self._clock() + COMMIT_INTERVAL, self._rested)
-        if self._news and self._due is not None and isinstance(self._worker.config.targets, TargetList):
+        if self._news and self._due is not None and self._polled:
             self._due = min(self._due, max(self._clock() + NEWS_INTERVAL, self._rested_for_news))
         if self._due is not None and self._clock() >= self._due:
             return self.commit(), StatefulBatchLogic.RETAIN

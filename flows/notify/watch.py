@@ -67,6 +67,7 @@ class Notifier:
             self._outages = self._outages or Outages(self._queue)
             self._sender.configure(by_receiver(routes, self._state.tenant_key), key)
             self._routes, self._cells[sender.ON] = routes, bool(routes)
+            self._reading.wait(0)  # it looks only for the verdicts of the old routes
             self._verified[0] = self._tried = 0
             self._sender.wake()
         self._delay = unreadable_after

@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from gossip.schemas.errors import GossipError, Interruption, is_permanent
+from gossip.schemas.errors import GossipError, Interruption, MisuseError, is_permanent
 
 _RECOVERY_MARKS = (
     "recovery.rs",
@@ -65,6 +65,17 @@ def error_of(err: BaseException) -> ClusterError:
         return cause
     kind = type(cause).__name__ if isinstance(cause, GossipError) else ""
     return ClusterError(describe(cause), permanent=is_permanent(cause), kind=kind)
+
+
+@contextmanager
+def keeping_misuse() -> Iterator[None]:
+    """Raise a child's MisuseError as such, so that the exit code does not depend on which process has noticed it."""
+    try:
+        yield
+    except ClusterError as err:
+        if err.kind == MisuseError.__name__:
+            raise MisuseError(str(err)) from None
+        raise
 
 
 def is_of_recovery(text: str) -> bool:

@@ -67,7 +67,8 @@ def build_flow(worker: Worker, schedule: Once | Polled, writer: Callable[[], Res
         from gossip.operators.commit import CommitHooks, commit
 
         assignments = schedule.assignments if isinstance(schedule, Assigned) else None
-        hooks = CommitHooks(lambda err: writer().failed(err), member.committed, assignments)
+        watched = isinstance(schedule, Polled) and not (assignments and assignments.once)
+        hooks = CommitHooks(lambda err: writer().failed(err), member.committed, assignments, watched)
         results = commit("commit", results, worker, hooks)
     if member.units is not None:
         op.output("write", results, LocalSink(writer))

@@ -23,7 +23,7 @@ from gossip.connectors.git.repository import origin_of
 from gossip.connectors.state.folder import folders_of, identities_of, note_identities
 from gossip.engine.findings import item_of
 from gossip.flows.process.child import run_in_child
-from gossip.flows.process.errors import ClusterError
+from gossip.flows.process.errors import keeping_misuse
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.schemas.errors import MisuseError, PermanentError
 from gossip.schemas.finding import LINK
@@ -60,10 +60,8 @@ def with_identities(config: ScanConfig, state: State, *, shared: bool = False, f
     new = {one: key for t, one in spellings.items() if one not in known and (key := repository_key(urls[t]))}
     if new:
         decide = partial(_agreed if shared else _extended, state, own, new)
-        try:
+        with keeping_misuse():
             known = run_in_child(decide) if forks and (shared or _may_exist(state.lake)) else decide()
-        except ClusterError as err:
-            raise MisuseError(str(err)) if err.kind == MisuseError.__name__ else err from None
         note_identities(state.folder, {"format": FORMAT, "shared": shared, "spellings": known})
     kept = {t: known_as(t, one, known[one].identity) for t, one in spellings.items() if one in known}
     return replace(config, targets=tuple(kept.get(target, target) for target in config.targets))

@@ -10,7 +10,7 @@ from importlib import import_module
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from gossip.flows.process.errors import ClusterError, RecoveryError, interruptible, signal_behind
+from gossip.flows.process.errors import ClusterError, RecoveryError, interruptible, keeping_misuse, signal_behind
 from gossip.flows.process.stdio import say
 from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
@@ -142,7 +142,7 @@ def _run_flow(
         exit_report = profiles.exit_report() if profiles else None
         if profiles is None and scan.session is None and not any(map(has_history, scan.config.targets)):
             write = _until_complete(write, len(scan.config.targets))
-        with suppress(_Complete):
+        with suppress(_Complete), keeping_misuse():
             run_cluster(processes, make_flow, write, started, exit_report=exit_report, recovery=recovery)
     else:
         started()

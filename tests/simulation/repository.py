@@ -89,6 +89,7 @@ class Forge:
         if self._source is None:
             self._source = GitSource(self.target)
             self._source.prepare()
+            self._source.close = lambda: None  # all executions share it
         return self._source.fresh
 
     def there(self, tools: Tools) -> set[str]:

@@ -19,7 +19,7 @@ from gossip.engine.incremental import plan, target
 from gossip.engine.incremental.decision import Decided, Decision
 from gossip.engine.incremental.head import HeadVersion
 from gossip.engine.incremental.target import TargetMemory
-from gossip.operators import commit, held, planners
+from gossip.operators import commit, held
 from gossip.operators.planners import Planner
 from gossip.operators.polling import PollingPlanner
 from gossip.schemas.results import UnitResult
@@ -111,6 +111,7 @@ def again(patch: Patch) -> None:
     """Whoever tries a unit again tells all of it."""
     stands = LakeMemory.stands
     patch.setattr(LakeMemory, "stands", lambda *arguments: (stands(*arguments)[0], ()))
+    patch.setattr("gossip.connectors.lake.memory.known_secrets", lambda *_: ())
 
 
 def orphan(patch: Patch) -> None:
@@ -198,7 +199,7 @@ def unchecked_fingerprint(patch: Patch) -> None:
 
 def constant_digest(patch: Patch) -> None:
     """All ledgers have the same digest."""
-    patch.setattr(planners, "ledger_digest", lambda _worker, _target: "digest")
+    patch.setattr("gossip.operators.polling.ledger_digest", lambda _worker, _target: "digest")
 
 
 def empty_recall(patch: Patch) -> None:

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from gossip.operators.commit import COMMIT_INTERVAL, CommitLogic
+from gossip.operators.commit import COMMIT_INTERVAL, NEWS_INTERVAL, CommitLogic
 from gossip.operators.rounds import Rounds
 from gossip.schemas.memory import News
 from gossip.schemas.observer import UNOBSERVED
 from gossip.schemas.results import Mark, PlanResult, TargetEnd, UnitResult
 from gossip.schemas.summary import Loss
-from tests.support.lake import unit
+from tests.support.lake import finding, unit
 
 if TYPE_CHECKING:
     from gossip.schemas.ledger import UnitRecord
@@ -107,6 +107,14 @@ def test_nothing_leaves_before_it_is_durable(memory: _Memory) -> None:
     assert list(logic.on_notify()[0]) == [first, second]
     assert memory.said == ["open", "add a", "add b", "commit"]
     assert (logic.notify_at(), first.record, second.record) == (None, None, None)
+
+
+@pytest.mark.parametrize(("backfill", "interval"), [(False, NEWS_INTERVAL), (True, COMMIT_INTERVAL)])
+def test_a_watch_commits_a_pushed_secret_at_once(memory, backfill, interval):
+    """The secrets of a backfill wait for the usual commit."""
+    logic = CommitLogic(_worker(memory), polled=True)
+    logic.on_batch([UnitResult(0, record=unit(1, [finding(1, first_occurrence=True, backfill=backfill)]))])
+    assert logic.notify_at() == START + interval
 
 
 def test_a_commit_that_is_due_does_not_wait_for_the_timer(memory: _Memory) -> None:
