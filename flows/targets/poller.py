@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.mirror import Mirror
+from gossip.connectors.git.remote.mirror_folder import mark_watched
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.git.remote.urls import Login, Remote
 from gossip.engine.findings import item_of
@@ -50,7 +51,7 @@ class Poller:
         """The first settings, with targets as the user named them."""
         self.server_limit = SERVER_LIMIT
         self.folder = os.path.join(state, MIRRORS_FOLDER)
-        self._keep = keep
+        self._keep, self._changes = keep, spare > 0
         self._given = {target.index: (target, remotes.get(target.index)) for target in config.targets}
         self._log = SharedLog(self._apply)
         self.config = replace(config, targets=tuple(map(self._localized, config.targets)))
@@ -116,6 +117,8 @@ class Poller:
     def fetch(self, target: Target) -> tuple[bytes, tuple[Loss, ...]]:
         """Update a mirror. Returns its fingerprint, and the pushed commits that it lacks. Raises as a poll does."""
         mirror = self._mirror(target)
+        if self._changes:
+            mark_watched(mirror.path)
         mirror.refresh()
         return mirror.fingerprint, tuple(mirror.losses)
 

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from gossip.connectors.locks import locked
 
-_OF_MIRROR = re.compile(r"(.*-[0-9a-f]{16}\.git)(\.lock|\.making|\.pushed)?")
+_OF_MIRROR = re.compile(r"(.*-[0-9a-f]{16}\.git)(\.lock|\.making|\.pushed|\.watched)?")
 _BLOCK_BYTES = 512
 
 
@@ -31,12 +31,19 @@ def note_size(mirror: str, lock: FileIO) -> int:
     return size
 
 
+def mark_watched(mirror: str) -> None:
+    """Record that a mirror belongs to a watch. Those that only scans use are not its to remove. Raises OSError."""
+    os.makedirs(os.path.dirname(mirror), mode=0o700, exist_ok=True)
+    Path(f"{mirror}.watched").touch()
+
+
 def remove_unwanted(folder: str, wanted: Callable[[str], bool]) -> None:
-    """Remove the mirrors whose paths are not `wanted`, and the files beside them. Other files are left alone."""
+    """Remove a watch's mirrors whose paths are not `wanted`, and the files beside them."""
     for mirror in _mirrors(folder):
-        if not wanted(mirror) and _remove(mirror, wanted):
+        if not wanted(mirror) and os.path.exists(f"{mirror}.watched") and _remove(mirror, wanted):
             shutil.rmtree(f"{mirror}.pushed", ignore_errors=True)
-            Path(f"{mirror}.lock").unlink(missing_ok=True)
+            for suffix in (".lock", ".watched"):
+                Path(mirror + suffix).unlink(missing_ok=True)
 
 
 def shrink(folder: str, bytes_max: int | None, in_use: Callable[[str], bool]) -> int:

@@ -11,7 +11,7 @@ from gossip.connectors.git.remote import mirror as module
 from gossip.connectors.git.remote import pushed
 from gossip.connectors.git.remote.client import FetchLimits
 from gossip.connectors.git.remote.mirror import Mirror
-from gossip.connectors.git.remote.mirror_folder import remove_unwanted, shrink
+from gossip.connectors.git.remote.mirror_folder import mark_watched, remove_unwanted, shrink
 from gossip.connectors.git.remote.urls import parse_remote
 from gossip.connectors.locks import locked
 from gossip.schemas.errors import GossipError, PermanentError
@@ -100,7 +100,7 @@ def test_a_commit_that_the_server_does_not_give(forge, monkeypatch, by_id):
 
 
 def test_mirrors_are_removed(forge):
-    """The oldest go first. Those in use or locked stay, and so do files that are not Gossip's."""
+    """The oldest go first. Those in use or locked stay, and so do those of scans, and foreign files."""
     mirrors = [mirror_of(forge, name) for name in "abcd"]
     for age, (name, mirror) in enumerate(zip("abcd", mirrors, strict=True)):
         forge.push(name, {b"a": b"a"})
@@ -112,5 +112,8 @@ def test_mirrors_are_removed(forge):
     with locked(f"{mirrors[1].path}.lock"):
         assert shrink(str(folder), total - 1, mirrors[0].path.__eq__) == total * 3 // 4
     assert [mirror.exists for mirror in mirrors] == [True, True, False, True]
+    for mirror in mirrors[1:]:
+        mark_watched(mirror.path)
     remove_unwanted(str(folder), mirrors[3].path.__eq__)
-    assert set(map(str, folder.iterdir())) == {mirrors[3].path, f"{mirrors[3].path}.lock", str(folder / "notes.git")}
+    kept = {mirrors[at].path + suffix for at in (0, 3) for suffix in ("", ".lock")}
+    assert set(map(str, folder.iterdir())) == kept | {f"{mirrors[3].path}.watched", str(folder / "notes.git")}
