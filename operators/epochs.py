@@ -91,6 +91,11 @@ class Epochs:
         self._milliseconds[worker], self._waiting[worker] = int(self._steady() * 1000), False
         self._numbers[worker] = number
 
+    @property
+    def uneven(self) -> bool:
+        """Whether some workers have ended an epoch within the last second, and may be waiting for the others."""
+        return min(self._numbers) != max(self._numbers) and self._steady() - max(self._milliseconds) / 1000 < 1
+
     def wait(self, worker: int) -> float:
         """The seconds for which a worker's planners should not be woken; usually 0."""
         ended = self._milliseconds[worker] / 1000

@@ -36,7 +36,7 @@ CATCH_UP_RATE = 20
 _HELD_BACK_SECONDS = 0.2
 _IDLE_SECONDS = 5.0
 """The longest pause. Whatever needs the planner sooner wakes it."""
-_NAP_SECONDS_MIN, _NAP_SECONDS_MAX = 0.05, 0.5
+_NAP_SECONDS_MIN, _NAP_SECONDS_MAX = 0.05, 0.9
 """The worker's sleep while no round is being scanned. Polls that become due meanwhile begin together."""
 
 
@@ -280,7 +280,8 @@ class PollingPlanner(Planner):
         if before != self._napped or not self._rounds.idle:
             return Nap()
         self._worker.tools.close_ended()
-        seconds = 0.0 if self._spread is None else min(_NAP_SECONDS_MAX, self._requests.interval_min * JITTER)
+        short = self._spread is None or (self._epochs is not None and self._epochs.uneven)
+        seconds = 0.0 if short else min(_NAP_SECONDS_MAX, self._requests.interval_min * JITTER)
         return Nap(max(_NAP_SECONDS_MIN, seconds), lambda: self._rounds.signal != self._napped)
 
     def next_awake(self) -> datetime:
@@ -293,6 +294,7 @@ class PollingPlanner(Planner):
         self._epoch += 1
         if self._epochs is not None and self._spread is not None:
             self._epochs.end(self._spread.me, self._epoch)
+            self._rounds.wake()  # this worker waits for the others in a busy loop
         return super().snapshot()
 
     def _state(self) -> dict[str, Any]:

@@ -138,6 +138,11 @@ class Rounds:
         """The seconds that the target's last complete round took."""
         return self._took[target] / 1e9
 
+    @property
+    def ended(self) -> int:
+        """The number of rounds that have ended, of all targets."""
+        return sum(self._ended)
+
     def lost(self, target: int) -> bool:
         """Whether the target's last round left something unread."""
         return bool(self._lost[target])

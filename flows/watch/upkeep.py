@@ -118,9 +118,12 @@ class MirrorUpkeep:
         if self._task.running:
             return
         left = {t: end for t, end in self._left.items() if now < end or (t >= 0 and self._rounds.in_use(t))}
-        seen = self._rounds.signal, bytes_max
-        if len(left) < len(self._left) or (now >= self._due and seen != self._seen):
-            self._left, self._seen, self._due = left, seen, now + (SHRINK_SECONDS if bytes_max else GAUGES_SECONDS)
+        seen = self._seen
+        if now >= self._due:
+            seen = self._rounds.ended, self._rounds.calls, bytes_max
+            self._due = now + (SHRINK_SECONDS if bytes_max else GAUGES_SECONDS)
+        if len(left) < len(self._left) or seen != self._seen:
+            self._left, self._seen = left, seen
             if os.path.isdir(self._poller.folder):
                 self._task.start("remove mirrors", lambda: self._tidy(bytes_max))
 
