@@ -15,7 +15,7 @@ _LATER = 0.001
 
 
 class Health(NamedTuple):
-    """What is known about the reading of one target. The names of the fields are stored."""
+    """The record of one target. The names of the fields are stored."""
 
     target_id: str = ""
     read_at: float = 0
@@ -23,7 +23,7 @@ class Health(NamedTuple):
     """The last error, which is kept after the target has recovered."""
     error_at: float = 0
     failing_since: float = 0
-    lasting: bool = False
+    permanent: bool = False
     """Whether the error holds until the target is planned again, so that a successful poll does not end it."""
     interval: float = 0
     """The seconds between two polls; 0 if the target is not polled."""
@@ -48,12 +48,12 @@ class Health(NamedTuple):
 
     def read(self, when: float) -> Health:
         """The health after the target was read in full."""
-        return self._replace(read_at=round(max(when, self.error_at + _LATER), 3), failing_since=0, lasting=False)
+        return self._replace(read_at=round(max(when, self.error_at + _LATER), 3), failing_since=0, permanent=False)
 
-    def failed(self, when: float, error: str, *, lasting: bool = False) -> Health:
+    def failed(self, when: float, error: str, *, permanent: bool = False) -> Health:
         """The health after an error."""
         when = round(max(when, self.read_at + _LATER), 3)
-        return self._replace(error=error, error_at=when, failing_since=self.failing_since or when, lasting=lasting)
+        return self._replace(error=error, error_at=when, failing_since=self.failing_since or when, permanent=permanent)
 
     def merged(self, other: Health) -> Health:
         """This health with the reads and errors that `other` knows of."""
@@ -65,5 +65,5 @@ class Health(NamedTuple):
             error=last.error,
             error_at=last.error_at,
             failing_since=min(failures, default=0),
-            lasting=last.lasting and bool(failures),
+            permanent=last.permanent and bool(failures),
         )

@@ -65,7 +65,7 @@ class HealthRecorder:
             one = one._replace(target_id=result.item.hex())
         if loss := next((loss for loss in result.losses if _is_error(loss, name)), None):
             self._failed.add(index)
-            one = one.failed(self._wall(), _error_text(loss, name), lasting=loss.kind not in TRANSIENT_LOSSES)
+            one = one.failed(self._wall(), _error_text(loss, name), permanent=loss.kind not in TRANSIENT_LOSSES)
         if isinstance(result, TargetEnd):
             one = one if index in self._failed else one.read(self._wall())
             self._failed.discard(index)

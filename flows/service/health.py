@@ -77,7 +77,7 @@ class TargetHealth(HealthRecorder):
             when = self._rounds.read_at(index)
             if when != self._polled.get(index, 0):
                 self._polled[index], one = when, self.known[name]
-                if not one.failing_since or (when > one.error_at and not one.lasting):
+                if not one.failing_since or (when > one.error_at and not one.permanent):
                     self._put(name, one.read(when))
 
     def listed(self) -> dict[str, Health]:
