@@ -35,7 +35,7 @@ class Route:
     written: str = field(repr=False)
     """The URL before its variables were replaced."""
     name: str
-    """What the log calls it."""
+    """The name of the receiver in the log."""
     levels: tuple[str, ...] = ()
     liveness: tuple[str, ...] = ()
     targets: tuple[str, ...] = ()

@@ -40,7 +40,7 @@ _SHARED_FOLDER, _FILE = "_share/_all", "identities.json"
 
 
 class Known(NamedTuple):
-    """What is recorded about one spelling: its `repository_key`, and the identity that it stands for."""
+    """The record of one spelling: its `repository_key`, and the identity that it stands for."""
 
     key: str
     identity: str
