@@ -338,7 +338,10 @@ class LakeShard:
         # The decisions may have been read before a scan opened some of them again.
         news.decided -= {secret.secret_hash for secret in self._fixed(target_id) if secret.reopened}
         news.secrets = SecretRanks(memory.shown, memory.left.get(target_id, ()))
-        stored = self._rows(target_id, SECRET_COLUMNS) if target.owners or any(row.findings for row in rows) else ()
+        has_findings, untold = target.owners or any(row.findings for row in rows), target.unrecorded
+        target.unrecorded = set()  # this round reports them
+        every = self._rows(target_id, ("occurrence_id", *SECRET_COLUMNS)) if has_findings else ()
+        stored = (row[1:] for row in every if row[0] not in untold)
         for known in known_secrets(stored, stands, _last_scan(stands, rows).seq, memory.verdicts.opened(target_id)):
             news.secrets.know(*known)
         times = partial(memory.recorded_at, target_id, self._number)

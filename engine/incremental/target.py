@@ -219,6 +219,8 @@ class TargetMemory:
         self.news = TargetNews(tenant, records.item.hex())
         self.owners: dict[bytes, str] = {}
         """The unit that owns each valid occurrence."""
+        self.unrecorded: set[str] = set()
+        """The occurrences of commits that never reached the ledger, so that nobody was told of them."""
         self._learn(stands, {(row.policy, row.unit) for row in rows}, occurrences)
         end = last_end(rows, stands)
         self.head = end.version if end else ""
@@ -247,6 +249,8 @@ class TargetMemory:
             name = bytes.fromhex(occurrence)
             if policy != stands.policy or (policy, unit) in recorded:
                 self.news.know(name, StoredPlace(fingerprint, *place) if place else None)
+            else:
+                self.unrecorded.add(occurrence)
             if policy == stands.policy:
                 self.owners[name] = units.setdefault(unit, unit)
             elif stands.holds(policy, fingerprint):

@@ -31,16 +31,16 @@ def state(tmp_path_factory: pytest.TempPathFactory) -> Path:
     rules.write_text(TOKEN_RULES + 'references = ["https://example.com/rotate"]\n')
     writer = RepoWriter.create(folder / "repo", bare=True)
     first = writer.commit({b"a.py": body(plain_token(1)), b"b.py": body(plain_token(2))}, ref=MAIN)
-    scanned(folder)
+    assert scanned(folder) == 1
     writer.commit({b"a.py": body(plain_token(1)), b"copy.py": body(plain_token(1), "copy")}, (first,), ref=MAIN)
-    scanned(folder)
+    assert scanned(folder) == 0  # a known secret in another place is no news
     return folder / "state"
 
 
-def scanned(folder: Path) -> None:
-    """Scan the repository."""
+def scanned(folder: Path) -> int:
+    """Scan the repository, and return the exit code."""
     arguments = ["--state", str(folder / "state"), "--rules", str(folder / "rules.toml"), "-j", "1"]
-    assert gossip("scan", "-q", *arguments, str(folder / "repo")).code == 1
+    return gossip("scan", "-q", *arguments, str(folder / "repo")).code
 
 
 def findings(state: Path, *arguments: str) -> Ran:

@@ -93,7 +93,10 @@ def test_a_secret_in_a_message_is_in_history(demo: Path) -> None:
 
 def test_what_was_not_looked_at_is_not_called_gone(demo: Path) -> None:
     """A scan of one branch has not seen HEAD; a remembered one has seen it earlier."""
-    on_terminal("gossip scan . --state ../state", demo)
+    state = ("--state", str(demo.parent / "state"))
+    ids = {one["finding_id"] for one in gossip("scan", ".", *state, cwd=demo).findings}
+    for decision in ("accept", "reopen"):  # so that the next place of a secret is reported
+        assert gossip("findings", decision, *ids, "--reason", "a test", *state).code == 0
     on_terminal(f"git switch -qc side && echo >>upload.py && {GIT} commit -qam a && git switch -q -", demo)
     assert "only in history" not in on_terminal("gossip scan . --branch side", demo, 120).text
     (row,) = [line for line in on_terminal("gossip scan . --state ../state", demo, 120).lines if "AWS" in line]

@@ -111,7 +111,6 @@ def again(patch: Patch) -> None:
     """Whoever tries a unit again tells all of it."""
     stands = LakeMemory.stands
     patch.setattr(LakeMemory, "stands", lambda *arguments: (stands(*arguments)[0], ()))
-    patch.setattr("gossip.connectors.lake.memory.known_secrets", lambda *_: ())
 
 
 def orphan(patch: Patch) -> None:
