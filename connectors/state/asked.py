@@ -17,7 +17,7 @@ from gossip.connectors.state.folder import explained
 from gossip.schemas.errors import RetryableError
 from gossip.schemas.live import CheckRow
 
-_FILE = "asked.jsonl"
+ASKED_FILE = "asked.jsonl"
 
 
 class VerificationJournal:
@@ -59,7 +59,7 @@ class VerificationJournal:
 @contextlib.contextmanager
 def held_asked(folder: str, waiting: Callable[[], None]) -> Iterator[VerificationJournal]:
     """Lock the journal of a state folder, calling `waiting` first if another run holds it. Raises MisuseError."""
-    path = os.path.join(folder, _FILE)
+    path = os.path.join(folder, ASKED_FILE)
     with explained(folder):
         try:
             file = locked(path, 0, permissions=0o644)

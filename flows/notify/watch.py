@@ -14,6 +14,7 @@ from gossip.connectors.notify.routes import by_receiver
 from gossip.connectors.notify.shared import SharedNotices
 from gossip.connectors.notify.webhook import signing_key
 from gossip.connectors.share.manifest import store_of
+from gossip.connectors.state.asked import ASKED_FILE
 from gossip.flows.notify import sender
 from gossip.flows.notify.announcer import Announcer
 from gossip.flows.notify.gathering import DigestTimer, Outages
@@ -156,7 +157,7 @@ class Notifier:
     def _read_verdicts(self, now: float) -> None:
         """Every verification on this state, also that of `gossip verify`, touches its journal when it ends."""
         with suppress(OSError):
-            stamp = os.stat(os.path.join(self._state.folder, "asked.jsonl")).st_mtime_ns
+            stamp = os.stat(os.path.join(self._state.folder, ASKED_FILE)).st_mtime_ns
             rested = now - self._read_at >= (_RETRY_SECONDS if stamp == self._tried else _PAUSE_SECONDS)
             work = partial(self._add_verdicts, stamp)
             if stamp != self._verified[0] and rested and self._reading.start("announce verdicts", work):

@@ -18,7 +18,7 @@ from gossip.connectors.git.remote.mirror_folder import mark_watched
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.git.remote.urls import Login, Remote
 from gossip.engine.findings import item_of
-from gossip.flows.targets.mirrors import MIRRORS_FOLDER, REMOTE, is_waiting
+from gossip.flows.targets.mirrors import MIRRORS_FOLDER, as_mirrored, is_waiting
 from gossip.flows.targets.sources import opened
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.rounds import Polled, Rounds
@@ -29,7 +29,7 @@ from gossip.operators.target_list import TargetList, target_from
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.protocols import IncrementalSource
@@ -122,11 +122,11 @@ class Poller:
         mirror.refresh()
         return mirror.fingerprint, tuple(mirror.losses)
 
-    def want(self, target: Target, commits: Mapping[str, str]) -> None:
+    def want(self, target: Target, commits: Iterable[tuple[str, str]]) -> None:
         """Have the next fetch get pushed commits, given with the full names of their refs. Raises OSError."""
         if self.is_mirrored(target):
             mirror = self._mirror(target)
-            PushedCommits(mirror.path).add(commit for commit, ref in commits.items() if mirror.follows(ref))
+            PushedCommits(mirror.path).add(commit for commit, ref in commits if mirror.follows(ref))
 
     def is_mirrored(self, target: Target) -> bool:
         """Whether a target is scanned in a mirror."""
@@ -142,10 +142,7 @@ class Poller:
             shutil.rmtree(self._mirror(target).path, ignore_errors=True)
 
     def _localized(self, target: Target) -> Target:
-        if not self.is_mirrored(target):
-            return target
-        options = tuple(pair for pair in target.options if pair[0] != REMOTE)
-        return replace(target, location=self._mirror(target).path, options=options)
+        return as_mirrored(target, self._mirror(target).path) if self.is_mirrored(target) else target
 
     def _mirror(self, target: Target) -> Mirror:
         remote = self.remote(target.index)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-from collections import defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -29,13 +28,10 @@ class Calls:
 
     def call(self, index: int, tips: Tips = ()) -> None:
         """Store the commits for the next fetch, and ask for a poll even if that fails. Raises OSError."""
-        by_ref = defaultdict[str, dict[str, str]](dict)  # a commit may be on two refs, of which one is selected
-        for commit, ref in tips:
-            by_ref[ref][commit] = ref
         with self._lock:
             try:
-                for commits in by_ref.values():
-                    self.poller.want(self.poller.targets[index], commits)
+                if tips:
+                    self.poller.want(self.poller.targets[index], tips)
             finally:
                 self.rounds.call(index)
 
