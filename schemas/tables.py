@@ -8,13 +8,22 @@ from __future__ import annotations
 
 from functools import cache
 from types import MappingProxyType
-from typing import Any, Literal, NamedTuple
+from typing import Any
+
+from gossip.schemas.columns import Column
+from gossip.schemas.coverage_tables import TARGETS_COLUMNS
+from gossip.schemas.finding_tables import FINDINGS_COLUMNS, SECRETS_COLUMNS
+from gossip.schemas.target_changes import TARGET_CHANGES_COLUMNS
 
 OCCURRENCES = "occurrences"
 LEDGER = "ledger"
 RUNS = "runs"
 TRIAGE = "triage"
 LIVENESS = "liveness"
+TARGET_CHANGES = "target_changes"
+FINDINGS = "findings"
+SECRETS = "secrets"
+TARGETS = "targets"
 
 TABLE_VERSION = 4
 """Format version of all tables. A reader accepts its own version and older ones, and refuses a newer one.
@@ -28,28 +37,18 @@ FORMER_ID = "former_id"
 NAME_HASH = "name_hash"
 """The entry of `facts` that holds `Finding.name_hash`."""
 
+DERIVED_PREFIX = "gossip_"
+"""Begins the name in the Delta metadata of a derived table, which cannot be created with properties of our own."""
 META_TABLE = "gossip.table"
 META_VERSION = "gossip.version"
 META_SHARDS = "gossip.lanes"
 """Metadata key of a lake that a shared scan has created: the number of shards that targets are divided among."""
-
-ColumnType = Literal["string", "int64", "bool", "timestamp", "strings"]
-"""`timestamp` is microseconds, UTC; `strings` is a list of strings."""
 
 KIND_FOUND = "found"
 KIND_RETRACTED = "retracted"
 KIND_RESTORED = "restored"
 KIND_PRESENT = "present"
 KIND_ABSENT = "absent"
-
-
-class Column(NamedTuple):
-    """One column. `required`: it is never null."""
-
-    name: str
-    type: ColumnType
-    doc: str
-    required: bool = False
 
 
 _SHARD = (
@@ -196,10 +195,15 @@ TABLES = MappingProxyType(
         LIVENESS: LIVENESS_COLUMNS,
         OCCURRENCES: OCCURRENCES_COLUMNS,
         RUNS: RUNS_COLUMNS,
+        TARGET_CHANGES: TARGET_CHANGES_COLUMNS,
         TRIAGE: TRIAGE_COLUMNS,
     }
 )
-"""Name of a table -> its columns, sorted by name."""
+"""The columns of each event table, sorted by its name. These tables only grow, and hold all that the lake knows."""
+
+DERIVED_TABLES = MappingProxyType({FINDINGS: FINDINGS_COLUMNS, SECRETS: SECRETS_COLUMNS, TARGETS: TARGETS_COLUMNS})
+"""The columns of the tables that store the views of the same names for other programs."""
+ALL_TABLES = MappingProxyType(TABLES | DERIVED_TABLES)
 
 
 @cache
@@ -213,9 +217,10 @@ def arrow_schema(table: str) -> Any:
         "bool": pa.bool_(),
         "timestamp": pa.timestamp("us", tz="UTC"),
         "strings": pa.list_(pa.string()),
+        "map": pa.map_(pa.string(), pa.string()),
     }
     fields = [
         pa.field(column.name, types[column.type], nullable=not column.required, metadata={"comment": column.doc})
-        for column in TABLES[table]
+        for column in ALL_TABLES[table]
     ]
     return pa.schema(fields, metadata={META_TABLE: table, META_VERSION: str(TABLE_VERSION)})

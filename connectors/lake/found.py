@@ -11,14 +11,16 @@ import json
 import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import closing
-from dataclasses import dataclass
-from datetime import datetime
 from itertools import groupby
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Self
 
-from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, ROLE_SQL, rank_sql
-from gossip.connectors.lake.views import FORMS, KEYS, ROWS_PER_BATCH, SECRET_KEY, Explained, connect, query
+from gossip.connectors.lake.connection import Explained
+from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, rank_sql
+from gossip.connectors.lake.filters import Wanted, conditions_of
+from gossip.connectors.lake.sql.decisions import FORMS
+from gossip.connectors.lake.sql.findings import KEYS, SECRET_KEY
+from gossip.connectors.lake.views import ROWS_PER_BATCH, connect, query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import SecretKey
 from gossip.schemas.live import RANKS
@@ -37,7 +39,7 @@ _LISTED_MAX = 1000
 _COLUMNS = """
 finding_id rule_id description level confidence status reason until decided_by decided_at state introduced first_seen
 last_seen removed_commit target secret_hash preview secret_bytes validation unreachable rule_fingerprint places paths
-target_id role finding_ids rule_ids tags reopened reopened_at occurrences
+target_id role finding_ids rule_ids tags reopened reopened_at removed_date labels owners occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
@@ -46,7 +48,7 @@ unreachable decode_path container_path location start end expires link role name
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
 PLACE_FIELDS = tuple(_PLACE_FIELDS.split())
-_TIMES = frozenset({"until", "decided_at", "reopened_at", "introduced", "first_seen", "last_seen"})
+_TIMES = frozenset({"until", "decided_at", "reopened_at", "removed_date", "introduced", "first_seen", "last_seen"})
 _ORDER = "introduced, rule_id, finding_id"
 AT_HEAD = "coalesce(at_head, CASE WHEN regexp_full_match(first_path, '<(commit|tag) .*>') THEN false END)"
 """SQL for whether a secret is in the files. The lake does not record that of one which only messages hold."""
@@ -57,8 +59,6 @@ URGENT_FIRST = f"""
 introduced DESC, first_path, first_line, finding_id
 """
 """SQL that orders the view `secrets` by what to do first, as `urgency` orders the rows of a scan."""
-VERDICT = "coalesce(live, 'unasked')"
-"""SQL for the liveness of a finding's secret, as filters name it."""
 # Built as text: a MAP would refuse a duplicate name, and with it the whole list.
 _FACTS = """
 ('{' || coalesce(array_to_string(list_transform(live_facts, lambda fact:
@@ -101,41 +101,6 @@ _SECRETS = """
 SELECT DISTINCT secret_hash, preview FROM occurrence_rows WHERE kind = 'found'
 AND target_id IN (SELECT target_id FROM occurrence_rows WHERE target IN (SELECT unnest($targets)))
 """
-
-_RULES = """
-rule_id IN (SELECT rule_id FROM occurrence_rows SEMI JOIN (
-  FROM occurrence_rows WHERE kind = 'found' AND {}
-) USING (tenant, finding_id))
-"""
-"""Matches rules by their current or former names, because findings keep their ids when a rule is renamed."""
-
-
-@dataclass(frozen=True, slots=True)
-class Wanted:
-    """A filter of findings. Every non-empty field must match one of its values. Globs have `*`, `?` and `[...]`."""
-
-    rules: tuple[str, ...] = ()
-    levels: tuple[str, ...] = ()
-    targets: tuple[str, ...] = ()
-    paths: tuple[str, ...] = ()
-    """Globs, files or folders, of which at least one occurrence must match one."""
-    authors: tuple[str, ...] = ()
-    """Globs or parts of a committer's name or address, in any case. With `paths`, one occurrence must match both."""
-    roles: tuple[str, ...] = ()
-    """Roles of files. One occurrence must match these, `paths` and `authors`."""
-    since: datetime | None = None
-    """Introduced then or later."""
-    until: datetime | None = None
-    """Introduced before."""
-    statuses: tuple[str, ...] = ()
-    """Triage statuses: `open`, `accepted`, `fixed`, `false`."""
-    states: tuple[str, ...] = ()
-    """States from scans: `open`, `present`, `removed`, `reappeared`, `retracted`."""
-    ids: tuple[str, ...] = ()
-    liveness: tuple[str, ...] = ()
-    """Results of verification: `live`, `limited`, `revoked`, `unclear`; or `unasked`."""
-    unrevoked_if_fixed: bool = False
-    """Whether to leave out the fixed secrets that their provider is known to refuse."""
 
 
 class Findings:
@@ -250,7 +215,7 @@ def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER, v
     It has `columns` of the view `secrets` or `findings`, `gone` (retracted), `mark` (the last rule's fingerprint) and
     `n` (row number).
     """
-    conditions, values = _conditions(wanted, KEYS[view])
+    conditions, values = conditions_of(wanted, KEYS[view])
     with Explained():
         connection.execute(
             f"CREATE TEMP TABLE wanted AS SELECT {columns}, state = 'retracted' AS gone, rule_fingerprint AS mark, "
@@ -336,50 +301,3 @@ def _resolved(connection: Any, name: str, place: Location) -> tuple[str, str]:
 
 def _iso(column: str) -> str:
     return f"strftime(make_timestamp(epoch_us({column})), '%Y-%m-%dT%H:%M:%S.%fZ')"
-
-
-def _conditions(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
-    """Return SQL conditions on a view with one row per `key`, and the values of their parameters in order."""
-    conditions = [f"NOT (status = 'fixed' AND {VERDICT} = 'revoked')"] * wanted.unrevoked_if_fixed
-    values: list[Any] = []
-
-    def one_of(condition: str, given: tuple[str, ...], times: int = 1) -> str:
-        values.extend(value for value in given for _ in range(times))
-        return f"({' OR '.join([condition] * len(given))})"
-
-    def has_place(condition: str) -> str:
-        # Retracted occurrences count only for a row that has no others.
-        return f"({key}, state = 'retracted') IN (SELECT {key}, retracted FROM found WHERE {condition})"
-
-    if wanted.rules:
-        conditions.append(has_place(_RULES.format(one_of("(rule_id = ? OR rule_id GLOB ?)", wanted.rules, 2))))
-    if wanted.ids:
-        named = one_of("finding_id = ?", wanted.ids)
-        conditions.append(f"({key}) IN (SELECT {key} FROM occurrence_rows WHERE kind = 'found' AND {named})")
-    if wanted.targets:
-        conditions.append(one_of("(target = ? OR target GLOB ?)", wanted.targets, 2))
-    for column, given in (
-        ("level", wanted.levels),
-        ("status", wanted.statuses),
-        ("state", wanted.states),
-        (VERDICT, wanted.liveness),
-    ):
-        if given:
-            conditions.append(one_of(f"{column} = ?", given))
-    times = {"introduced >= ?": wanted.since, "introduced < ?": wanted.until}
-    conditions += (condition for condition, time in times.items() if time)
-    values += filter(None, times.values())
-    at = []
-    if wanted.paths:
-        paths = tuple(path.rstrip("/") or path for path in wanted.paths)
-        at.append(one_of("(path = ? OR path GLOB ? OR starts_with(path, ? || '/'))", paths, 3))
-    if wanted.authors:
-        who = "(contains(lower({0}), ?) OR lower({0}) GLOB ?)"
-        authors = tuple(author.lower() for author in wanted.authors)
-        at.append(one_of(f"({who.format('author')} OR {who.format('email')})", authors, 4))
-    if wanted.roles:
-        at.append(f"list_contains(?, {ROLE_SQL})")
-        values.append(list(wanted.roles))
-    if at:
-        conditions.append(has_place(" AND ".join(at)))
-    return conditions, values

@@ -8,12 +8,14 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.connection import Explained, connect_rows
 from gossip.connectors.lake.expressions import FACT_SQL, ROLE_SQL
-from gossip.connectors.lake.found import ID_CHARS_MIN, Wanted, choose, id_range
+from gossip.connectors.lake.filters import Wanted
+from gossip.connectors.lake.found import ID_CHARS_MIN, choose, id_range
 from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, merge_files, needs_compaction
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.table import append_next
-from gossip.connectors.lake.views import Explained, connect, connect_rows
+from gossip.connectors.lake.views import connect
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Facts, Known, Liveness, SecretPlace, VerificationResult, iso
 from gossip.schemas.rows import liveness_columns

@@ -53,14 +53,14 @@ class DataFile(NamedTuple):
         return self.first is None or self.last is None or (self.first <= shard and shard[: len(self.last)] <= self.last)
 
 
-def listed(delta: DeltaTable) -> list[DataFile]:
-    """Return the data files of a table. The Delta library's errors pass through."""
+def listed(delta: DeltaTable, ranged: str = "lane") -> list[DataFile]:
+    """Return the data files of a table, with the range of one column. The Delta library's errors pass through."""
     import pyarrow as pa
 
     added = pa.table(delta.get_add_actions(flatten=True))
     columns = (
         added[name].to_pylist() if name in added.column_names else [None] * len(added)
-        for name in ("path", "size_bytes", "min.lane", "max.lane", "num_records")
+        for name in ("path", "size_bytes", f"min.{ranged}", f"max.{ranged}", "num_records")
     )
     return [DataFile(unquote(path), *rest) for path, *rest in zip(*columns, strict=True)]
 

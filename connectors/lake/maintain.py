@@ -14,9 +14,10 @@ from dataclasses import dataclass
 from operator import methodcaller
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.storage import guarded
 from gossip.connectors.lake.table import COMMIT_RETRIES_MAX, LakeTable
-from gossip.connectors.lake.views import Explained, connect, open_tables
+from gossip.connectors.lake.views import connect, open_tables
 from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.tables import LEDGER, OCCURRENCES, TABLES
 
@@ -289,8 +290,7 @@ def merge_files(table: LakeTable, target_bytes: int, kept: Collection[str] = ())
         alone = CommitProperties(
             app_transactions=[Transaction(_TRANSACTION, delta.version())], max_commit_retries=COMMIT_RETRIES_MAX
         )
-        if delta.protocol().min_reader_version > 1 or delta.metadata().partition_columns:
-            # Another program has enabled features with which a file alone does not determine its rows.
+        if not table.is_plain:
             delta.optimize.compact(target_size=target_bytes, commit_properties=alone)
             return
         groups = [group for group in _groups(sizes, target_bytes) if len(group) > 1]

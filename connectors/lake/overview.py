@@ -11,9 +11,10 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.expressions import FACT_SQL
-from gossip.connectors.lake.found import AT_HEAD, URGENT_FIRST, VERDICT, Wanted, choose, places_of
-from gossip.connectors.lake.views import Explained
+from gossip.connectors.lake.filters import VERDICT, Wanted
+from gossip.connectors.lake.found import AT_HEAD, URGENT_FIRST, choose, places_of
 from gossip.schemas.triage import KNOWN_STATES
 
 if TYPE_CHECKING:

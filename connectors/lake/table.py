@@ -26,6 +26,8 @@ from gossip.engine.retry import Backoff
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.rows import Columns, arrow_table
 from gossip.schemas.tables import (
+    ALL_TABLES,
+    DERIVED_PREFIX,
     FORMER_ID,
     KIND_FOUND,
     META_SHARDS,
@@ -33,7 +35,6 @@ from gossip.schemas.tables import (
     META_VERSION,
     OCCURRENCES,
     TABLE_VERSION,
-    TABLES,
     arrow_schema,
 )
 
@@ -129,6 +130,11 @@ class LakeTable:
         value = self.delta.metadata().configuration.get(META_SHARDS)
         return None if value is None else int(value)
 
+    @property
+    def is_plain(self) -> bool:
+        """False if another program has enabled features with which a file alone does not determine its rows."""
+        return self.delta.protocol().min_reader_version <= 1 and not self.delta.metadata().partition_columns
+
     def upgrade(self) -> None:
         """Take one step towards the current format: first add its columns, then raise the version number.
 
@@ -151,7 +157,7 @@ class LakeTable:
 
     def _missing(self) -> list[str]:
         names = {field.name for field in self.delta.schema().fields}
-        return sorted({column.name for column in TABLES[self.name]} - names)
+        return sorted({column.name for column in ALL_TABLES[self.name]} - names)
 
     def refresh(self) -> None:
         """Read the commits of other writers."""
@@ -344,6 +350,8 @@ class LakeTable:
         return classed(err, "read it", self.shown)
 
     def _check_format(self) -> None:
+        if self.delta.metadata().name == DERIVED_PREFIX + self.name:
+            return  # its format is stored with each commit
         settings = self.delta.metadata().configuration
         if settings.get(META_TABLE) != self.name or not settings.get(META_VERSION, "").isdigit():
             raise PermanentError(f"{self.shown}: it is a Delta table, but none of Gossip; choose another folder")
@@ -352,7 +360,7 @@ class LakeTable:
             raise NewerFormatError(
                 f"{self.shown}: it has format {version}, and this Gossip knows up to {TABLE_VERSION}; upgrade Gossip"
             )
-        required = {column.name for column in TABLES[self.name] if column.required}
+        required = {column.name for column in ALL_TABLES[self.name] if column.required}
         missing = [name for name in self._missing() if version == TABLE_VERSION or name in required]
         if missing:
             raise PermanentError(f"{self.shown}: it lacks the columns {', '.join(missing)}; choose another folder")

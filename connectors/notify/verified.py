@@ -5,8 +5,9 @@ from __future__ import annotations
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.views import Explained, connect
+from gossip.connectors.lake.views import connect
 from gossip.schemas.live import WORKING
 from gossip.schemas.tables import LIVENESS, TRIAGE
 

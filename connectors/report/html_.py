@@ -24,8 +24,8 @@ class HtmlReporter(CollectingReporter):
 
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
         """Yield the whole page. Its content comes from the same SQL queries as the report of a lake."""
+        from gossip.connectors.lake.connection import connect_rows
         from gossip.connectors.lake.overview import overview
-        from gossip.connectors.lake.views import connect_rows
         from gossip.connectors.report.tables import scan_tables
         from gossip.engine.rules.cache import cached_builtin
         from gossip.engine.rules.loader import advice

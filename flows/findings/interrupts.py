@@ -18,7 +18,7 @@ def interruptible_queries() -> Iterator[None]:
 
     Python runs a signal's handler only after DuckDB has returned, which may take hours. A thread hears of it at once.
     """
-    from gossip.connectors.lake.views import interrupt_queries
+    from gossip.connectors.lake.connection import interrupt_queries
 
     if threading.current_thread() is not threading.main_thread() or os.name != "posix":
         yield

@@ -19,6 +19,7 @@ from gossip.flows.findings.text import finding_lines
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import say
 from gossip.flows.run.lake_names import lake_named, lake_words
+from gossip.flows.run.tables import update_tables
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import LIVE_STATUSES, WORKING, Liveness
@@ -26,7 +27,8 @@ from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
 from gossip.schemas.triage import KNOWN_STATES, REASON_CHARS_MAX, STATUSES
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.found import Findings, Wanted
+    from gossip.connectors.lake.filters import Wanted
+    from gossip.connectors.lake.found import Findings
     from gossip.schemas.triage import VerdictStatus
 
 TABLE_ROWS = 100
@@ -118,7 +120,7 @@ def _verify_command(values: Mapping[str, Any], *words: str) -> str:
 
 def wanted_of(values: Mapping[str, Any]) -> Wanted:
     """Return the filters that the options select. Raises MisuseError for an invalid date."""
-    from gossip.connectors.lake.found import Wanted
+    from gossip.connectors.lake.filters import Wanted
 
     given = set(values["statuses"])
     statuses = tuple(status for status in STATUSES if status in given)
@@ -185,6 +187,7 @@ def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
     proto = Verdict("", status, author, now, reason, until)
     for tenant, ids in sorted(by_tenant.items()):
         record_verdicts(place, [replace(proto, finding_id=finding) for finding in ids], tenant=tenant)
+    update_tables(place)
     count = sum(map(len, by_tenant.values()))
     say(f"gossip: marked {counted(count, 'finding')} as {'false positive' if status == 'false' else status}\n")
     for row in working_findings(place, [one for ids in by_tenant.values() for one in ids]) if status == "fixed" else ():
@@ -206,7 +209,8 @@ def _login() -> str:
 @interruptible_queries()
 def show_finding(name: str, values: Mapping[str, Any]) -> None:
     """Write the details of the secret of a finding to stdout. Raises MisuseError and lake errors."""
-    from gossip.connectors.lake.found import Findings, Wanted, resolve
+    from gossip.connectors.lake.filters import Wanted
+    from gossip.connectors.lake.found import Findings, resolve
     from gossip.connectors.report.base import Output
     from gossip.connectors.report.display import json_utf8
     from gossip.engine.rules.loader import advice

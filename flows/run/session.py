@@ -12,6 +12,7 @@ from gossip.engine.identity import scan_policy
 from gossip.engine.incremental.policies import sheet_of
 from gossip.flows.run.detector import policy_of
 from gossip.flows.run.keys import given_key
+from gossip.flows.run.tables import update_tables
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id
 from gossip.schemas.rows import encodable
@@ -125,7 +126,7 @@ class Session:
             vacuum(self.state.lake)
 
     def write_run(self, summary: Summary) -> None:
-        """Write the run row, unless it exists. Raises storage errors."""
+        """Write the run row, unless it exists, and update the derived tables. Raises storage errors."""
         from gossip.connectors.lake.status import write_run
 
         config = replace(self._config, tenant_key=_NO_KEY, cache_folder=None)
@@ -139,6 +140,7 @@ class Session:
             finished_at=datetime.now(UTC),
         )
         write_run(self.state.lake, run, summary)
+        update_tables(self.state.lake)
 
 
 def _absolute_paths(targets: Iterable[Target]) -> dict[str, str]:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
-from gossip.connectors.lake.found import Wanted
+from gossip.connectors.lake.filters import Wanted
 from gossip.connectors.lake.liveness import MAY_WORK, LivenessTable, findings_of_secrets, has_target
 from gossip.connectors.objects.access import use_options
 from gossip.connectors.report.base import Output

@@ -34,7 +34,7 @@ from gossip.schemas.ledger import new_run_id
 from gossip.schemas.live import UNSENT, WORKING, CheckRow, Known, Liveness, VerificationResult, unclear
 
 if TYPE_CHECKING:
-    from gossip.connectors.lake.found import Wanted
+    from gossip.connectors.lake.filters import Wanted
     from gossip.connectors.lake.location import Location
     from gossip.engine.detect.detector import Detector
     from gossip.engine.rules.cache import Compiling

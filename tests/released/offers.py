@@ -150,7 +150,7 @@ def _records() -> Iterator[str]:
 
 def _lake() -> Iterator[str]:
     """Columns of the tables and views that `docs/run/lake.md` names."""
-    from gossip.connectors.lake.views import connect_rows
+    from gossip.connectors.lake.connection import connect_rows
 
     connection = connect_rows({})
     names = "SELECT table_name, column_name, data_type FROM information_schema.columns"

@@ -8,7 +8,7 @@ import duckdb
 import pyarrow as pa
 
 from gossip.connectors.lake.maintain import CHECKS
-from gossip.connectors.lake.views import VIEWS
+from gossip.connectors.lake.sql.catalog import VIEWS
 from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TRIAGE, arrow_schema
 from tests.simulation.lake import rows_of
 from tests.simulation.world import holding

@@ -9,7 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from gossip.connectors.lake.views import connect_rows
+from gossip.connectors.lake.connection import connect_rows
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.process.errors import Interrupted, interruptible
 

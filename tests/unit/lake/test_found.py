@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from gossip.connectors.lake.found import Findings, Wanted, resolve
+from gossip.connectors.lake.filters import Wanted
+from gossip.connectors.lake.found import Findings, resolve
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import query

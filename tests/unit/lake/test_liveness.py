@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from gossip.connectors.lake.found import Findings, Wanted
+from gossip.connectors.lake.filters import Wanted
+from gossip.connectors.lake.found import Findings
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.maintain import Compacted, compact, vacuum, verify
 from gossip.connectors.lake.views import query, state_of

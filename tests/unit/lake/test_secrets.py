@@ -12,7 +12,8 @@ import pyarrow as pa
 import pytest
 
 from gossip.connectors.lake.expressions import HAS_FORMAT_SQL, ROLE_SQL
-from gossip.connectors.lake.found import Findings, Wanted
+from gossip.connectors.lake.filters import Wanted
+from gossip.connectors.lake.found import Findings
 from gossip.connectors.lake.liveness import secret_places
 from gossip.connectors.lake.location import Location, location
 from gossip.connectors.lake.status import open_findings

@@ -1,0 +1,117 @@
+"""DuckDB connections that have the lake's views and can read nothing else.
+
+The tables are handed over as Arrow datasets, so DuckDB itself needs no access to files, and has none: SQL can neither
+read nor write a file, load an extension, or change a setting. Its own Delta extension would have to be fetched.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Any
+from weakref import WeakSet
+
+from gossip.connectors.lake.sql.catalog import ROWS_OF, VIEWS
+from gossip.connectors.lake.storage import classed, reason
+from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
+from gossip.schemas.tables import arrow_schema
+
+if TYPE_CHECKING:
+    import duckdb
+
+_LOCK = (
+    "SET TimeZone = 'UTC'",
+    "SET temp_directory = ''",
+    "SET python_enable_replacements = false",
+    "SET autoinstall_known_extensions = false",
+    "SET autoload_known_extensions = false",
+    "SET allow_community_extensions = false",
+    "SET enable_external_access = false",
+    "SET lock_configuration = true",
+)
+
+_CONNECTIONS: WeakSet[duckdb.DuckDBPyConnection] = WeakSet()
+
+
+def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
+    """Return a connection whose views read Arrow tables or datasets, given by name. A missing table has no rows."""
+    connection = bare_connection()
+    try:
+        add_views(connection, tables)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+def bare_connection() -> duckdb.DuckDBPyConnection:
+    """Return a connection without tables, cut off from files, network and settings."""
+    import duckdb
+
+    connection = duckdb.connect(":memory:")
+    _CONNECTIONS.add(connection)
+    connection.execute(";".join(_LOCK))
+    return connection
+
+
+def add_views(connection: duckdb.DuckDBPyConnection, tables: Mapping[str, Any]) -> None:
+    """Give a connection the rows of event tables, and the views that it lacks."""
+    for name, alias in ROWS_OF.items():
+        table = tables.get(name)
+        connection.register(alias, arrow_schema(name).empty_table() if table is None else table)
+    # Bound when they are used: to bind all of them takes longer than most queries.
+    for view, text in VIEWS:
+        connection.execute(f"CREATE VIEW IF NOT EXISTS {view} WITH (DEFER_BINDING) AS {text}")
+
+
+def view_rows(view: str, tables: Mapping[str, Any]) -> Any:
+    """Return a view of some event rows as a `pyarrow.Table` for the derived table of its name. Raises GossipError."""
+    with closing(connect_rows(tables)) as connection, Explained():
+        return connection.sql(f"FROM {view}").to_arrow_table().cast(arrow_schema(view))
+
+
+def interrupt_queries() -> None:
+    """End the queries that run in this process. It may be called from any thread."""
+    import duckdb
+
+    for connection in list(_CONNECTIONS):
+        with suppress(duckdb.Error):  # it is closed
+            connection.interrupt()
+
+
+class Explained:
+    """A context manager that converts DuckDB's errors to a `GossipError`."""
+
+    def __enter__(self) -> None:
+        """Nothing to begin."""
+
+    def __exit__(self, kind: object, err: BaseException | None, trace: object) -> None:
+        """Raise the error that users see."""
+        import duckdb
+        import pyarrow as pa
+
+        if isinstance(err, RuntimeError) and str(err) == "Query interrupted":
+            interrupt_queries()  # after a signal DuckDB's threads go on, and closing the connection waits for them
+        if isinstance(err, (duckdb.Error, OSError, pa.ArrowException)) and not isinstance(err, BrokenPipeError):
+            raise _explained(err) from err
+
+
+def _explained(err: BaseException) -> GossipError:
+    import duckdb
+
+    why = reason(err)
+    if "FileNotFoundError" in why or "No such file" in why:
+        return PermanentError("a file of the lake is gone: it was vacuumed while the query ran, or by hand; try again")
+    if "failed: IOError: " in why:  # DuckDB blames its input for a store that fails under pyarrow
+        cause = str(err).partition("IOError: ")[2].partition(". Detail: Python exception")[0]
+        return classed(OSError(cause), "read it", "the lake")
+    if isinstance(err, (duckdb.OutOfMemoryException, duckdb.InterruptException)):
+        return RetryableError(f"the query did not end: {why}; ask for fewer rows")
+    if isinstance(err, duckdb.PermissionException):
+        return MisuseError(f"the query may only read the lake: {why}")
+    if isinstance(err, duckdb.Error):
+        return MisuseError(
+            f"the query cannot be run: {why} (views: secrets, findings, occurrences, ledger, runs, triage, liveness; "
+            "`DESCRIBE findings` lists columns)"
+        )
+    return RetryableError(f"the lake cannot be read: {why}; try again")

@@ -1,0 +1,119 @@
+"""Filters of findings, and the SQL conditions that they stand for."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from gossip.connectors.lake.expressions import ROLE_SQL
+
+VERDICT = "coalesce(live, 'unasked')"
+"""SQL for the liveness of a finding's secret, as filters name it."""
+
+_ANY_MATCH = """
+list_bool_or(list_transform(?, lambda given: list_bool_or(list_transform({}, lambda x: x = given OR x GLOB given))))
+"""
+_RULES = """
+rule_id IN (SELECT rule_id FROM occurrence_rows SEMI JOIN (
+  FROM occurrence_rows WHERE kind = 'found' AND {}
+) USING (tenant, finding_id))
+"""
+"""Matches rules by their current or former names, because findings keep their ids when a rule is renamed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """A filter of findings. Every non-empty field must match one of its values. Globs have `*`, `?` and `[...]`."""
+
+    rules: tuple[str, ...] = ()
+    levels: tuple[str, ...] = ()
+    targets: tuple[str, ...] = ()
+    paths: tuple[str, ...] = ()
+    """Globs, files or folders, of which at least one occurrence must match one."""
+    authors: tuple[str, ...] = ()
+    """Globs or parts of a committer's name or address, in any case. With `paths`, one occurrence must match both."""
+    roles: tuple[str, ...] = ()
+    """Roles of files. One occurrence must match these, `paths` and `authors`."""
+    since: datetime | None = None
+    """Introduced then or later."""
+    until: datetime | None = None
+    """Introduced before."""
+    statuses: tuple[str, ...] = ()
+    """Triage statuses: `open`, `accepted`, `fixed`, `false`."""
+    states: tuple[str, ...] = ()
+    """States from scans: `open`, `present`, `removed`, `reappeared`, `retracted`."""
+    ids: tuple[str, ...] = ()
+    liveness: tuple[str, ...] = ()
+    """Results of verification: `live`, `limited`, `revoked`, `unclear`; or `unasked`."""
+    unrevoked_if_fixed: bool = False
+    """Whether to leave out the fixed secrets that their provider is known to refuse."""
+    labels: tuple[tuple[str, str], ...] = ()
+    """Names of a target's labels, with globs of their values. Each name must match; a missing label is empty."""
+    owners: tuple[str, ...] = ()
+    """Globs of code owners, in any case. The empty text matches findings without owners."""
+
+    @property
+    def reads_occurrences(self) -> bool:
+        """Whether its conditions need the table of occurrences."""
+        return bool(self.rules or self.ids or self.paths or self.authors or self.roles)
+
+
+def conditions_of(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
+    """Return SQL conditions on a view with one row per `key`, and the values of their parameters in order."""
+    conditions, values = _ownership(wanted)
+    conditions += [f"NOT (status = 'fixed' AND {VERDICT} = 'revoked')"] * wanted.unrevoked_if_fixed
+
+    def one_of(condition: str, given: tuple[str, ...], times: int = 1) -> str:
+        values.extend(value for value in given for _ in range(times))
+        return f"({' OR '.join([condition] * len(given))})"
+
+    def has_place(condition: str) -> str:
+        # Retracted occurrences count only for a row that has no others.
+        return f"({key}, state = 'retracted') IN (SELECT {key}, retracted FROM found WHERE {condition})"
+
+    if wanted.rules:
+        conditions.append(has_place(_RULES.format(one_of("(rule_id = ? OR rule_id GLOB ?)", wanted.rules, 2))))
+    if wanted.ids:
+        named = one_of("finding_id = ?", wanted.ids)
+        conditions.append(f"({key}) IN (SELECT {key} FROM occurrence_rows WHERE kind = 'found' AND {named})")
+    if wanted.targets:
+        conditions.append(one_of("(target = ? OR target GLOB ?)", wanted.targets, 2))
+    for column, given in (
+        ("level", wanted.levels),
+        ("status", wanted.statuses),
+        ("state", wanted.states),
+        (VERDICT, wanted.liveness),
+    ):
+        if given:
+            conditions.append(one_of(f"{column} = ?", given))
+    times = {"introduced >= ?": wanted.since, "introduced < ?": wanted.until}
+    conditions += (condition for condition, time in times.items() if time)
+    values += filter(None, times.values())
+    at = []
+    if wanted.paths:
+        paths = tuple(path.rstrip("/") or path for path in wanted.paths)
+        at.append(one_of("(path = ? OR path GLOB ? OR starts_with(path, ? || '/'))", paths, 3))
+    if wanted.authors:
+        who = "(contains(lower({0}), ?) OR lower({0}) GLOB ?)"
+        authors = tuple(author.lower() for author in wanted.authors)
+        at.append(one_of(f"({who.format('author')} OR {who.format('email')})", authors, 4))
+    if wanted.roles:
+        at.append(f"list_contains(?, {ROLE_SQL})")
+        values.append(list(wanted.roles))
+    if at:
+        conditions.append(has_place(" AND ".join(at)))
+    return conditions, values
+
+
+def _ownership(wanted: Wanted) -> tuple[list[str], list[Any]]:
+    conditions: list[str] = []
+    values: list[Any] = []
+    for name in dict(wanted.labels):
+        globs = [glob for label, glob in wanted.labels if label == name]
+        conditions.append(_ANY_MATCH.format("[coalesce(labels[?], '')]"))
+        values += [globs, name]
+    if wanted.owners:
+        conditions.append(_ANY_MATCH.format("if(owners = [], [''], [lower(owner) FOR owner IN owners])"))
+        values.append([owner.lower() for owner in wanted.owners])
+    return conditions, values

@@ -1,0 +1,1 @@
+"""The SQL of the lake's views. `catalog.py` lists them."""

@@ -1,0 +1,111 @@
+"""The views `findings` and `secrets`, which group occurrences and join all that is known about them."""
+
+from __future__ import annotations
+
+from types import MappingProxyType
+
+from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, ROLE_SQL
+from gossip.connectors.lake.sql.presence import REMOVED_AT_SQL, REMOVED_COMMIT_SQL, REMOVED_DATE_SQL, STATE_SQL
+from gossip.schemas.finding import EXPIRES
+from gossip.schemas.roles import ROLE_RANKS
+
+SECRET_KEY = "tenant, target_id, secret_hash"  # noqa: S105 - names of columns
+KEYS = MappingProxyType({"secrets": SECRET_KEY, "findings": "tenant, finding_id"})
+"""The columns that identify a row of these views."""
+
+_ROLES = str(sorted(ROLE_RANKS, key=lambda role: (ROLE_RANKS[role], not role)))
+"""A SQL list of the roles, best first."""
+
+
+def _grouped_view(key: str, merged: str, more: str = "") -> str:
+    """Return SQL with one row per `key`. `merged` makes these rows from `grouped`, which has one per finding.
+
+    Retracted occurrences count only if the row has no others. `more` are further columns, each with its comma.
+    """
+    # Lists take the place of DISTINCT aggregates, which DuckDB computes even for a query that does not use them.
+    return f"""
+WITH births AS (
+  SELECT tenant, target_id, secret_hash, min(born) AS born FROM (
+    SELECT * EXCLUDE (born), min(born) OVER (PARTITION BY tenant, first_id) AS born FROM (
+      SELECT tenant, target_id, secret_hash, coalesce(former_id, finding_id) AS first_id, min(seen_at) AS born
+      FROM occurrence_rows WHERE kind = 'found' GROUP BY ALL
+    )
+  ) GROUP BY ALL
+), lives AS (
+  SELECT {key}, max(seen_at) AS last_of_all, bool_and(retracted) AS gone,
+         arg_max(rule_fingerprint, moment) AS mark, list_distinct(list(finding_id)) AS ids
+  FROM found GROUP BY ALL
+), valid AS (
+  SELECT *, list_position({_ROLES}, role) AS role_rank,
+         (coalesce(try_cast(date AS TIMESTAMPTZ), 'infinity'), seen_at, path, start) AS age
+  FROM (
+    SELECT * REPLACE ({ROLE_SQL} AS role) FROM found JOIN lives USING ({key}) JOIN births USING ({SECRET_KEY})
+    WHERE NOT retracted OR (gone AND rule_fingerprint = mark)
+  ) LEFT JOIN presence USING (tenant, occurrence_id)
+), seen AS (
+  SELECT tenant, finding_id, max(seen_at) AS seen FROM history WHERE kind = 'present' GROUP BY ALL
+), grouped AS (
+  SELECT {SECRET_KEY}, finding_id, any_value(ids) AS ids, coalesce(any_value(owners), []) AS owners,
+         arg_max(rule_id, moment) AS rule_id, arg_max(description, moment) AS description,
+         max(confidence) AS confidence, arg_max(level, confidence) AS level,
+         any_value(preview) AS preview, any_value(secret_bytes) AS secret_bytes,
+         arg_max(target, moment) AS target, max(moment) AS last_moment,
+         list_unique(list(occurrence_id))::BIGINT AS places, list(path) AS files,
+         min(coalesce(try_cast(date AS TIMESTAMPTZ), born)) AS introduced,
+         min(born) AS first_seen, max(greatest(last_of_all, seen)) AS last_seen, bool_and(retracted) AS retracted,
+         bool_and(coalesce(unreachable, false)) AS unreachable,
+         arg_min(struct_pack(commit, author, email, date, path, line, object_id), age) AS f, min(age) AS first_age,
+         arg_max(validation, moment) AS validation, arg_max(rule_fingerprint, moment) AS rule_fingerprint,
+         bool_or(presence = 'present') AS at_head, arg_max(presence_commit, presence_moment) AS left_by,
+         max(presence_moment) AS left_moment,
+         min(role_rank) AS best_ever, min(if(presence = 'present', role_rank, NULL)) AS best_today,
+         arg_max(tags, moment) AS tags, max(try_cast(nullif({FACT_SQL[EXPIRES]}, '') AS TIMESTAMPTZ)) AS expires
+  FROM valid LEFT JOIN seen USING (tenant, finding_id) LEFT JOIN finding_owners USING (tenant, finding_id) GROUP BY ALL
+)
+SELECT tenant, finding_id, g.rule_id, description, confidence, level,
+       {STATE_SQL} AS state,
+       coalesce(nullif(t.holds, 'open'), if(a.retired_at ISNULL, 'open', 'retired')) AS status,
+       t.reason, t.until, t.author AS decided_by, t.decided_at,
+       g.at_head, places, list_unique(files)::BIGINT AS paths, introduced, first_seen, last_seen,
+       f.commit AS first_commit, f.author AS first_author, f.email AS first_email, f.date AS first_date,
+       f.path AS first_path, f.line AS first_line, f.object_id AS first_object_id,
+       {REMOVED_COMMIT_SQL} AS removed_commit, {REMOVED_AT_SQL} AS removed_at,
+       secret_hash, preview, secret_bytes, validation, unreachable, coalesce(a.name, target) AS target,
+       target_id, rule_fingerprint,
+       v.live, v.live_at, v.live_reason, v.live_facts, {_ROLES}[coalesce(best_today, best_ever)] AS role, {more}
+       t.reopened, t.reopened_at, {REMOVED_DATE_SQL} AS removed_date, coalesce(a.labels, MAP {{}}) AS labels, owners
+FROM ({merged}) g LEFT JOIN heads h USING ({SECRET_KEY}) LEFT JOIN target_facts a USING (tenant, target_id)
+LEFT JOIN triage t USING (tenant, finding_id) LEFT JOIN live_secrets v USING (tenant, secret_hash)
+"""
+
+
+_WITH_STATE_OF_VALUE = f"""
+SELECT * REPLACE (bool_or(at_head) OVER same AS at_head, arg_max(left_by, left_moment) OVER same AS left_by)
+FROM grouped WINDOW same AS (PARTITION BY {SECRET_KEY}, retracted)
+"""
+"""Gives each finding the state of its secret. A retracted finding stays retracted."""
+
+_OF_BEST_RULE = ("finding_id", "rule_id", "description", "preview", "validation", "rule_fingerprint", "tags")
+_BY_VALUE = f"""
+SELECT {SECRET_KEY}, {", ".join(f"arg_min_null({name}, precedence) AS {name}" for name in _OF_BEST_RULE)},
+       max(confidence) AS confidence, arg_max(level, confidence) AS level, any_value(secret_bytes) AS secret_bytes,
+       arg_max(target, last_moment) AS target, sum(places)::BIGINT AS places,
+       flatten(list(files)) AS files, min(introduced) AS introduced, min(first_seen) AS first_seen,
+       max(last_seen) AS last_seen, bool_and(retracted) AS retracted, bool_and(unreachable) AS unreachable,
+       arg_min(f, first_age) AS f, bool_or(at_head) AS at_head, arg_max(left_by, left_moment) AS left_by,
+       min(best_ever) AS best_ever, min(best_today) AS best_today, max(expires) AS expires,
+       list_sort(any_value(ids)) AS finding_ids, list_sort(list(rule_id)) AS rule_ids,
+       list_sort(list_distinct(flatten(list(owners)))) AS owners
+FROM (
+  SELECT *, create_sort_key(
+    (NOT {HAS_FORMAT_SQL}, list_contains(tags, 'generic'), -confidence, introduced, finding_id), 'ASC NULLS LAST'
+  ) AS precedence
+  FROM grouped
+) GROUP BY {SECRET_KEY}
+"""
+"""Merges the findings of each secret. The one with the lowest `precedence` gives the secret its rule and its id."""
+
+
+FINDINGS_ORDER = "ORDER BY first_seen, rule_id, finding_id"
+FINDINGS_VIEW = _grouped_view(KEYS["findings"], _WITH_STATE_OF_VALUE) + FINDINGS_ORDER
+SECRETS_VIEW = _grouped_view(SECRET_KEY, _BY_VALUE, "finding_ids, rule_ids, tags, expires,")
