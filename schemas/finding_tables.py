@@ -68,4 +68,10 @@ _LAST = (
 )
 
 FINDINGS_COLUMNS = (*_FIRST, *_LAST)
-SECRETS_COLUMNS = (*_FIRST, *_OF_SECRETS, *_LAST)
+SECRETS_COLUMNS = (
+    *_FIRST,
+    *_OF_SECRETS,
+    *_LAST,
+    Column("current_paths", "int64", "Number of paths at which it is in the current files."),
+    Column("main_places", "string", "JSON for lists: up to three current places, or else one. Its fields may change."),
+)

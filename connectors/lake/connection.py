@@ -11,7 +11,7 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
-from gossip.connectors.lake.sql.catalog import ROWS_OF, VIEWS
+from gossip.connectors.lake.sql.catalog import SQL_OF, TABLE_OF, needed_for
 from gossip.connectors.lake.storage import classed, reason
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
 from gossip.schemas.tables import arrow_schema
@@ -33,11 +33,16 @@ _LOCK = (
 _CONNECTIONS: WeakSet[duckdb.DuckDBPyConnection] = WeakSet()
 
 
-def connect_rows(tables: Mapping[str, Any]) -> duckdb.DuckDBPyConnection:
-    """Return a connection whose views read Arrow tables or datasets, given by name. A missing table has no rows."""
+def connect_rows(tables: Mapping[str, Any], *views: str) -> duckdb.DuckDBPyConnection:
+    """Return a connection with some views, by default all, over Arrow tables or datasets. Missing ones are empty."""
     connection = bare_connection()
     try:
-        add_views(connection, tables)
+        for name in needed_for(*(views or SQL_OF)):
+            if name in SQL_OF:
+                add_view(connection, name)
+            else:
+                rows = tables.get(TABLE_OF[name])
+                connection.register(name, arrow_schema(TABLE_OF[name]).empty_table() if rows is None else rows)
     except BaseException:
         connection.close()
         raise
@@ -54,19 +59,14 @@ def bare_connection() -> duckdb.DuckDBPyConnection:
     return connection
 
 
-def add_views(connection: duckdb.DuckDBPyConnection, tables: Mapping[str, Any]) -> None:
-    """Give a connection the rows of event tables, and the views that it lacks."""
-    for name, alias in ROWS_OF.items():
-        table = tables.get(name)
-        connection.register(alias, arrow_schema(name).empty_table() if table is None else table)
-    # Bound when they are used: to bind all of them takes longer than most queries.
-    for view, text in VIEWS:
-        connection.execute(f"CREATE VIEW IF NOT EXISTS {view} WITH (DEFER_BINDING) AS {text}")
+def add_view(connection: duckdb.DuckDBPyConnection, name: str, text: str = "") -> None:
+    """Create a view, by default that of the catalog. It is bound when it is used, since binding is slow."""
+    connection.execute(f"CREATE VIEW {name} WITH (DEFER_BINDING) AS {text or SQL_OF[name]}")
 
 
 def view_rows(view: str, tables: Mapping[str, Any]) -> Any:
     """Return a view of some event rows as a `pyarrow.Table` for the derived table of its name. Raises GossipError."""
-    with closing(connect_rows(tables)) as connection, Explained():
+    with closing(connect_rows(tables, view)) as connection, Explained():
         return connection.sql(f"FROM {view}").to_arrow_table().cast(arrow_schema(view))
 
 
@@ -111,7 +111,7 @@ def _explained(err: BaseException) -> GossipError:
         return MisuseError(f"the query may only read the lake: {why}")
     if isinstance(err, duckdb.Error):
         return MisuseError(
-            f"the query cannot be run: {why} (views: secrets, findings, occurrences, ledger, runs, triage, liveness; "
-            "`DESCRIBE findings` lists columns)"
+            f"the query cannot be run: {why} (views: secrets, findings, targets, occurrences, ledger, runs, triage, "
+            "liveness; `DESCRIBE findings` lists columns)"
         )
     return RetryableError(f"the lake cannot be read: {why}; try again")

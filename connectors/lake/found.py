@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import closing
 from itertools import groupby
@@ -26,6 +27,7 @@ from gossip.schemas.finding import SecretKey
 from gossip.schemas.live import RANKS
 from gossip.schemas.roles import ROLE_RANKS
 from gossip.schemas.rows import encodable
+from gossip.schemas.tables import FINDINGS, SECRETS
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -33,6 +35,7 @@ if TYPE_CHECKING:
 ID_CHARS = 64
 ID_CHARS_MIN = 8
 """Shortest prefix of an id that may name a finding, if it is unique."""
+_ROWS_MAX = 1 << 40
 _LISTED_MAX = 1000
 """Up to this many secrets are passed by hash to the second step, which then reads only their rows."""
 
@@ -63,6 +66,16 @@ introduced DESC, first_path, first_line, finding_id
 _FACTS = """
 ('{' || coalesce(array_to_string(list_transform(live_facts, lambda fact:
   to_json(split_part(fact, '=', 1)) || ':' || to_json(substr(fact, strpos(fact, '=') + 1))), ','), '') || '}')::JSON
+"""
+
+_COUNTS = "SELECT level, live, count(*) FROM secrets WHERE {} GROUP BY ALL"
+_SHOWN = f"SELECT {{columns}} FROM (FROM secrets {{of}}) JOIN wanted USING ({SECRET_KEY}) ORDER BY n"
+_SUMMARY = """
+to_json(struct_pack(
+  finding_id, rule_id, description, level, confidence, status, state, at_head, reopened, target, target_id, secret_hash,
+  preview, validation, unreachable, tags, live, first_author, first_date, first_object_id, current_paths,
+  main_places := main_places::JSON, expires := strftime(expires, '%Y-%m-%dT%H:%M:%SZ')
+))
 """
 
 _FIRST = """
@@ -99,8 +112,9 @@ WHERE finding_id <> $1 AND (state <> 'retracted' OR finding_id = $2) ORDER BY fi
 
 _SECRETS = """
 SELECT DISTINCT secret_hash, preview FROM occurrence_rows WHERE kind = 'found'
-AND target_id IN (SELECT target_id FROM occurrence_rows WHERE target IN (SELECT unnest($targets)))
+AND target_id IN (SELECT target_id FROM occurrence_rows WHERE target IN (SELECT unnest($names)))
 """
+_SECRETS_BY_ID = "SELECT DISTINCT secret_hash, preview FROM secrets WHERE target_id IN (SELECT unnest($1))"
 
 
 class Findings:
@@ -110,15 +124,21 @@ class Findings:
         self, place: Location, wanted: Wanted, limit: int | None = None, *, urgent_first: bool = False
     ) -> None:
         """Select the rows: oldest first, or by what to do first. Raises as `views.query` does."""
-        self._connection = connect(place)
+        from gossip.connectors.lake.reader import LakeReader
+
+        self._reader = LakeReader(place)
+        self._connection = self._reader.connection
         try:
+            self._reader.provide([SECRETS, *(["found"] if wanted.reads_occurrences else [])])
+            conditions, values = conditions_of(wanted, SECRET_KEY)
+            with Explained():
+                self._counts = self._connection.execute(_COUNTS.format(_all(conditions)), values).fetchall()
             order = URGENT_FIRST if urgent_first else _ORDER
-            self.total = choose(
-                self._connection, wanted, f"{SECRET_KEY}, finding_id AS id, level AS grade, live AS said", order
-            )
+            choose(self._connection, wanted, f"{SECRET_KEY}, finding_id AS id", order, limit=limit)
         except BaseException:
             self._connection.close()
             raise
+        self.total: int = sum(count for _, _, count in self._counts)
         self.shown = self.total if limit is None else min(limit, self.total)
         """The number of rows that will be returned."""
 
@@ -138,6 +158,7 @@ class Findings:
         """Rows as JSON objects in one line each, led by `"type":"secret"`; times in ISO 8601, UTC."""
         if not self.shown:
             return
+        self._reader.provide(["occurrences"])
         of, also, values = self._among()
         places = self._placed(of, also, values)
         own = (name for name in COLUMNS if name != "occurrences")
@@ -147,8 +168,7 @@ class Findings:
         )
         with Explained():
             reader = self._connection.sql(
-                f"SELECT n, {row}, {live} FROM (SELECT * FROM secrets {of}) JOIN wanted USING ({SECRET_KEY}) "
-                f"WHERE n <= {self.shown} ORDER BY n",
+                _SHOWN.format(columns=f"n, {row}, {live}", of=of),
                 params=values or None,
             ).to_arrow_reader(ROWS_PER_BATCH)
         for number, text, said in _values(reader):
@@ -160,22 +180,32 @@ class Findings:
         """The rows of `json` as Python values."""
         return map(json.loads, self.json())
 
+    def summaries(self) -> Iterator[dict[str, Any]]:
+        """Yield the columns that a list shows. It has the `main_places` of a secret, and not all its occurrences."""
+        if self.shown:
+            of, _, values = self._among()
+            with Explained():
+                rows = self._connection.execute(_SHOWN.format(columns=_SUMMARY, of=of), values).fetchall()
+            yield from (json.loads(text) for (text,) in rows)
+
+    def secrets_in(self, targets: Iterable[str]) -> list[tuple[str, str]]:
+        """Return the hash and the preview of every secret that was ever found in the targets with these ids."""
+        with Explained():
+            return self._connection.execute(_SECRETS_BY_ID, [[*targets, ""]]).fetchall()
+
     def tally(self) -> tuple[dict[str, int], str]:
         """Return the number of rows by level, ignoring the limit, and the first row's id. There must be a row."""
         with Explained():
-            ((levels, first),) = self._connection.execute(
-                "SELECT histogram(grade), arg_min(id, n) FROM wanted"
-            ).fetchall()
-        return levels, first
+            ((first,),) = self._connection.execute("SELECT arg_min(id, n) FROM wanted").fetchall()
+        return dict(sum((Counter({level: count}) for level, _, count in self._counts), Counter())), first
 
     def verdicts(self) -> dict[str, int]:
         """Return the number of rows by liveness, ignoring the limit."""
-        with Explained():
-            counts = self._connection.execute("SELECT said, count(*) FROM wanted WHERE said NOTNULL GROUP BY said")
-            return dict(counts.fetchall())
+        return dict(sum((Counter({live: count}) for _, live, count in self._counts if live), Counter()))
 
     def verification(self, tenant: str, secret_hash: str) -> dict[str, Any] | None:
         """Return `rule_id`, `endpoint`, `asked_at` and `due_at` of a secret's verification; None if there was none."""
+        self._reader.provide(["live_secrets"])
         with Explained():
             found = self._connection.sql(
                 f"SELECT rule_id, endpoint, {_iso('asked_at')} AS asked_at, {_iso('due_at')} AS due_at "
@@ -189,6 +219,7 @@ class Findings:
 
         Retracted ones are left out, except for the one that the user has `named`.
         """
+        self._reader.provide([FINDINGS, "occurrence_rows"])
         with Explained():
             return list(self._connection.sql(_ALSO, params=[finding_id, named]).to_arrow_table().to_pylist())
 
@@ -197,34 +228,41 @@ class Findings:
         if self.shown > _LISTED_MAX:
             return "", "", []
         with Explained():
-            taken = self._connection.execute("SELECT secret_hash FROM wanted WHERE n <= ?", [self.shown]).fetchall()
+            taken = self._connection.execute("SELECT secret_hash FROM wanted").fetchall()
         listed = f"secret_hash IN ({', '.join(f'${n + 1}' for n in range(len(taken)))})"
         return f"WHERE {listed}", f"AND o.{listed}", [row[0] for row in taken]
 
     def _placed(self, of: str, also: str, values: list[str]) -> Iterator[tuple[int, list[str]]]:
         """Yield each row's occurrences as JSON, in row order. They are fetched whole: a connection has one reader."""
         place = _object(*((name, FACT_SQL.get(name, f'"{name}"')) for name in PLACE_FIELDS))
-        table = places_of(self._connection, f"{place} AS place", of, f"AND n <= {self.shown} {also}", values)
+        table = places_of(self._connection, f"{place} AS place", of, also, values)
         batches = table.to_batches(ROWS_PER_BATCH)
         return ((n, [text for _, text in pairs]) for n, pairs in groupby(_values(iter(batches)), key=itemgetter(0)))
 
 
-def choose(connection: Any, wanted: Wanted, columns: str, order: str = _ORDER, view: str = "secrets") -> int:
+def choose(
+    connection: Any, wanted: Wanted, columns: str, order: str = _ORDER, view: str = SECRETS, *, limit: int | None = None
+) -> int:
     """Create the table `wanted` of the matching rows, and return their number. Raises as `views.query` does.
 
     It has `columns` of the view `secrets` or `findings`, `gone` (retracted), `mark` (the last rule's fingerprint) and
     `n` (row number).
     """
     conditions, values = conditions_of(wanted, KEYS[view])
+    first = "" if limit is None else f"ORDER BY {order} LIMIT {min(limit, _ROWS_MAX)}"
     with Explained():
         connection.execute(
             f"CREATE TEMP TABLE wanted AS SELECT {columns}, state = 'retracted' AS gone, rule_fingerprint AS mark, "
-            f"row_number() OVER (ORDER BY {order}) AS n FROM {view} WHERE {' AND '.join(conditions) or 'true'}",
+            f"row_number() OVER (ORDER BY {order}) AS n FROM (FROM {view} WHERE {_all(conditions)} {first})",
             values,
         )
         # All rows are fetched, or DuckDB holds the connection for the rest.
         ((total,),) = connection.execute("SELECT count(*) FROM wanted").fetchall()
     return int(total)
+
+
+def _all(conditions: list[str]) -> str:
+    return " AND ".join(conditions) or "true"
 
 
 def places_of(connection: Any, columns: str, of: str = "", also: str = "", values: Iterable[str] = ()) -> Any:
@@ -257,7 +295,7 @@ def _object(*fields: tuple[str, str]) -> str:
 
 def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
     """Return tenant and full id of each finding that is named by its id or a prefix. Raises MisuseError."""
-    connection = connect(place)
+    connection = connect(place, "occurrence_rows")
     try:
         return [_resolved(connection, name, place) for name in names]
     finally:
@@ -266,7 +304,7 @@ def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
 
 def secrets_in(place: Location, targets: Iterable[str]) -> list[tuple[str, str]]:
     """Return the hash and the preview of every secret that was ever found in the named targets. Raises GossipError."""
-    with closing(query(place, _SECRETS, {"targets": list(map(encodable, targets))})) as answer:
+    with closing(query(place, _SECRETS, {"names": list(map(encodable, targets))})) as answer:
         return list(answer.rows())
 
 

@@ -19,7 +19,7 @@ from gossip.connectors.lake.views import connect
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Facts, Known, Liveness, SecretPlace, VerificationResult, iso
 from gossip.schemas.rows import liveness_columns
-from gossip.schemas.tables import LIVENESS, NAME_HASH
+from gossip.schemas.tables import FINDINGS, LIVENESS, NAME_HASH
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 
 if TYPE_CHECKING:
@@ -82,7 +82,7 @@ def secret_places(
 
     Raises the errors of `views.query`.
     """
-    with closing(connect(place)) as connection:
+    with closing(connect(place, FINDINGS, "found", "presence")) as connection:
         choose(connection, wanted, _CHOSEN, view="findings")
         with Explained():
             ((secrets,),) = connection.execute(_SECRETS, [[*rules, ""]]).fetchall()
@@ -108,7 +108,7 @@ def _rows(connection: Any, sql: str, values: Any) -> Iterator[dict[str, Any]]:
 def findings_of_secrets(place: Location, names: Sequence[str]) -> tuple[str, ...]:
     """Return the ids of all findings of the secrets named by their hash or a finding's id. Raises MisuseError."""
     found: list[str] = []
-    with closing(connect(place)) as connection:
+    with closing(connect(place, "occurrence_rows")) as connection:
         for name in names:
             ids = id_range(name.strip())
             if ids is None:
@@ -127,7 +127,7 @@ def findings_of_secrets(place: Location, names: Sequence[str]) -> tuple[str, ...
 def has_target(place: Location, globs: Sequence[str]) -> bool:
     """Return whether any scanned target matches one of these names or globs. Raises the errors of `views.query`."""
     sql = "SELECT 1 FROM ledger_rows, (SELECT unnest($1) AS name) WHERE target = name OR target GLOB name LIMIT 1"
-    with closing(connect(place)) as connection:
+    with closing(connect(place, "ledger_rows")) as connection:
         return any(_rows(connection, sql, [list(globs)]))
 
 
@@ -137,7 +137,7 @@ def working_findings(place: Location, ids: Sequence[str]) -> list[dict[str, Any]
         place.table(LIVENESS)
     except LakeMissingError:
         return []
-    with closing(connect(place)) as connection:
+    with closing(connect(place, "occurrence_rows", "live_secrets")) as connection:
         return list(_rows(connection, _WORKING, [list(ids)]))
 
 
@@ -147,7 +147,7 @@ def verdict_counts(place: Location) -> dict[str, int]:
         place.table(LIVENESS)
     except LakeMissingError:
         return {}  # nothing was verified, so the expensive view is not needed
-    with closing(connect(place)) as connection:
+    with closing(connect(place, FINDINGS)) as connection:
         rows = _rows(connection, _COUNTS, {"statuses": list(OPEN_STATUSES), "states": list(KNOWN_STATES)})
         return {row["live"]: row["secrets"] for row in rows}
 
@@ -182,7 +182,7 @@ class LivenessTable:
     def _select(self, sql: str, **values: str) -> Iterator[dict[str, Any]]:
         if self._table is None:
             return iter(())
-        with closing(connect_rows({LIVENESS: self._table.dataset()})) as connection:
+        with closing(connect_rows({LIVENESS: self._table.dataset()}, "live_secrets")) as connection:
             return _rows(connection, sql, {"tenant": self._tenant, **values})
 
     def make(self) -> LakeTable:

@@ -13,6 +13,7 @@ from gossip.connectors.lake.storage import LakeMissingError, Storage
 from gossip.connectors.lake.table import LakeTable
 from gossip.schemas.credentials import split_url, without_credentials
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.tables import TABLES
 
 LAKE_FOLDER = "lake"
 """Name of the lake inside a state folder."""
@@ -62,6 +63,25 @@ def find_location(place: str, options: Mapping[str, str] | None = None) -> Locat
         return found
     inside = os.path.join(found.local, LAKE_FOLDER)
     return location(inside, options) if os.path.isdir(inside) else found
+
+
+def open_tables(place: Location) -> dict[str, LakeTable]:
+    """Open the event tables that exist: `runs` is missing until a scan ends, and `triage` until the first decision.
+
+    The ledger is opened first, so that every unit in it has its occurrences.
+    """
+    found: dict[str, LakeTable] = {}
+    missing: LakeMissingError | None = None
+    for name in TABLES:
+        try:
+            found[name] = LakeTable.open(place, name)
+        except LakeMissingError as err:
+            missing = missing or err
+    if not found and missing is not None:
+        raise LakeMissingError(
+            f"{place.shown}: no lake (database of findings) there; `gossip scan --state DIR` creates one"
+        ) from missing
+    return found
 
 
 class Tables(Protocol):

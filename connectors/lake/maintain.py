@@ -9,17 +9,17 @@ import uuid
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from operator import methodcaller
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from gossip.connectors.lake.connection import Explained
-from gossip.connectors.lake.storage import guarded
+from gossip.connectors.lake.connection import Explained, connect_rows
+from gossip.connectors.lake.location import open_tables
+from gossip.connectors.lake.storage import LakeMissingError, guarded
 from gossip.connectors.lake.table import COMMIT_RETRIES_MAX, LakeTable
-from gossip.connectors.lake.views import connect, open_tables
 from gossip.schemas.errors import MisuseError, RetryableError
-from gossip.schemas.tables import LEDGER, OCCURRENCES, TABLES
+from gossip.schemas.tables import DERIVED_TABLES, LEDGER, OCCURRENCES, TABLES
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -188,6 +188,8 @@ _T = TypeVar("_T")
 
 RETENTION_HOURS = 168
 """Hours that a file stays after no table refers to it. No reader or writer takes that long."""
+DERIVED_RETENTION_HOURS = 24
+"""The most for a derived table, whose files are replaced all the time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -221,8 +223,17 @@ class Verified:
 
 
 def tables(place: Location) -> list[LakeTable]:
-    """Open the tables that exist. Raises LakeMissingError if there is none."""
+    """Open the event tables that exist. Raises LakeMissingError if there is none."""
     return [table for _, table in sorted(open_tables(place).items())]
+
+
+def derived_tables(place: Location) -> list[LakeTable]:
+    """Open the derived tables that exist."""
+    found = []
+    for name in DERIVED_TABLES:
+        with suppress(LakeMissingError):
+            found.append(place.table(name))
+    return found
 
 
 def needs_compaction(table: LakeTable, small_files_max: int | None = None) -> bool:
@@ -434,10 +445,11 @@ def vacuum(
             f"{RETENTION_HOURS} hours; end them all and force it, or keep more"
         )
     removed: dict[str, int] = {}
-    for table in tables(place):
+    for table in (*tables(place), *derived_tables(place)):
+        hours = min(retention_hours, DERIVED_RETENTION_HOURS) if table.name in DERIVED_TABLES else retention_hours
         with guarded("vacuum it", table.shown):
             names = table.delta.vacuum(
-                retention_hours=retention_hours, dry_run=dry_run, enforce_retention_duration=False, full=True
+                retention_hours=hours, dry_run=dry_run, enforce_retention_duration=False, full=True
             )
             if not dry_run:
                 table.delta.cleanup_metadata()
@@ -446,17 +458,18 @@ def vacuum(
 
 
 def verify(place: Location, holds_secret: Callable[[str], bool] | None = None) -> Verified:
-    """Check that ledger and occurrences agree, that ids are unique, and that no column holds a secret.
+    """Check that the tables agree, that ids are unique, and that no column holds a secret.
 
     `holds_secret` is called with every distinct text except ids and paths. No scan should be running: its half-written
     commit would be reported. Raises `GossipError` if the lake cannot be read.
     """
-    found = {table.name: table for table in tables(place)}
+    place = place.cached()
+    found = open_tables(place)
     damaged = [_files_damaged(table, names) for table in found.values() if (names := _damaged(table))]
     if damaged:
         return Verified(0, 0, 1, tuple(damaged))  # the other checks need all rows
     violations: list[Violation] = [_columns_unknown(table) for table in found.values() if _extra_columns(table)]
-    with closing(connect(place)) as connection, Explained():
+    with closing(connect_rows({name: table.dataset() for name, table in found.items()})) as connection, Explained():
         for check, meaning, text in CHECKS:
             count, ids = _one(connection, f"SELECT count(*), list(id ORDER BY id)[:{IDS_NAMED_MAX}] FROM ({text})")
             if count:
@@ -466,7 +479,17 @@ def verify(place: Location, holds_secret: Callable[[str], bool] | None = None) -
         violations.extend(_shards_ahead(connection, found))
         (occurrences,) = _one(connection, "SELECT count(*) FROM occurrences")
         (units,) = _one(connection, "SELECT count(*) FROM ledger")
-    return Verified(occurrences, units, len(CHECKS) + 4, tuple(violations))
+    violations.extend(_derived_differing(place))
+    return Verified(occurrences, units, len(CHECKS) + 5, tuple(violations))
+
+
+def _derived_differing(place: Location) -> Iterator[Violation]:
+    from gossip.connectors.lake.comparison import differing_ids
+
+    for table in derived_tables(place):
+        if ids := _damaged(table) or differing_ids(place, table):
+            meaning = f"the table {table.name} differs from its view; run `gossip lake rebuild`"
+            yield Violation("table-differs", meaning, len(ids), tuple(ids[:IDS_NAMED_MAX]))
 
 
 def _one(connection: Any, text: str) -> tuple[Any, ...]:

@@ -22,6 +22,7 @@ import pyarrow.dataset as ds
 from obstore.exceptions import BaseError
 from pyarrow.fs import FileInfo, FileSystemHandler, FileType, PyFileSystem
 
+from gossip.connectors.lake.blocks import BlockCache
 from gossip.connectors.lake.options import StoreClient, as_builtin
 
 _WHOLE_FILE_BYTES = 1 << 20
@@ -37,9 +38,9 @@ _lent: WeakValueDictionary[int, Any] = WeakValueDictionary()
 """The Python objects that Arrow holds. It takes the GIL to release them, too."""
 
 
-def remote_filesystem(client: StoreClient, table: str, sizes: Mapping[str, int]) -> Any:
+def remote_filesystem(client: StoreClient, table: str, sizes: Mapping[str, int], blocks: BlockCache | None) -> Any:
     """Return a file system whose paths are relative to a table's folder. `sizes`: known sizes of files, by path."""
-    return PyFileSystem(_lend(_Handler(client, table, sizes)))
+    return PyFileSystem(_lend(_Handler(client, table, sizes, blocks)))
 
 
 class RemoteDataset(ds.FileSystemDataset):
@@ -84,7 +85,8 @@ def _end_reads() -> None:
 class _Handler:
     """The methods of `FileSystemHandler` that a lake needs. They raise OSError."""
 
-    def __init__(self, client: StoreClient, table: str, sizes: Mapping[str, int]) -> None:
+    def __init__(self, client: StoreClient, table: str, sizes: Mapping[str, int], blocks: BlockCache | None) -> None:
+        self._blocks = blocks
         self._client = client
         self._table = table
         self._sizes = sizes
@@ -102,8 +104,20 @@ class _Handler:
         size = self._sizes.get(path, 0)
         if size > _WHOLE_FILE_BYTES:
             return pa.PythonFile(_lend(_Download(self, path, size)), "r")
+        if size and self._blocks:
+            return pa.BufferReader(self.read(path, 0, size))
         with self.request(path) as (client, key):
             return pa.BufferReader(_lend(memoryview(client.get(key).bytes())))
+
+    def read(self, path: str, start: int, end: int) -> memoryview:
+        """Return a range of a file whose size is known."""
+
+        def fetch(first: int, last: int) -> memoryview:
+            with self.request(path) as (client, key):
+                return memoryview(client.get_range(key, start=first, end=min(last, self._sizes[path])))
+
+        name = f"{self._table}/{path}"
+        return _lend(self._blocks.read(name, start, end, fetch) if self._blocks else fetch(start, end))
 
     def open_output_stream(self, path: str, _metadata: object) -> Any:
         return pa.PythonFile(_Upload(self, path), "w")
@@ -141,7 +155,7 @@ FileSystemHandler.register(_Handler)  # not a subclass, which would need stubs f
 
 
 class _Download:
-    """A large file, each read of which is one range request."""
+    """A large file, which is read in ranges."""
 
     closed = False
 
@@ -161,8 +175,7 @@ class _Download:
         self._position = self._size if size < 0 else min(start + size, self._size)
         if self._position <= start:
             return b""
-        with self._handler.request(self._path) as (client, key):
-            return _lend(memoryview(client.get_range(key, start=start, end=self._position)))
+        return self._handler.read(self._path, start, self._position)
 
     def close(self) -> None:
         self.closed = True

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Any
+from typing import Any, Self
 
+from gossip.connectors.lake.blocks import BlockCache
 from gossip.connectors.lake.options import StoreClient, StoreOptions
 from gossip.connectors.locks import locked
 from gossip.schemas.credentials import without_credentials
@@ -16,6 +17,7 @@ from gossip.schemas.errors import GossipError, MisuseError, PermanentError, Retr
 
 _GAP_BYTES_MAX, _RANGE_BYTES_MAX = 1 << 20, 16 << 20
 """Two parts of a remote file are fetched in one request if the gap between them and the total are within these."""
+_BLOCK_BYTES = 32 << 20
 _REASON_CHARS_MAX = 300
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _DENIED = re.compile(r"permission denied|access[ _]?denied|forbidden|unauthorized|status 40[13]", re.IGNORECASE)
@@ -41,6 +43,11 @@ class Storage(StoreOptions):
 
     lock: str | None = field(default=None, compare=False)
     """A file that all processes of a run can lock."""
+    blocks: BlockCache | None = field(default=None, compare=False, repr=False)
+
+    def cached(self, block_bytes: int = _BLOCK_BYTES) -> Self:
+        """Return the same storage with a cache, so that each block of a data file is fetched from a store once."""
+        return self if self.blocks or self.local else replace(self, blocks=BlockCache(block_bytes))
 
     def table_uri(self, table: str) -> str:
         """Return the URI of one table."""
@@ -69,7 +76,7 @@ class Storage(StoreOptions):
         from gossip.connectors.lake.remote import remote_filesystem
 
         with self._client.use("read it"):  # bad options are reported here, not from inside a query
-            return remote_filesystem(self._client, table, sizes or {}), ""
+            return remote_filesystem(self._client, table, sizes or {}, self.blocks), ""
 
     def dataset(self, table: str, sizes: Mapping[str, int], schema: Any) -> Any:
         """Return a `pyarrow.dataset.Dataset` over some files of a table, which are given with their bytes."""

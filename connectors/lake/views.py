@@ -2,22 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
+from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.connection import Explained, connect_rows
-from gossip.connectors.lake.location import Location
-from gossip.connectors.lake.sql.catalog import ROWS_OF
-from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.table import LakeTable
+from gossip.connectors.lake.connection import Explained
+from gossip.connectors.lake.location import Location, open_tables
+from gossip.connectors.lake.sql.catalog import NAMES
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     import duckdb
 
 ROWS_PER_BATCH = 8192
+_WORD = re.compile(r"\w+")
+_CATALOG = re.compile(r"show|pragma|query|query_table|information_schema|(?:duckdb|pg|sqlite)_\w+")
+"""Words with which a query may use views that it does not name."""
 
 
 @dataclass
@@ -58,12 +61,13 @@ class Answer:
 
 
 def query(place: Location, sql: str, parameters: Mapping[str, Any] | None = None) -> Answer:
-    """Run one SELECT over the views of `VIEWS`; `$name` in it stands for a parameter.
+    """Run one SELECT over the lake's views; `$name` in it stands for a parameter.
 
     Reads the tables as they are now, whatever is committed or compacted meanwhile. Raises MisuseError for SQL that is
     wrong or does anything but read, and LakeMissingError.
     """
-    connection = connect(place)
+    words = set(_WORD.findall(sql.lower()))
+    connection = connect(place, *(NAMES if any(map(_CATALOG.fullmatch, words)) else words & NAMES))
     try:
         with Explained():
             _only_reads(connection, sql)
@@ -75,34 +79,21 @@ def query(place: Location, sql: str, parameters: Mapping[str, Any] | None = None
     return Answer(columns, relation, connection)
 
 
-def connect(place: Location) -> duckdb.DuckDBPyConnection:
-    """A DuckDB connection with the lake's views, cut off from files, network and settings."""
-    return connect_rows({name: table.dataset() for name, table in open_tables(place).items()})
+def connect(place: Location, *names: str) -> duckdb.DuckDBPyConnection:
+    """Return a connection with some of the lake's views and tables, by default all. Raises GossipError."""
+    from gossip.connectors.lake.reader import LakeReader
+
+    with ExitStack() as on_error:
+        reader = on_error.enter_context(LakeReader(place))
+        reader.provide(names or NAMES)
+        on_error.pop_all()
+    return reader.connection
 
 
 def state_of(place: Location) -> str:
     """Return a version string of the lake: each table's last commit, and the date, because acceptances expire."""
     tables = (f"{name[:2]}{table.delta.version()}" for name, table in sorted(open_tables(place).items()))
     return "-".join((*tables, f"{datetime.now(UTC):%Y%m%d}"))
-
-
-def open_tables(place: Location) -> dict[str, LakeTable]:
-    """Open the tables that exist: `runs` is missing until a scan ends, and `triage` until the first decision.
-
-    The ledger is opened first, so that every unit in it has its occurrences.
-    """
-    found: dict[str, LakeTable] = {}
-    missing: LakeMissingError | None = None
-    for name in ROWS_OF:
-        try:
-            found[name] = LakeTable.open(place, name)
-        except LakeMissingError as err:
-            missing = missing or err
-    if not found and missing is not None:
-        raise LakeMissingError(
-            f"{place.shown}: no lake (database of findings) there; `gossip scan --state DIR` creates one"
-        ) from missing
-    return found
 
 
 def _only_reads(connection: duckdb.DuckDBPyConnection, sql: str) -> None:

@@ -1,4 +1,4 @@
-"""`gossip lake`: compact, vacuum and verify."""
+"""`gossip lake`: update, rebuild, compact, vacuum and verify."""
 
 from __future__ import annotations
 
@@ -23,6 +23,41 @@ def lake() -> None:
 
     Each command takes a state folder or the URI of the tables; default: $GOSSIP_STATE.
     """
+
+
+@lake.command()
+@lake_argument
+@storage_option
+def update(place: str, options: tuple[str, ...]) -> None:
+    """Bring the tables findings, secrets and targets up to date.
+
+    Scans, watches, decisions and verifications do this themselves. Run it if none of them has run since an acceptance
+    expired, or since you upgraded Gossip.
+    """
+    _update(place, options, anew=False)
+
+
+@lake.command()
+@lake_argument
+@storage_option
+def rebuild(place: str, options: tuple[str, ...]) -> None:
+    """Compute the tables findings, secrets and targets again from all events.
+
+    Scans and queries may run meanwhile.
+    """
+    _update(place, options, anew=True)
+
+
+def _update(place: str, options: tuple[str, ...], *, anew: bool) -> None:
+    from gossip.connectors.lake.derived import updating
+    from gossip.connectors.lake.maintain import derived_tables, tables
+    from gossip.connectors.report.display import counted
+
+    found = find_lake(place, options)
+    tables(found)  # raises if there is no lake
+    updating.update(found, rebuild=anew)
+    for table in derived_tables(found):
+        click.echo(f"{table.name}: {counted(sum(file.rows or 0 for file in table.data_files()), 'row')}")
 
 
 @lake.command()

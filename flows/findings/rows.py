@@ -17,16 +17,17 @@ from gossip.flows.run.keys import given_key
 from gossip.flows.run.lake_names import usual_state
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import GossipError
-from gossip.schemas.finding import EXPIRES, LOCATION
+from gossip.schemas.finding import EXPIRES, LINK, LOCATION
 from gossip.schemas.git_messages import is_message
 from gossip.schemas.live import SecretPlace
 from gossip.schemas.roles import ROLE_RANKS
+from gossip.schemas.tables import NAME_HASH
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from gossip.connectors.git.modes.head import RepositoryHead
-    from gossip.connectors.lake.location import Location
+    from gossip.connectors.lake.found import Findings
 
 _IN_FILES = {"present": True, "reappeared": True, "removed": False}
 _STATUS_WORDS = {"false": "false positive", "retracted": "no longer matched"}
@@ -57,12 +58,12 @@ def _head(target: str) -> RepositoryHead | None:
 
 
 def list_rows(records: Iterable[Mapping[str, Any]]) -> list[Row]:
-    """Convert the records of secrets to rows of the list."""
+    """Convert `Findings.summaries` to rows of the list."""
     current_path = CurrentPaths()
     return [_row(record, current_path) for record in records]
 
 
-def with_source_lines(rows: list[Row], lake: Location, values: Mapping[str, Any]) -> list[Row]:
+def with_source_lines(rows: list[Row], found: Findings, values: Mapping[str, Any]) -> list[Row]:
     """Return the rows with their source lines, if the options name a state with its tenant key."""
     folder = None if values["uri"] else values["state"] or usual_state()
     if not (rows and folder and is_state(folder)):
@@ -71,41 +72,45 @@ def with_source_lines(rows: list[Row], lake: Location, values: Mapping[str, Any]
         key = open_state(folder, key=given_key(None)).tenant_key
     except GossipError:
         return rows
-    from gossip.connectors.lake.found import secrets_in
     from gossip.flows.scan.source_lines import LineReader
     from gossip.flows.verify.reading import Targets
 
-    config, secrets = config_of(Detection(), tenant_key=key), secrets_in(lake, {row.place.target for row in rows})
+    config, secrets = config_of(Detection(), tenant_key=key), found.secrets_in({row.place.target_id for row in rows})
     return with_lines(rows, LineReader(config, Targets.of_state(folder, local=True), secrets))
 
 
 def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
-    places = record["occurrences"]
+    places = [_facts(place) | place for place in record["main_places"]]
+    unlisted = record["current_paths"] - len({place["value_path"] or place["path"] for place in places})
     present = [_today(place, record["target"], current_path) for place in places if place["presence"] == "present"]
     present.sort(key=lambda place: (bool(place["commit"]), place["path"], place["line"]))
     shown = min(present or places, key=lambda place: (bool(place["unreachable"]), ROLE_RANKS[place["role"]]))
-    of_secret = {"rule_id": record["rule_id"], EXPIRES: max(place[EXPIRES] for place in places)}
     in_files = False if record["state"] == "open" and is_message(shown["path"]) else _IN_FILES.get(record["state"])
     remarks = [record["status"]] if record["status"] != "open" else []
     if record["reopened"]:
         remarks.append(f"open again: {record['reopened']}")
-    if in_files is False and not any(place["object_id"] for place in places):
+    if in_files is False and not (record["first_object_id"] or shown["object_id"]):
         in_files = None  # a plain file has no history
     if record["state"] == "reappeared" or (in_files is None and record["state"] != "open"):
         remarks.append(record["state"])
     return Row(
-        _secret_place({**record, **shown, **of_secret}),
+        _secret_place({**record, **shown}),
         record["level"],
         record["description"] or "",
         presence=presence_of(in_files=in_files, unreachable=record["unreachable"]),
-        author=places[0]["author"] or "",
-        since=commit_time(places[0]["date"]),
+        author=record["first_author"] or "",
+        since=commit_time(record["first_date"]),
         commit=shown["commit"] or "",
         link=shown["link"],
-        other_files=len({place["path"] for place in present} - {shown["path"]}),
+        other_files=len({place["path"] for place in present} - {shown["path"]}) + max(unlisted, 0),
         status=", ".join(_STATUS_WORDS.get(remark, remark) for remark in remarks),
         live=record["live"] or "",
     )
+
+
+def _facts(place: Mapping[str, Any]) -> dict[str, str]:
+    facts = dict(fact.partition("=")[::2] for fact in place["facts"] or ())
+    return {name: facts.get(name, "") for name in (LINK, LOCATION, NAME_HASH)}
 
 
 def _today(place: dict[str, Any], target: str, current_path: CurrentPaths) -> dict[str, Any]:

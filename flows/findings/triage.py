@@ -66,9 +66,9 @@ def list_findings(values: Mapping[str, Any]) -> int:
             total, shown = found.total, found.shown
             if chosen == "table":
                 one_screen = brief and on_terminal
-                rows = fold(list_rows(found.rows()))[: ROWS_MAX if one_screen else None]
+                rows = fold(list_rows(found.summaries()))[: ROWS_MAX if one_screen else None]
                 style = Style.of(out, headings=True, ids=True)
-                text, shown = listed(with_source_lines(rows, place, values), style, brief=one_screen)
+                text, shown = listed(with_source_lines(rows, found, values), style, brief=one_screen)
                 out.write(utf8(text))
             else:
                 for piece in (_csv if chosen == "csv" else _jsonl)(found):
@@ -220,7 +220,7 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
     with Findings(place, Wanted(ids=(finding,))) as found:
         row = next(iter(found.rows()))
         row["also"] = found.also(row["finding_id"], finding)
-        rows = with_source_lines(list_rows([row] if values["fmt"] != "json" else []), place, values)
+        rows = with_source_lines(list_rows(found.summaries() if values["fmt"] != "json" else []), found, values)
         last_check = found.verification(tenant, row["secret_hash"]) if row["live"] else None
     references, checks = advice(Path(values["rules_file"]) if values["rules_file"] else None)
     row["references"] = list(references.get(row["rule_id"], ()))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from collections import defaultdict
 from contextlib import ExitStack, suppress
 from dataclasses import replace
@@ -15,6 +16,7 @@ from gossip.flows.parts.settings import Scan, checked_scan
 from gossip.flows.parts.sinks import OneWriterSink, findings_in
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.session import Session
+from gossip.flows.run.tables import UPDATE_SECONDS, update_tables
 from gossip.operators.commit import CommitLogic
 from gossip.operators.units import Once
 from gossip.schemas.errors import GossipError, MisuseError
@@ -61,6 +63,7 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         self._report = run.assembled.report([])
         self._logic = CommitLogic(self._worker)
         self._waiting: list[Any] = []
+        self._update_due = time.monotonic() + UPDATE_SECONDS
         with ExitStack() as stack:
             if (folder := os.path.realpath(session.state.folder)) in _WRITING:
                 raise MisuseError(f"{folder}: two LakeSinks write to this state; name all targets in one Scan")
@@ -94,6 +97,9 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
                 self._unfinished.discard(result.target)
         if self._report.health is not None:
             self._report.health.save()
+        if time.monotonic() >= self._update_due:
+            update_tables(self._session.state.lake)
+            self._update_due = time.monotonic() + UPDATE_SECONDS
 
     def _as_results(self, findings: list[Finding]) -> list[UnitResult]:
         by_target: defaultdict[int, list[Finding]] = defaultdict(list)
@@ -112,3 +118,5 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
                     self._report.interrupted("the flow ended before its work")
                 self._report.close()
                 self._session.write_run(self._report.summary)
+            else:
+                update_tables(self._session.state.lake)

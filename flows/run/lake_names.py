@@ -36,7 +36,7 @@ def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Lo
     from gossip.connectors.state.folder import lake_of
 
     if state is None and uri is not None:
-        return find_lake(uri, options)
+        return find_lake(uri, options).cached()
     folder = usual_state() if state is None else state
     if uri is not None:
         raise MisuseError("--state and --lake exclude each other: a state knows where its findings are")
@@ -45,7 +45,7 @@ def lake_named(state: str | None, uri: str | None, options: Iterable[str]) -> Lo
             "a scan keeps its findings only with a state: run `gossip scan --state DIR`, then give the same "
             f"--state DIR here (or set {VARIABLE}, or give --lake URI)"
         )
-    return lake_of(folder, storage_options(options))
+    return lake_of(folder, storage_options(options)).cached()
 
 
 def find_lake(place: str, options: Iterable[str]) -> Location:

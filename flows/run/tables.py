@@ -11,6 +11,9 @@ from gossip.schemas.errors import GossipError
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
 
+UPDATE_SECONDS = 60.0
+"""The shortest time between two updates during a run."""
+
 
 def update_tables(lake: Location) -> None:
     """Update the tables. A failure is only a warning: the events are stored, and Gossip's own answers stay exact."""

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import os
+import time
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.state.folder import State
 from gossip.flows.process.child import end_child, start_child
+from gossip.flows.run.tables import UPDATE_SECONDS
 from gossip.flows.service.log import log_failure
 from gossip.flows.service.metrics import LakeGauges
+from gossip.schemas.tables import DERIVED_TABLES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -17,6 +21,8 @@ if TYPE_CHECKING:
 
 UPKEEP_SECONDS = 300.0
 """Interval between checks whether the lake needs compacting."""
+FIRST_UPDATE_SECONDS = 10.0
+FORCED_UPDATE_SECONDS = 240.0
 _NICENESS = 3
 
 
@@ -50,6 +56,43 @@ class Background:
         if self._process is not None:
             end_child(self._process, seconds)
         self._process = None
+
+
+class TableUpdates:
+    """Keeps the derived tables of a lake up to date while a service writes to it."""
+
+    def __init__(self) -> None:
+        self._task = Background()
+        self._updated: object = None
+        self._due = self._forced = time.monotonic() + FIRST_UPDATE_SECONDS
+
+    def tick(self, now: float, state: State) -> None:
+        """Start an update if the lake may have changed, and now and then for expired acceptances and failed updates."""
+        if now < self._due or self._task.running:
+            return
+        version, self._due = lake_version(state), now + FIRST_UPDATE_SECONDS
+        if version != self._updated or now >= self._forced:
+            self._task.start("update the tables for analysts", lambda: _update_tables(state))
+            self._updated, self._due, self._forced = version, now + UPDATE_SECONDS, now + FORCED_UPDATE_SECONDS
+
+    def end(self) -> None:
+        """Stop the update in progress. The end of the run makes the last one."""
+        self._task.wait(0)
+
+
+def _update_tables(state: State) -> None:
+    from gossip.connectors.lake.derived.updating import update
+
+    update(state.lake)
+
+
+def lake_version(state: State) -> object:
+    """A value that changes with each event in a local lake. That of any other lake is equal to no earlier one."""
+    with suppress(OSError):
+        if state.lake.local is not None:
+            logs = Path(state.lake.local).glob("*/_delta_log")
+            return {log: log.stat().st_mtime_ns for log in logs if log.parent.name not in DERIVED_TABLES}
+    return object()
 
 
 def measure_lake(state: State, gauges: LakeGauges) -> None:

@@ -27,6 +27,7 @@ from gossip.engine.findings import FindingMaker
 from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.process.tuning import release_free_memory, tune_stream_worker
 from gossip.flows.run.scan import Scan
+from gossip.flows.service.background import TableUpdates
 from gossip.flows.service.journal import Journal
 from gossip.flows.service.log import log
 from gossip.flows.service.loop import Service
@@ -132,6 +133,7 @@ class StreamService(Service):
         self._session = session
         self._positions = PositionStore(plan.route.client, plan.route.group) if plan.keeps_positions else None
         self._store_due = 0.0
+        self._tables = TableUpdates()
         self._changes = Changes(plan.route.source.address)
         self._fresh = True
         """True while no cluster has run since the topic metadata was read."""
@@ -150,6 +152,7 @@ class StreamService(Service):
         try:
             self.loop()
         finally:
+            self._tables.end()
             self._membership.leave()
             self.report.close()
             if self._session is not None:
@@ -312,6 +315,8 @@ class StreamService(Service):
 
     def tick(self, now: float) -> None:
         """Drain if the partitions have moved. Store the positions about once a second, unless the workers do that."""
+        if self._session is not None:
+            self._tables.tick(now, self._session.state)
         if self._membership.moved():
             self.drain()
         self._changes.log_outage(now)

@@ -18,6 +18,7 @@ from gossip.flows.process.stdio import is_terminal, say, say_compiling, silence
 from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import given_key, tenant_key_of
 from gossip.flows.run.lake_names import storage_options
+from gossip.flows.run.tables import update_tables
 from gossip.flows.verify.reading import Targets
 from gossip.flows.verify.reopened import reopened_by, reopened_line
 from gossip.flows.verify.run import Outcome, Run, Verifier
@@ -58,6 +59,7 @@ def run_verify(options: VerifyOptions) -> int:
         return EXIT_CLEAN
     to = _topic(options)
     run, stop = verify_now(verifier, candidates, state, to, again=options.again, quiet=options.quiet)
+    update_tables(state.lake)
     outcomes = list(run.outcomes.values())
     _write(out, outcome_pieces(outcomes, left_out, fmt, out, everything=options.everything))
     again = [reopened_line(finding) for _, finding in reopened_by(run, state.lake, to)]

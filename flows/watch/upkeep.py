@@ -8,12 +8,17 @@ from __future__ import annotations
 import math
 import os
 import time
-from contextlib import suppress
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.remote.mirror_folder import remove_unwanted, shrink
-from gossip.flows.service.background import UPKEEP_SECONDS, Background, measure_lake, tidy_lake
+from gossip.flows.service.background import (
+    UPKEEP_SECONDS,
+    Background,
+    TableUpdates,
+    lake_version,
+    measure_lake,
+    tidy_lake,
+)
 from gossip.operators.shared import shared_counters
 
 if TYPE_CHECKING:
@@ -40,7 +45,7 @@ END_SECONDS = 60.0
 
 
 class LakeUpkeep:
-    """Measures a lake for the metrics, if there are `gauges`, and compacts and vacuums it."""
+    """Measures a lake for the metrics, if there are `gauges`, and updates, compacts and vacuums its tables."""
 
     def __init__(self, gauges: LakeGauges | None) -> None:
         self._gauges, self._measuring, self._tidying = gauges, Background(), Background()
@@ -50,6 +55,7 @@ class LakeUpkeep:
         self._tidied: object = None
         """The versions of the lake at the last measurement and the last compaction."""
         self._commits = 0
+        self._tables = TableUpdates()
 
     def measure_soon(self) -> None:
         """Measure the lake at the next tick."""
@@ -59,16 +65,17 @@ class LakeUpkeep:
         """Start what is due. `commits` is the number of the running cluster's commits."""
         if self._gauges is not None and now >= self._measure_due and not self._measuring.running:
             self._measure(now, state, self._gauges)
+        self._tables.tick(now, state)
         self._commits = min(self._commits, commits)
         if (now >= self._tidy_due or commits >= self._commits + COMPACT_COMMITS) and not self._tidying.running:
-            version, vacuum = _version(state), now >= self._vacuum_due
+            version, vacuum = lake_version(state), now >= self._vacuum_due
             if vacuum or version != self._tidied:
                 self._tidying.start("compact the lake", lambda: tidy_lake(state, vacuum=vacuum))
             self._tidy_due, self._commits, self._tidied = now + UPKEEP_SECONDS, commits, version
             self._vacuum_due = now + VACUUM_SECONDS if vacuum else self._vacuum_due
 
     def _measure(self, now: float, state: State, gauges: LakeGauges) -> None:
-        version, (_, _, files, _) = (_version(state), state.unparked), gauges.get()
+        version, (_, _, files, _) = (lake_version(state), state.unparked), gauges.get()
         if version != self._measured or now >= self._measured_at + UNCHANGED_SECONDS:
             self._measuring.start("measure the lake", lambda: measure_lake(state, gauges))
             self._measured, self._measured_at = version, now
@@ -81,17 +88,10 @@ class LakeUpkeep:
         self._tidying.wait(END_SECONDS)
 
     def end(self) -> None:
-        """Let a compaction finish, and stop a measurement."""
+        """Let a compaction finish, and stop a measurement or an update."""
+        self._tables.end()
         self._tidying.wait(END_SECONDS)
         self._measuring.wait(0)
-
-
-def _version(state: State) -> object:
-    """A value that changes with each commit to a local lake. That of any other lake is equal to no earlier one."""
-    with suppress(OSError):
-        if state.lake.local is not None:
-            return {log: log.stat().st_mtime_ns for log in Path(state.lake.local).glob("*/_delta_log")}
-    return object()
 
 
 class MirrorUpkeep:

@@ -56,11 +56,7 @@ def actions(entry: bytes, kind: str) -> list[dict[str, Any]]:
 
 
 class Changes:
-    """The new rows of some event tables, and access to all their rows.
-
-    A table is opened after its log was read, so it may have rows beyond `positions`. That does no harm, because the
-    next update computes the rows that they affect again.
-    """
+    """The new rows of some event tables, and access to all their rows as of `positions`."""
 
     def __init__(self, place: Location, sources: tuple[str, ...], since: Mapping[str, Position] | None) -> None:
         """Read the logs. Without `since`, all rows are new. Raises RebuildNeededError and storage errors."""
@@ -86,6 +82,8 @@ class Changes:
     def whole(self, name: str) -> Any:
         """Return all rows of a table as a `pyarrow.dataset.FileSystemDataset`."""
         table = self._table(name) if self.positions[name].version >= 0 else None
+        if table and table.delta.version() != self.positions[name].version:
+            table.delta.load_as_version(self.positions[name].version)
         return self._place.dataset(name, table.sizes() if table else {}, arrow_schema(name))
 
     def _table(self, name: str) -> LakeTable | None:

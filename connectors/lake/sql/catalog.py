@@ -1,5 +1,6 @@
 """The names under which SQL sees the lake's tables and views."""
 
+import re
 from types import MappingProxyType
 
 from gossip.connectors.lake.sql import coverage, decisions, findings, occurrences, owners, presence, target_changes
@@ -15,7 +16,7 @@ ROWS_OF = MappingProxyType(
         TARGET_CHANGES: "target_change_rows",
     }
 )
-"""The name of each event table in SQL. They are opened in this order, so that each unit has its occurrences."""
+"""The name of each event table in SQL."""
 
 VIEWS = (
     ("history", occurrences.HISTORY_VIEW),
@@ -36,3 +37,26 @@ VIEWS = (
     ("targets", coverage.TARGETS_VIEW),
 )
 """Name and SQL of every view, each after those that it uses."""
+
+TABLE_OF = MappingProxyType({alias: table for table, alias in ROWS_OF.items()})
+SQL_OF = MappingProxyType(dict(VIEWS))
+NAMES = frozenset((*TABLE_OF, *SQL_OF))
+_SOURCE = re.compile(r"(?:FROM|JOIN)\s+(\w+)")
+
+
+def used_by(view: str) -> list[str]:
+    """Return the tables and views that a view reads directly.
+
+    >>> used_by("found")
+    ['history', 'rule_events']
+    """
+    names, sources = [*TABLE_OF, *SQL_OF], _SOURCE.findall(SQL_OF[view])
+    return [name for name in names[: names.index(view)] if name in sources]
+
+
+def needed_for(*views: str) -> list[str]:
+    """Return some views and all that they read, each after what it reads."""
+    needed = set(views)
+    for view in reversed(SQL_OF):
+        needed.update(used_by(view) if view in needed else ())
+    return [name for name in (*TABLE_OF, *SQL_OF) if name in needed]

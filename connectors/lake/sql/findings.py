@@ -15,12 +15,29 @@ KEYS = MappingProxyType({"secrets": SECRET_KEY, "findings": "tenant, finding_id"
 
 _ROLES = str(sorted(ROLE_RANKS, key=lambda role: (ROLE_RANKS[role], not role)))
 """A SQL list of the roles, best first."""
+_LEVEL = "arg_max(level, (confidence, level = 'high', level)) AS level"
+_MAIN_PLACES = 3
+_PLACE = """
+path, line, "column", start, "end", commit, object_id, role, presence, value_path, unreachable, decode_path,
+container_path, facts
+"""
+_BEST_PLACES = f"""
+list(coalesce(value_path, path)) FILTER (presence = 'present') AS current_files,
+min((presence IS DISTINCT FROM 'present', unreachable IS true, role_rank,
+     if(presence = 'present', (commit <> '', path, line), NULL), age, struct_pack({_PLACE})), {_MAIN_PLACES}) AS best,
+"""
+_MAIN_PLACES_COLUMNS = """,
+list_unique(current_files)::BIGINT AS current_paths,
+to_json([one[6] FOR one, n IN best IF n = 1 OR NOT one[1]])::TEXT AS main_places
+"""
+"""What a list needs of a secret's occurrences, so that it does not have to read them."""
 
 
-def _grouped_view(key: str, merged: str, more: str = "") -> str:
+def _grouped_view(key: str, merged: str, more: str = "", last: str = "", aggregates: str = "") -> str:
     """Return SQL with one row per `key`. `merged` makes these rows from `grouped`, which has one per finding.
 
-    Retracted occurrences count only if the row has no others. `more` are further columns, each with its comma.
+    Retracted occurrences count only if the row has no others. `more` and `last` are further columns, and
+    `aggregates` further columns of `grouped`, each with its comma.
     """
     # Lists take the place of DISTINCT aggregates, which DuckDB computes even for a query that does not use them.
     return f"""
@@ -37,7 +54,7 @@ WITH births AS (
   FROM found GROUP BY ALL
 ), valid AS (
   SELECT *, list_position({_ROLES}, role) AS role_rank,
-         (coalesce(try_cast(date AS TIMESTAMPTZ), 'infinity'), seen_at, path, start) AS age
+         (coalesce(try_cast(date AS TIMESTAMPTZ), 'infinity'), seen_at, path, start, moment) AS age
   FROM (
     SELECT * REPLACE ({ROLE_SQL} AS role) FROM found JOIN lives USING ({key}) JOIN births USING ({SECRET_KEY})
     WHERE NOT retracted OR (gone AND rule_fingerprint = mark)
@@ -47,8 +64,8 @@ WITH births AS (
 ), grouped AS (
   SELECT {SECRET_KEY}, finding_id, any_value(ids) AS ids, coalesce(any_value(owners), []) AS owners,
          arg_max(rule_id, moment) AS rule_id, arg_max(description, moment) AS description,
-         max(confidence) AS confidence, arg_max(level, confidence) AS level,
-         any_value(preview) AS preview, any_value(secret_bytes) AS secret_bytes,
+         max(confidence) AS confidence, {_LEVEL}, {aggregates}
+         arg_min(preview, moment) AS preview, max(secret_bytes) AS secret_bytes,
          arg_max(target, moment) AS target, max(moment) AS last_moment,
          list_unique(list(occurrence_id))::BIGINT AS places, list(path) AS files,
          min(coalesce(try_cast(date AS TIMESTAMPTZ), born)) AS introduced,
@@ -73,7 +90,8 @@ SELECT tenant, finding_id, g.rule_id, description, confidence, level,
        secret_hash, preview, secret_bytes, validation, unreachable, coalesce(a.name, target) AS target,
        target_id, rule_fingerprint,
        v.live, v.live_at, v.live_reason, v.live_facts, {_ROLES}[coalesce(best_today, best_ever)] AS role, {more}
-       t.reopened, t.reopened_at, {REMOVED_DATE_SQL} AS removed_date, coalesce(a.labels, MAP {{}}) AS labels, owners
+       t.reopened, t.reopened_at, {REMOVED_DATE_SQL} AS removed_date, coalesce(a.labels, MAP {{}}) AS labels,
+       owners{last}
 FROM ({merged}) g LEFT JOIN heads h USING ({SECRET_KEY}) LEFT JOIN target_facts a USING (tenant, target_id)
 LEFT JOIN triage t USING (tenant, finding_id) LEFT JOIN live_secrets v USING (tenant, secret_hash)
 """
@@ -88,14 +106,15 @@ FROM grouped WINDOW same AS (PARTITION BY {SECRET_KEY}, retracted)
 _OF_BEST_RULE = ("finding_id", "rule_id", "description", "preview", "validation", "rule_fingerprint", "tags")
 _BY_VALUE = f"""
 SELECT {SECRET_KEY}, {", ".join(f"arg_min_null({name}, precedence) AS {name}" for name in _OF_BEST_RULE)},
-       max(confidence) AS confidence, arg_max(level, confidence) AS level, any_value(secret_bytes) AS secret_bytes,
+       max(confidence) AS confidence, {_LEVEL}, max(secret_bytes) AS secret_bytes,
        arg_max(target, last_moment) AS target, sum(places)::BIGINT AS places,
        flatten(list(files)) AS files, min(introduced) AS introduced, min(first_seen) AS first_seen,
        max(last_seen) AS last_seen, bool_and(retracted) AS retracted, bool_and(unreachable) AS unreachable,
        arg_min(f, first_age) AS f, bool_or(at_head) AS at_head, arg_max(left_by, left_moment) AS left_by,
        min(best_ever) AS best_ever, min(best_today) AS best_today, max(expires) AS expires,
        list_sort(any_value(ids)) AS finding_ids, list_sort(list(rule_id)) AS rule_ids,
-       list_sort(list_distinct(flatten(list(owners)))) AS owners
+       list_sort(list_distinct(flatten(list(owners)))) AS owners,
+       list_sort(flatten(list(best)))[:{_MAIN_PLACES}] AS best, flatten(list(current_files)) AS current_files
 FROM (
   SELECT *, create_sort_key(
     (NOT {HAS_FORMAT_SQL}, list_contains(tags, 'generic'), -confidence, introduced, finding_id), 'ASC NULLS LAST'
@@ -108,4 +127,6 @@ FROM (
 
 FINDINGS_ORDER = "ORDER BY first_seen, rule_id, finding_id"
 FINDINGS_VIEW = _grouped_view(KEYS["findings"], _WITH_STATE_OF_VALUE) + FINDINGS_ORDER
-SECRETS_VIEW = _grouped_view(SECRET_KEY, _BY_VALUE, "finding_ids, rule_ids, tags, expires,")
+SECRETS_VIEW = _grouped_view(
+    SECRET_KEY, _BY_VALUE, "finding_ids, rule_ids, tags, expires,", _MAIN_PLACES_COLUMNS, _BEST_PLACES
+)

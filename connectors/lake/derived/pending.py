@@ -1,0 +1,51 @@
+"""What a derived table lacks. Writers store it, and readers lay it over the stored rows."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import pyarrow.compute as pc
+
+from gossip.connectors.lake.derived import findings, targets
+from gossip.connectors.lake.derived.changes import Changes
+from gossip.connectors.lake.derived.stored import Progress, StoredTable
+from gossip.schemas.tables import LIVENESS, OCCURRENCES, TARGET_CHANGES, TARGETS, TRIAGE
+
+
+class Pending:
+    """What a stored table lacks, or with `rebuild` all its rows. Raises RebuildNeededError and storage errors."""
+
+    def __init__(self, stored: StoredTable, *, rebuild: bool = False) -> None:
+        self._stored, self._now = stored, time.time()
+        self.before = None if rebuild else stored.progress()
+        self.key = ("target_id",) if stored.name == TARGETS else ("target_id", "secret_hash")
+        sources = targets.SOURCES if stored.name == TARGETS else (OCCURRENCES, TRIAGE, LIVENESS, TARGET_CHANGES)
+        self.changes = Changes(stored.place, sources, self.before.positions if self.before else None)
+        self._due = self.before.due if self.before else None
+
+    @property
+    def progress(self) -> Progress:
+        """What the table reflects once it has all of `rows`."""
+        return Progress(self.changes.positions, self._due)
+
+    def rows(self) -> Iterator[Any]:
+        """Yield `pyarrow.Table`s of rows, which replace the stored ones with the same `key`."""
+        expired = self._due is not None and self._due <= self._now
+        if not (self.changes or expired):
+            return
+        stored = self._stored.dataset() if self.before else None
+        if self._stored.name == TARGETS:
+            yield from targets.changed_rows(self.changes, stored)
+            return
+        if expired and stored is not None:
+            self._due = None
+            self._note_ends(stored.to_table(["until"]))
+        for rows in findings.changed_rows(self._stored.name, self.changes, stored, expired=expired):
+            self._note_ends(rows)
+            yield rows
+
+    def _note_ends(self, rows: Any) -> None:
+        ends = [end / 1e6 for end in pc.unique(rows["until"]).drop_null().cast("int64").to_pylist()]
+        self._due = min((end for end in (*ends, self._due or 0) if end > self._now), default=None)
