@@ -7,7 +7,7 @@ read nor write a file, load an extension, or change a setting. Its own Delta ext
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import duckdb
 
 _LOCK = (
-    "SET TimeZone = 'UTC'",
+    "SET GLOBAL TimeZone = 'UTC'",
     "SET temp_directory = ''",
     "SET python_enable_replacements = false",
     "SET autoinstall_known_extensions = false",
@@ -41,19 +41,18 @@ def connect_rows(tables: Mapping[str, Any], *views: str) -> duckdb.DuckDBPyConne
             if name in SQL_OF:
                 add_view(connection, name)
             else:
-                rows = tables.get(TABLE_OF[name])
-                connection.register(name, arrow_schema(TABLE_OF[name]).empty_table() if rows is None else rows)
+                register_rows(connection, name, tables)
     except BaseException:
         connection.close()
         raise
     return connection
 
 
-def bare_connection() -> duckdb.DuckDBPyConnection:
+def bare_connection(threads: int | None = None) -> duckdb.DuckDBPyConnection:
     """Return a connection without tables, cut off from files, network and settings."""
     import duckdb
 
-    connection = duckdb.connect(":memory:")
+    connection = duckdb.connect(":memory:", config={"threads": threads} if threads else {})
     _CONNECTIONS.add(connection)
     connection.execute(";".join(_LOCK))
     return connection
@@ -64,10 +63,10 @@ def add_view(connection: duckdb.DuckDBPyConnection, name: str, text: str = "") -
     connection.execute(f"CREATE VIEW {name} WITH (DEFER_BINDING) AS {text or SQL_OF[name]}")
 
 
-def view_rows(view: str, tables: Mapping[str, Any]) -> Any:
-    """Return a view of some event rows as a `pyarrow.Table` for the derived table of its name. Raises GossipError."""
-    with closing(connect_rows(tables, view)) as connection, Explained():
-        return connection.sql(f"FROM {view}").to_arrow_table().cast(arrow_schema(view))
+def register_rows(connection: duckdb.DuckDBPyConnection, name: str, tables: Mapping[str, Any]) -> None:
+    """Give a connection the event table that has this name in SQL; an empty one if `tables` lacks it."""
+    rows = tables.get(TABLE_OF[name])
+    connection.register(name, arrow_schema(TABLE_OF[name]).empty_table() if rows is None else rows)
 
 
 def interrupt_queries() -> None:

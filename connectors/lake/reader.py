@@ -80,8 +80,8 @@ class LakeReader:
         """Create a view of a derived table with its pending changes. Returns False if the table cannot be used."""
         try:
             stored = StoredTable(self._place, table)
-            pending = Pending(stored)
-            changed = list(pending.rows())
+            pending = Pending(stored, stored.progress())
+            changed = [rows[table] for rows in pending.rows([table])]
         except (RebuildNeededError, FileNotFoundError, MisuseError, PermanentError):
             return False
         self._sources = dict.fromkeys(pending.changes.positions, pending.changes) | self._sources

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import threading
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -108,6 +109,12 @@ class Session:
         shards = staged_shards(self.state.folder)
         if shards:
             run_in_child(send)
+
+    def prepare_end(self) -> None:
+        """Start DuckDB beside the scan, since `end` needs it. This process must not fork afterwards."""
+        from gossip.connectors.lake.derived.computing import small_database
+
+        threading.Thread(target=small_database, name="gossip-duckdb").start()
 
     def end(self, summary: Summary) -> None:
         """Complete the commits that a killed run began, and write the run row. Raises storage errors."""

@@ -177,6 +177,8 @@ def _run_and_close(
     def started() -> None:
         if bar is not None:
             bar.start()
+        if scan.session is not None:
+            scan.session.prepare_end()
         if not options.quiet:
             # The summary's modules are loaded while the workers scan.
             import gossip.flows.scan.summary  # noqa: F401

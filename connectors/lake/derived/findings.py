@@ -1,9 +1,9 @@
-"""Computes the rows of `findings` or `secrets` that new events affect, by running the view on those secrets' events."""
+"""Computes the rows of `findings` and `secrets` that new events affect, from the events of those secrets alone."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from gossip.connectors.lake.connection import view_rows
+from gossip.connectors.lake.derived.computing import rows_of_views
 from gossip.connectors.lake.derived.selection import among, distinct, narrowed
 from gossip.schemas.tables import FORMER_ID, KIND_FOUND, LIVENESS, OCCURRENCES, TARGET_CHANGES, TRIAGE
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.derived.changes import Changes
 
-PORTION_ROWS = 200_000
-"""Targets are computed in portions of about this many events, which bounds the memory of a rebuild."""
+PORTION_ROWS = 100_000
+"""The views get about this many events at a time, since they need several times the memory of their input."""
 _KEY = ["target_id", "secret_hash"]
 _NAMES = ["finding_id", FORMER_ID, "secret_hash"]
 _MANY_NEW_ROWS = 100_000
@@ -41,36 +41,64 @@ class Scope:
         self.names |= distinct(rows, column)
 
 
-def changed_rows(view: str, changes: Changes, stored: Any | None, *, expired: bool) -> Iterator[Any]:
-    """Yield `pyarrow.Table`s of the rows to write. `stored` is the dataset of the table, or None in a rebuild."""
+def changed_rows(
+    views: Sequence[str], changes: Changes, stored: Any | None, *, expired: bool
+) -> Iterator[dict[str, Any]]:
+    """Yield `pyarrow.Table`s of rows to write, by view. `stored` is the dataset of one table, or None in a rebuild."""
     scope = _scope(changes, stored, expired=expired)
     if not (targets := scope.whole | scope.targets):
         return
-    events = narrowed(changes.whole(OCCURRENCES), among("target_id", targets))
+    first_time = stored is not None and not scope.whole and _are_new(scope, changes.new(OCCURRENCES), stored)
+    events = narrowed((changes.new if first_time else changes.whole)(OCCURRENCES), among("target_id", targets))
     portions = list(_portions(events, targets))
     for some in portions:
         own = narrowed(events, among("target_id", some)) if len(portions) > 1 else events
-        rows = occurrence_rows(own, Scope(scope.whole & some, some - scope.whole, scope.names))
-        if KIND_FOUND not in distinct(rows, "kind"):
-            continue
-        conditions = {
-            TRIAGE: among("finding_id", distinct(rows, "finding_id") | distinct(rows, FORMER_ID)),
-            LIVENESS: among("secret_hash", distinct(rows, "secret_hash")),
-            TARGET_CHANGES: among("target_id", some),
-        }
-        others = {name: changes.whole(name).to_table(filter=condition) for name, condition in conditions.items()}
-        yield view_rows(view, {OCCURRENCES: rows, **others})
+        for rows in _pieces(_occurrence_rows(own, Scope(scope.whole & some, some - scope.whole, scope.names))):
+            conditions = {
+                TRIAGE: among("finding_id", distinct(rows, "finding_id") | distinct(rows, FORMER_ID)),
+                LIVENESS: among("secret_hash", distinct(rows, "secret_hash")),
+                TARGET_CHANGES: among("target_id", some),
+            }
+            others = {name: changes.whole(name).to_table(filter=test) for name, test in conditions.items()}
+            yield rows_of_views(views, {OCCURRENCES: rows, **others})
 
 
-def occurrence_rows(events: Any, scope: Scope) -> Any:
+def _are_new(scope: Scope, new: Any, stored: Any) -> bool:
+    """Whether all secrets of a scope were found for the first time, so that no earlier event concerns them."""
+    found = new.to_table(_NAMES, pc.field("kind") == KIND_FOUND)
+    if scope.names - distinct(found, "finding_id") or distinct(found, FORMER_ID):
+        return False
+    known = among("target_id", scope.targets) & among("secret_hash", distinct(found, "secret_hash"))
+    return not stored.count_rows(known)
+
+
+def _occurrence_rows(events: Any, scope: Scope) -> Any:
     """Return a `pyarrow.Table` of all rows in a dataset of `occurrences` that the secrets of a scope depend on."""
     condition = among("target_id", scope.whole)
     if scope.targets:
         inside = among("target_id", scope.targets)
-        names = _related(events.to_table(_NAMES, inside & (pc.field("kind") == KIND_FOUND)), scope.names)
-        condition |= inside & (among("finding_id", names) | pc.field("finding_id").is_null())
+        condition |= inside & _about(_related(events.to_table(_NAMES, inside), scope.names))
         events = narrowed(events, condition)
     return events.to_table(filter=condition)
+
+
+def _about(names: set[str]) -> Any:
+    """Return the condition that an event is about one of some findings, or about a whole target."""
+    return among("finding_id", names) | pc.field("finding_id").is_null()
+
+
+def _pieces(rows: Any) -> Iterator[Any]:
+    """Split the events of a large target by secret. Yields nothing if they have no secret."""
+    secrets = sorted(distinct(rows, "secret_hash"))
+    if len(rows) <= PORTION_ROWS:
+        yield from [rows] * bool(secrets)
+        return
+    done: set[str] = set()
+    step = len(secrets) * PORTION_ROWS // len(rows) + 1
+    for start in range(0, len(secrets), step):
+        if names := _related(rows.select(_NAMES), set(secrets[start : start + step]) - done):
+            done |= names
+            yield rows.filter(_about(names))
 
 
 def _related(found: Any, names: set[str]) -> set[str]:

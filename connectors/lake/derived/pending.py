@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pyarrow.compute as pc
@@ -15,11 +15,11 @@ from gossip.schemas.tables import LIVENESS, OCCURRENCES, TARGET_CHANGES, TARGETS
 
 
 class Pending:
-    """What a stored table lacks, or with `rebuild` all its rows. Raises RebuildNeededError and storage errors."""
+    """What a stored table lacks, or without its progress all its rows. Raises RebuildNeededError and storage errors."""
 
-    def __init__(self, stored: StoredTable, *, rebuild: bool = False) -> None:
+    def __init__(self, stored: StoredTable, before: Progress | None) -> None:
         self._stored, self._now = stored, time.time()
-        self.before = None if rebuild else stored.progress()
+        self.before = before
         self.key = ("target_id",) if stored.name == TARGETS else ("target_id", "secret_hash")
         sources = targets.SOURCES if stored.name == TARGETS else (OCCURRENCES, TRIAGE, LIVENESS, TARGET_CHANGES)
         self.changes = Changes(stored.place, sources, self.before.positions if self.before else None)
@@ -30,20 +30,23 @@ class Pending:
         """What the table reflects once it has all of `rows`."""
         return Progress(self.changes.positions, self._due)
 
-    def rows(self) -> Iterator[Any]:
-        """Yield `pyarrow.Table`s of rows, which replace the stored ones with the same `key`."""
+    def rows(self, views: Sequence[str]) -> Iterator[dict[str, Any]]:
+        """Yield `pyarrow.Table`s by view, whose rows replace the stored ones with the same `key`.
+
+        `views` names this table, and may name another with the same sources and the same progress.
+        """
         expired = self._due is not None and self._due <= self._now
         if not (self.changes or expired):
             return
         stored = self._stored.dataset() if self.before else None
         if self._stored.name == TARGETS:
-            yield from targets.changed_rows(self.changes, stored)
+            yield from ({TARGETS: rows} for rows in targets.changed_rows(self.changes, stored))
             return
         if expired and stored is not None:
             self._due = None
             self._note_ends(stored.to_table(["until"]))
-        for rows in findings.changed_rows(self._stored.name, self.changes, stored, expired=expired):
-            self._note_ends(rows)
+        for rows in findings.changed_rows(views, self.changes, stored, expired=expired):
+            self._note_ends(rows[self._stored.name])
             yield rows
 
     def _note_ends(self, rows: Any) -> None:

@@ -11,15 +11,16 @@ import os
 import time
 import uuid
 from bisect import bisect_left
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
-from deltalake.transaction import AddAction, RemoveAction
+from deltalake.transaction import AddAction
 
 from gossip.connectors.lake.derived.selection import distinct
+from gossip.connectors.lake.derived.stored import removal
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.derived.stored import StoredTable
@@ -37,42 +38,39 @@ _GROUP_ROWS = 8192
 class Rewrite:
     """The files of one commit. `key` names the columns that identify the rows to replace; the first is `target_id`."""
 
-    def __init__(self, stored: StoredTable, key: Sequence[str]) -> None:
-        self._stored, self._key = stored, key
-        self._total = sum(file.rows or 0 for file in stored.files)
+    def __init__(self, stored: StoredTable, key: Sequence[str], *, anew: bool) -> None:
+        """With `anew`, the stored rows are ignored."""
+        self._stored, self._key, self._anew = stored, key, anew
+        self._keys: list[Any] = []
+        self._total = 0 if anew else sum(file.rows or 0 for file in stored.files)
         self._waiting: list[Any] = []
         self._actions: list[Any] = []
         self._now = int(time.time() * 1000)
 
-    def replace_all(self, tables: Iterable[Any]) -> list[Any]:
-        """Write `pyarrow.Table`s that replace all rows, and return the actions to commit."""
-        self._total = 0
-        for rows in tables:
+    def add(self, rows: Any) -> None:
+        """Add a `pyarrow.Table` of new rows."""
+        if len(rows):
+            self._keys += [] if self._anew else [rows.select(self._key)]
             self._total += len(rows)
-            self._add(rows)
-        for file in self._stored.files:
-            self._remove(file)
-        return self._finished()
+            self._buffer(rows)
 
-    def upsert(self, tables: Iterable[Any]) -> list[Any]:
-        """Write `pyarrow.Table`s that replace the rows with their keys, and return the actions to commit."""
-        keys = []
-        for rows in filter(len, tables):
-            keys.append(rows.select(self._key))
-            self._total += len(rows)
-            self._add(rows)
-        if not keys:
-            return []
-        new = pa.concat_tables(keys)
+    def finish(self) -> list[Any]:
+        """Write the remaining files, and return the actions to commit."""
+        if self._keys:
+            self._drop_replaced(pa.concat_tables(self._keys))
+        if self._waiting:
+            self._flush(self._file_rows + 1, keep_rest=False)
+        return self._actions
+
+    def _drop_replaced(self, new: Any) -> None:
         targets, texts = sorted(distinct(new, "target_id")), self._texts(new)
         for file in sorted(self._stored.files, key=lambda file: file.rows or 0):
             dataset = self._stored.dataset([file])
             merged = (file.rows or 0) <= max(TINY_ROWS, min(_TIER * self._waiting_rows, self._file_rows // 2))
             if merged or (_may_hold(file, targets) and self._has_any(dataset.to_table(list(self._key)), texts)):
                 rows = dataset.to_table()
-                (self._add if merged else self._write)(rows.filter(pc.invert(pc.is_in(self._texts(rows), texts))))
-                self._remove(file)
-        return self._finished()
+                (self._buffer if merged else self._write)(rows.filter(pc.invert(pc.is_in(self._texts(rows), texts))))
+                self._actions.append(removal(file))
 
     def _texts(self, rows: Any) -> Any:
         return pc.binary_join_element_wise(*(rows[name] for name in self._key), "/")
@@ -88,15 +86,10 @@ class Rewrite:
     def _waiting_rows(self) -> int:
         return sum(map(len, self._waiting))
 
-    def _add(self, rows: Any) -> None:
+    def _buffer(self, rows: Any) -> None:
         self._waiting.append(rows)
         if self._waiting_rows >= FILE_ROWS_MAX:
             self._flush(FILE_ROWS_MAX, keep_rest=True)
-
-    def _finished(self) -> list[Any]:
-        if self._waiting:
-            self._flush(self._file_rows + 1, keep_rest=False)
-        return self._actions
 
     def _flush(self, size: int, *, keep_rest: bool) -> None:
         rows = pa.concat_tables(self._waiting).sort_by([(name, "ascending") for name in self._key])
@@ -119,9 +112,6 @@ class Rewrite:
         ranges = {"minValues": ends["min"], "maxValues": ends["max"], "nullCount": 0}
         stats = {"numRecords": len(rows), **{kind: {"target_id": value} for kind, value in ranges.items()}}
         self._actions.append(AddAction(name, size, {}, self._now, data_change=True, stats=json.dumps(stats)))
-
-    def _remove(self, file: DataFile) -> None:
-        self._actions.append(RemoveAction(file.name, data_change=True, deletion_timestamp=self._now, size=file.size))
 
 
 def _may_hold(file: DataFile, targets: list[str]) -> bool:

@@ -10,8 +10,6 @@ import pyarrow.compute as pc
 import pyarrow.dataset as ds
 
 _PART = "__fragment_index"
-_FEW_ROWS = 4096
-"""Reading this many rows whole costs less than finding out which of them are needed."""
 
 
 def among(column: str, values: Iterable[str]) -> Any:
@@ -28,7 +26,7 @@ def narrowed(dataset: Any, condition: Any) -> Any:
     """Return a dataset without the row groups in which no row meets a condition."""
     schema = dataset.schema
     parts = [part for file in dataset.get_fragments() for part in file.split_by_row_group(condition, schema)]
-    if sum(part.row_groups[0].num_rows for part in parts) > _FEW_ROWS:
+    if len(parts) > 1:
         hits = ds.FileSystemDataset(parts, schema, dataset.format).to_table([_PART], condition)[_PART]
         parts = [parts[index] for index in sorted(pc.unique(hits).to_pylist())]
     return ds.FileSystemDataset(parts, schema, dataset.format)

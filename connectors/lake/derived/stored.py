@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import os
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.lake.derived.changes import Position, RebuildNeededError, actions, log_file
-from gossip.connectors.lake.log import listed
+from gossip.connectors.lake.log import DataFile, listed
 from gossip.connectors.lake.storage import LakeMissingError, NewerFormatError
 from gossip.schemas.tables import DERIVED_PREFIX, arrow_schema
 
@@ -29,6 +30,13 @@ class Progress(NamedTuple):
     positions: Mapping[str, Position]
     due: float | None = None
     """The Unix time at which a row may first change without an event, because an acceptance expires."""
+
+
+def removal(file: DataFile) -> Any:
+    """Return the action that takes a file out of a table."""
+    from deltalake.transaction import RemoveAction
+
+    return RemoveAction(file.name, data_change=True, deletion_timestamp=int(time.time() * 1000), size=file.size)
 
 
 class StoredTable:
@@ -69,10 +77,19 @@ class StoredTable:
         paths = {os.path.join(folder, self.name, file.name): file.size for file in self.files}
         return not all(os.path.exists(path) and os.path.getsize(path) == size for path, size in paths.items())
 
-    def dataset(self, files: Sequence[Any] | None = None) -> Any:
+    def dataset(self, files: Sequence[DataFile] | None = None) -> Any:
         """Return the rows of some of `files`, by default of all, as a `pyarrow.dataset.FileSystemDataset`."""
         sizes = {file.name: file.size for file in (self.files if files is None else files)}
         return self.place.dataset(self.name, sizes, arrow_schema(self.name))
+
+    def replace(self, changes: list[Any], progress: Progress) -> None:
+        """Commit the files of a rebuild, whatever others have committed meanwhile. Raises as `commit` does.
+
+        A rebuild may take longer than the pause between a watch's updates, so it would lose each race. The table may
+        go back a little here, and the next update repeats what is missing.
+        """
+        latest = StoredTable(self.place, self.name)
+        latest.commit([*changes, *map(removal, latest.files)], progress)
 
     def commit(self, changes: list[Any], progress: Progress) -> None:
         """Commit actions that add and remove files. A new table appears with all its rows, and never empty first.

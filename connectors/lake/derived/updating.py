@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import partial
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from deltalake.exceptions import CommitFailedError
@@ -17,11 +17,11 @@ from deltalake.exceptions import CommitFailedError
 from gossip.connectors.lake.derived.changes import RebuildNeededError
 from gossip.connectors.lake.derived.pending import Pending
 from gossip.connectors.lake.derived.rewriting import Rewrite
-from gossip.connectors.lake.derived.stored import StoredTable
+from gossip.connectors.lake.derived.stored import Progress, StoredTable
 from gossip.connectors.lake.storage import guarded
 from gossip.engine.retry import Backoff
 from gossip.schemas.errors import RetryableError
-from gossip.schemas.tables import DERIVED_TABLES
+from gossip.schemas.tables import FINDINGS, SECRETS, TARGETS
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -34,29 +34,53 @@ _BACKOFF = Backoff(0.05, 1.0, jitter=1.0)
 
 def update(place: Location, *, rebuild: bool = False) -> None:
     """Make the derived tables reflect all events that were committed before the call. Raises GossipError."""
-    with ThreadPoolExecutor(len(DERIVED_TABLES)) as pool:
-        list(pool.map(partial(_update, place.cached(_BLOCK_BYTES), rebuild=rebuild), DERIVED_TABLES))
+    place = place.cached(_BLOCK_BYTES)
+    with ThreadPoolExecutor(1) as beside:
+        targets = beside.submit(_update, place, [TARGETS], rebuild=rebuild)
+        _update(place, [FINDINGS, SECRETS], rebuild=rebuild)
+        targets.result()
 
 
-def _update(place: Location, name: str, *, rebuild: bool) -> None:
-    shown = f"table {name} of the lake {place.shown}"
+def _update(place: Location, names: list[str], *, rebuild: bool) -> None:
+    """Update tables that have the same sources: together, unless a kill or a race has left one behind."""
+    shown = f"table {names[0]} of the lake {place.shown}"
     for attempt in range(1, _RACES_MAX + 1):
         with suppress(CommitFailedError), guarded("update it", shown):
-            stored = StoredTable(place, name)
-            try:
-                _write(stored, rebuild=rebuild)
-            except (RebuildNeededError, FileNotFoundError):  # a vacuum may have removed the files of new events
-                _write(stored, rebuild=True)
-            return
+            rebuilt = False
+            for before, equal in groupby([StoredTable(place, name) for name in names], _progress):
+                rebuilt |= _write_or_rebuild(list(equal), None if rebuild else before)
+            rebuild = False
+            if not rebuilt:
+                return
+            continue  # to add what was committed during the rebuild
         time.sleep(_BACKOFF.wait(attempt))
     raise RetryableError(f"{shown}: other writers came first {_RACES_MAX} times; try again")
 
 
-def _write(stored: StoredTable, *, rebuild: bool) -> None:
-    pending = Pending(stored, rebuild=rebuild)
-    if all(position.version < 0 for position in pending.progress.positions.values()):
-        return
-    rewrite = Rewrite(stored, pending.key)
-    actions = (rewrite.replace_all if rebuild else rewrite.upsert)(pending.rows())
-    if pending.progress != pending.before:
-        stored.commit(actions, pending.progress)
+def _progress(table: StoredTable) -> Progress | None:
+    with suppress(RebuildNeededError):
+        return table.progress()
+    return None
+
+
+def _write_or_rebuild(tables: list[StoredTable], before: Progress | None) -> bool:
+    """Write the changes since `before`, or all rows if that is impossible. Returns whether all rows were written."""
+    with suppress(RebuildNeededError, FileNotFoundError):  # a vacuum may have removed the files of new events
+        if before is not None:
+            _write(tables, Pending(tables[0], before))
+            return False
+    pending = Pending(tables[0], None)
+    if has_lake := any(position.version >= 0 for position in pending.progress.positions.values()):
+        _write(tables, pending)
+    return has_lake
+
+
+def _write(tables: list[StoredTable], pending: Pending) -> None:
+    before = pending.before
+    rewrites = {table.name: Rewrite(table, pending.key, anew=before is None) for table in tables}
+    for rows in pending.rows(list(rewrites)):
+        for name, rewrite in rewrites.items():
+            rewrite.add(rows[name])
+    if pending.progress != before:
+        for table in tables:
+            (table.commit if before else table.replace)(rewrites[table.name].finish(), pending.progress)

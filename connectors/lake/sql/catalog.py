@@ -30,6 +30,7 @@ VIEWS = (
     ("live_secrets", decisions.LIVE_SECRETS_VIEW),
     ("finding_owners", owners.OWNERS_VIEW),
     ("target_facts", target_changes.TARGET_FACTS_VIEW),
+    ("finding_groups", findings.GROUPS_VIEW),
     ("findings", findings.FINDINGS_VIEW),
     ("secrets", findings.SECRETS_VIEW),
     ("ledger", coverage.LEDGER_VIEW),

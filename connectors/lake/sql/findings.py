@@ -33,14 +33,8 @@ to_json([one[6] FOR one, n IN best IF n = 1 OR NOT one[1]])::TEXT AS main_places
 """What a list needs of a secret's occurrences, so that it does not have to read them."""
 
 
-def _grouped_view(key: str, merged: str, more: str = "", last: str = "", aggregates: str = "") -> str:
-    """Return SQL with one row per `key`. `merged` makes these rows from `grouped`, which has one per finding.
-
-    Retracted occurrences count only if the row has no others. `more` and `last` are further columns, and
-    `aggregates` further columns of `grouped`, each with its comma.
-    """
-    # Lists take the place of DISTINCT aggregates, which DuckDB computes even for a query that does not use them.
-    return f"""
+# Lists take the place of DISTINCT aggregates, which DuckDB computes even for a query that does not use them.
+GROUPS_VIEW = f"""
 WITH births AS (
   SELECT tenant, target_id, secret_hash, min(born) AS born FROM (
     SELECT * EXCLUDE (born), min(born) OVER (PARTITION BY tenant, first_id) AS born FROM (
@@ -49,36 +43,42 @@ WITH births AS (
     )
   ) GROUP BY ALL
 ), lives AS (
-  SELECT {key}, max(seen_at) AS last_of_all, bool_and(retracted) AS gone,
-         arg_max(rule_fingerprint, moment) AS mark, list_distinct(list(finding_id)) AS ids
+  SELECT tenant, finding_id, max(seen_at) AS last_of_all, bool_and(retracted) AS gone,
+         arg_max(rule_fingerprint, moment) AS mark
   FROM found GROUP BY ALL
 ), valid AS (
   SELECT *, list_position({_ROLES}, role) AS role_rank,
          (coalesce(try_cast(date AS TIMESTAMPTZ), 'infinity'), seen_at, path, start, moment) AS age
   FROM (
-    SELECT * REPLACE ({ROLE_SQL} AS role) FROM found JOIN lives USING ({key}) JOIN births USING ({SECRET_KEY})
+    SELECT * REPLACE ({ROLE_SQL} AS role) FROM found JOIN lives USING (tenant, finding_id) JOIN births USING ({SECRET_KEY})
     WHERE NOT retracted OR (gone AND rule_fingerprint = mark)
   ) LEFT JOIN presence USING (tenant, occurrence_id)
 ), seen AS (
   SELECT tenant, finding_id, max(seen_at) AS seen FROM history WHERE kind = 'present' GROUP BY ALL
-), grouped AS (
-  SELECT {SECRET_KEY}, finding_id, any_value(ids) AS ids, coalesce(any_value(owners), []) AS owners,
-         arg_max(rule_id, moment) AS rule_id, arg_max(description, moment) AS description,
-         max(confidence) AS confidence, {_LEVEL}, {aggregates}
-         arg_min(preview, moment) AS preview, max(secret_bytes) AS secret_bytes,
-         arg_max(target, moment) AS target, max(moment) AS last_moment,
-         list_unique(list(occurrence_id))::BIGINT AS places, list(path) AS files,
-         min(coalesce(try_cast(date AS TIMESTAMPTZ), born)) AS introduced,
-         min(born) AS first_seen, max(greatest(last_of_all, seen)) AS last_seen, bool_and(retracted) AS retracted,
-         bool_and(coalesce(unreachable, false)) AS unreachable,
-         arg_min(struct_pack(commit, author, email, date, path, line, object_id), age) AS f, min(age) AS first_age,
-         arg_max(validation, moment) AS validation, arg_max(rule_fingerprint, moment) AS rule_fingerprint,
-         bool_or(presence = 'present') AS at_head, arg_max(presence_commit, presence_moment) AS left_by,
-         max(presence_moment) AS left_moment,
-         min(role_rank) AS best_ever, min(if(presence = 'present', role_rank, NULL)) AS best_today,
-         arg_max(tags, moment) AS tags, max(try_cast(nullif({FACT_SQL[EXPIRES]}, '') AS TIMESTAMPTZ)) AS expires
-  FROM valid LEFT JOIN seen USING (tenant, finding_id) LEFT JOIN finding_owners USING (tenant, finding_id) GROUP BY ALL
 )
+SELECT {SECRET_KEY}, finding_id, max(last_of_all) AS last_found, coalesce(any_value(owners), []) AS owners,
+       arg_max(rule_id, moment) AS rule_id, arg_max(description, moment) AS description,
+       max(confidence) AS confidence, {_LEVEL}, {_BEST_PLACES}
+       arg_min(preview, moment) AS preview, max(secret_bytes) AS secret_bytes,
+       arg_max(target, moment) AS target, max(moment) AS last_moment,
+       list_unique(list(occurrence_id))::BIGINT AS places, list(path) AS files,
+       min(coalesce(try_cast(date AS TIMESTAMPTZ), born)) AS introduced,
+       min(born) AS first_seen, max(greatest(last_of_all, seen)) AS last_seen, bool_and(retracted) AS retracted,
+       bool_and(coalesce(unreachable, false)) AS unreachable,
+       arg_min(struct_pack(commit, author, email, date, path, line, object_id), age) AS f, min(age) AS first_age,
+       arg_max(validation, moment) AS validation, arg_max(rule_fingerprint, moment) AS rule_fingerprint,
+       bool_or(presence = 'present') AS at_head, arg_max(presence_commit, presence_moment) AS left_by,
+       max(presence_moment) AS left_moment,
+       min(role_rank) AS best_ever, min(if(presence = 'present', role_rank, NULL)) AS best_today,
+       arg_max(tags, moment) AS tags, max(try_cast(nullif({FACT_SQL[EXPIRES]}, '') AS TIMESTAMPTZ)) AS expires
+FROM valid LEFT JOIN seen USING (tenant, finding_id) LEFT JOIN finding_owners USING (tenant, finding_id) GROUP BY ALL
+"""
+"""The occurrences of each finding, aggregated. Retracted ones count only if the finding has no others."""
+
+
+def _completed(merged: str, more: str = "", last: str = "") -> str:
+    """Return SQL that joins all other facts to the rows of `merged`. `more` and `last` are further columns."""
+    return f"""
 SELECT tenant, finding_id, g.rule_id, description, confidence, level,
        {STATE_SQL} AS state,
        coalesce(nullif(t.holds, 'open'), if(a.retired_at ISNULL, 'open', 'retired')) AS status,
@@ -99,7 +99,7 @@ LEFT JOIN triage t USING (tenant, finding_id) LEFT JOIN live_secrets v USING (te
 
 _WITH_STATE_OF_VALUE = f"""
 SELECT * REPLACE (bool_or(at_head) OVER same AS at_head, arg_max(left_by, left_moment) OVER same AS left_by)
-FROM grouped WINDOW same AS (PARTITION BY {SECRET_KEY}, retracted)
+FROM finding_groups WINDOW same AS (PARTITION BY {SECRET_KEY}, retracted)
 """
 """Gives each finding the state of its secret. A retracted finding stays retracted."""
 
@@ -109,7 +109,8 @@ SELECT {SECRET_KEY}, {", ".join(f"arg_min_null({name}, precedence) AS {name}" fo
        max(confidence) AS confidence, {_LEVEL}, max(secret_bytes) AS secret_bytes,
        arg_max(target, last_moment) AS target, sum(places)::BIGINT AS places,
        flatten(list(files)) AS files, min(introduced) AS introduced, min(first_seen) AS first_seen,
-       max(last_seen) AS last_seen, bool_and(retracted) AS retracted, bool_and(unreachable) AS unreachable,
+       max(greatest(last_seen, last_of_all)) AS last_seen,
+       bool_and(retracted) AS retracted, bool_and(unreachable) AS unreachable,
        arg_min(f, first_age) AS f, bool_or(at_head) AS at_head, arg_max(left_by, left_moment) AS left_by,
        min(best_ever) AS best_ever, min(best_today) AS best_today, max(expires) AS expires,
        list_sort(any_value(ids)) AS finding_ids, list_sort(list(rule_id)) AS rule_ids,
@@ -118,15 +119,15 @@ SELECT {SECRET_KEY}, {", ".join(f"arg_min_null({name}, precedence) AS {name}" fo
 FROM (
   SELECT *, create_sort_key(
     (NOT {HAS_FORMAT_SQL}, list_contains(tags, 'generic'), -confidence, introduced, finding_id), 'ASC NULLS LAST'
-  ) AS precedence
-  FROM grouped
+  ) AS precedence, list(finding_id) OVER same AS ids, max(last_found) OVER same AS last_of_all
+  FROM finding_groups WINDOW same AS (PARTITION BY {SECRET_KEY})
+  QUALIFY NOT retracted
+       OR (bool_and(retracted) OVER same AND rule_fingerprint = arg_max(rule_fingerprint, last_moment) OVER same)
 ) GROUP BY {SECRET_KEY}
 """
 """Merges the findings of each secret. The one with the lowest `precedence` gives the secret its rule and its id."""
 
 
 FINDINGS_ORDER = "ORDER BY first_seen, rule_id, finding_id"
-FINDINGS_VIEW = _grouped_view(KEYS["findings"], _WITH_STATE_OF_VALUE) + FINDINGS_ORDER
-SECRETS_VIEW = _grouped_view(
-    SECRET_KEY, _BY_VALUE, "finding_ids, rule_ids, tags, expires,", _MAIN_PLACES_COLUMNS, _BEST_PLACES
-)
+FINDINGS_VIEW = _completed(_WITH_STATE_OF_VALUE) + FINDINGS_ORDER
+SECRETS_VIEW = _completed(_BY_VALUE, "finding_ids, rule_ids, tags, expires,", _MAIN_PLACES_COLUMNS)
