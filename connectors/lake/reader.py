@@ -80,7 +80,9 @@ class LakeReader:
         """Create a view of a derived table with its pending changes. Returns False if the table cannot be used."""
         try:
             stored = StoredTable(self._place, table)
-            pending = Pending(stored, stored.progress())
+            if (progress := stored.progress()) is None:
+                return False
+            pending = Pending(stored, progress)
             changed = [rows[table] for rows in pending.rows([table])]
         except (RebuildNeededError, FileNotFoundError, MisuseError, PermanentError):
             return False

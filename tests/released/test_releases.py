@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
+import sys
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
@@ -143,3 +145,31 @@ def test_an_upgrade_that_was_stopped_goes_on(tmp_path: Path) -> None:
         assert verify(place).violations == ()
     assert ends == ends[:1] * STEPS_MAX
     assert {row["former_id"] for row in ends[0][1]} == {old["finding_id"] for old in Disk(release, tmp_path).old}
+
+
+KILLED_UPDATE = """
+import os, sys
+from gossip.connectors.lake.derived.stored import StoredTable
+from gossip.connectors.lake.derived.updating import update
+from gossip.connectors.lake.location import location
+commit = StoredTable.commit
+StoredTable.commit = lambda table, *rest: os.kill(os.getpid(), 9) if table.name == sys.argv[2] else commit(table, *rest)
+update(location(sys.argv[1]))
+"""
+
+
+@by_release
+def test_a_lake_gains_the_derived_tables(release: Path, tmp_path: Path) -> None:
+    """At its next write, even after kills between a table's files and its commit; and a later upgrade keeps them right."""
+    from tests.support.derived import computed, stored
+
+    disk = Disk(release, tmp_path)
+    place = location(str(disk.folder / "state" / "lake"))
+    for name in ("findings", "secrets"):
+        assert subprocess.run([sys.executable, "-c", KILLED_UPDATE, place.uri, name], check=False).returncode == -9
+        assert not (disk.folder / "state" / "lake" / name / "_delta_log").exists()
+        disk.same()
+    assert gossip("findings", "fix", disk.old[0]["finding_id"], "--state", "state", cwd=disk.folder).code == 0
+    assert stored(place) == computed(place)
+    disk.scan()
+    assert stored(place) == computed(place)

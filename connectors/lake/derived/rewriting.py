@@ -6,9 +6,7 @@ again, and small files are merged in tiers. So a table has few files without a s
 
 from __future__ import annotations
 
-import json
 import os
-import time
 import uuid
 from bisect import bisect_left
 from collections.abc import Sequence
@@ -17,14 +15,12 @@ from typing import TYPE_CHECKING, Any
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
-from deltalake.transaction import AddAction
 
 from gossip.connectors.lake.derived.selection import distinct
-from gossip.connectors.lake.derived.stored import removal
+from gossip.connectors.lake.log import DataFile
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.derived.stored import StoredTable
-    from gossip.connectors.lake.log import DataFile
 
 FILE_ROWS_MIN, FILE_ROWS_MAX = 8192, 131_072
 _FILES = 4
@@ -42,10 +38,9 @@ class Rewrite:
         """With `anew`, the stored rows are ignored."""
         self._stored, self._key, self._anew = stored, key, anew
         self._keys: list[Any] = []
-        self._total = 0 if anew else sum(file.rows or 0 for file in stored.files)
+        self._files = [] if anew else list(stored.files)
+        self._total = sum(file.rows or 0 for file in self._files)
         self._waiting: list[Any] = []
-        self._actions: list[Any] = []
-        self._now = int(time.time() * 1000)
 
     def add(self, rows: Any) -> None:
         """Add a `pyarrow.Table` of new rows."""
@@ -54,13 +49,13 @@ class Rewrite:
             self._total += len(rows)
             self._buffer(rows)
 
-    def finish(self) -> list[Any]:
-        """Write the remaining files, and return the actions to commit."""
+    def finish(self) -> list[DataFile]:
+        """Write the remaining files, and return all files that the table then consists of."""
         if self._keys:
             self._drop_replaced(pa.concat_tables(self._keys))
         if self._waiting:
             self._flush(self._file_rows + 1, keep_rest=False)
-        return self._actions
+        return self._files
 
     def _drop_replaced(self, new: Any) -> None:
         targets, texts = sorted(distinct(new, "target_id")), self._texts(new)
@@ -70,7 +65,7 @@ class Rewrite:
             if merged or (_may_hold(file, targets) and self._has_any(dataset.to_table(list(self._key)), texts)):
                 rows = dataset.to_table()
                 (self._buffer if merged else self._write)(rows.filter(pc.invert(pc.is_in(self._texts(rows), texts))))
-                self._actions.append(removal(file))
+                self._files.remove(file)
 
     def _texts(self, rows: Any) -> Any:
         return pc.binary_join_element_wise(*(rows[name] for name in self._key), "/")
@@ -109,9 +104,7 @@ class Rewrite:
             pq.write_table(rows, file, _GROUP_ROWS, compression="zstd", store_schema=False)
             size = file.tell()
         ends = pc.min_max(rows["target_id"]).as_py()
-        ranges = {"minValues": ends["min"], "maxValues": ends["max"], "nullCount": 0}
-        stats = {"numRecords": len(rows), **{kind: {"target_id": value} for kind, value in ranges.items()}}
-        self._actions.append(AddAction(name, size, {}, self._now, data_change=True, stats=json.dumps(stats)))
+        self._files.append(DataFile(name, size, ends["min"], ends["max"], len(rows)))
 
 
 def _may_hold(file: DataFile, targets: list[str]) -> bool:

@@ -47,7 +47,7 @@ def _update(place: Location, names: list[str], *, rebuild: bool) -> None:
     for attempt in range(1, _RACES_MAX + 1):
         with suppress(CommitFailedError), guarded("update it", shown):
             rebuilt = False
-            for before, equal in groupby([StoredTable(place, name) for name in names], _progress):
+            for before, equal in groupby([StoredTable(place, name) for name in names], StoredTable.progress):
                 rebuilt |= _write_or_rebuild(list(equal), None if rebuild else before)
             rebuild = False
             if not rebuilt:
@@ -55,12 +55,6 @@ def _update(place: Location, names: list[str], *, rebuild: bool) -> None:
             continue  # to add what was committed during the rebuild
         time.sleep(_BACKOFF.wait(attempt))
     raise RetryableError(f"{shown}: other writers came first {_RACES_MAX} times; try again")
-
-
-def _progress(table: StoredTable) -> Progress | None:
-    with suppress(RebuildNeededError):
-        return table.progress()
-    return None
 
 
 def _write_or_rebuild(tables: list[StoredTable], before: Progress | None) -> bool:

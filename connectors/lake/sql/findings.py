@@ -50,7 +50,8 @@ WITH births AS (
   SELECT *, list_position({_ROLES}, role) AS role_rank,
          (coalesce(try_cast(date AS TIMESTAMPTZ), 'infinity'), seen_at, path, start, moment) AS age
   FROM (
-    SELECT * REPLACE ({ROLE_SQL} AS role) FROM found JOIN lives USING (tenant, finding_id) JOIN births USING ({SECRET_KEY})
+    SELECT * REPLACE ({ROLE_SQL} AS role) FROM found JOIN lives USING (tenant, finding_id)
+    JOIN births USING ({SECRET_KEY})
     WHERE NOT retracted OR (gone AND rule_fingerprint = mark)
   ) LEFT JOIN presence USING (tenant, occurrence_id)
 ), seen AS (
