@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 _LOCK = (
     "SET GLOBAL TimeZone = 'UTC'",
+    "SET enable_progress_bar = false",
     "SET temp_directory = ''",
     "SET python_enable_replacements = false",
     "SET autoinstall_known_extensions = false",

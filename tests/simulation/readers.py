@@ -8,8 +8,8 @@ import duckdb
 import pyarrow as pa
 
 from gossip.connectors.lake.maintain import CHECKS
-from gossip.connectors.lake.sql.catalog import VIEWS
-from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TRIAGE, arrow_schema
+from gossip.connectors.lake.sql.catalog import ROWS_OF, VIEWS
+from gossip.schemas.tables import LEDGER, OCCURRENCES, arrow_schema
 from tests.simulation.lake import rows_of
 from tests.simulation.world import holding
 
@@ -37,8 +37,8 @@ def complaints(lakes: Mapping[int, MemoryLake]) -> list[tuple[int, str]]:
         for name, alias in ((OCCURRENCES, "occurrence_rows"), (LEDGER, "ledger_rows")):
             rows = [_tagged(number, row) for number, lake in lakes.items() for row in rows_of(lake.logs[name], name)]
             connection.register(alias, pa.Table.from_pylist(rows, schema=arrow_schema(name)))
-        for name, alias in ((RUNS, "run_rows"), (TRIAGE, "triage_rows"), (LIVENESS, "liveness_rows")):
-            connection.register(alias, arrow_schema(name).empty_table())
+        for name in ROWS_OF.keys() - {OCCURRENCES, LEDGER}:
+            connection.register(ROWS_OF[name], arrow_schema(name).empty_table())
         for view, text in VIEWS:
             connection.execute(f"CREATE VIEW {view} AS {text}")
 

@@ -57,14 +57,16 @@ def _file_actions(before: Sequence[DataFile], after: Sequence[DataFile]) -> list
 class StoredTable:
     """A derived table as it was when it was opened. It may not exist yet. Storage errors pass through."""
 
+    files: list[DataFile]
+    """Each has the range of its target ids."""
+    _version: int
+    _record: dict[str, Any] | None
+
     def __init__(self, place: Location, name: str) -> None:
         self.place, self.name = place, name
-        self._version = -1
-        self._record: dict[str, Any] | None = None
         # The library needs about fifteen requests to open a table, so it is asked only after other programs' changes.
         if self._read_record() and self._record is not None:
             self.files = [DataFile(*fields) for fields in self._record["files"]]
-            """Each has the range of its target ids."""
         elif (table := self._opened()) is None:
             self.files, self._version, self._record = [], -1, None
         else:

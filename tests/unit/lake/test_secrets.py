@@ -75,7 +75,7 @@ def test_one_row_one_count_and_one_state(lake: Location) -> None:
 def test_rows_have_role_name_and_tags(lake: Location) -> None:
     """The list shows today's place under the secret's rule, whereas verification keeps the rules apart."""
     with Findings(lake, Wanted()) as found:
-        places = [row.place for row in list_rows(found.rows())]
+        places = [row.place for row in list_rows(found.summaries())]
     places += secret_places(lake, Wanted(rules=("guess",)), ("guess", "token"), "default", 9)[0]
     assert [(one.rule_id, one.path, one.role, one.name_hash, one.tags) for one in places] == [
         ("token", "src/file2.py", "code", "ab", ()),
