@@ -1,4 +1,4 @@
-"""Triage decisions about findings. A decision is never changed: a later one replaces it."""
+"""Triage decisions about findings. A decision is never changed: a later one replaces it, or it is undone."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ or replaced, so its copies are worthless; `false`: it is not a secret.
 """
 
 STATUSES: tuple[VerdictStatus, ...] = ("open", "accepted", "fixed", "false")
+LISTED_STATUSES = (*STATUSES, "retired")
+"""The statuses of findings. One that would be open is `retired` if its target is."""
 OPEN_STATUSES = ("open", "accepted")
 """Triage statuses under which a secret may still work."""
 KNOWN_STATES = ("open", "present", "removed", "reappeared")
@@ -20,6 +22,9 @@ REASON_CHARS_MAX = 1000
 REOPENED = "reopened"
 """The fact of a `present` or `absent` event that says why a fixed secret is open again."""
 STILL_ACCEPTED = "the provider still accepts it"
+UNDO_MARK = " (undid decision {number} at {time:%Y-%m-%dT%H:%M:%SZ})"
+"""Follows the `author` in the rows that undo a decision. It is a stored format, which UNDO_PATTERN reads."""
+UNDO_PATTERN = r" \(undid decision ([0-9]+) at ([-0-9T:]+Z)\)$"
 
 
 @dataclass(frozen=True, slots=True)

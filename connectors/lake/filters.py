@@ -7,6 +7,8 @@ from datetime import datetime
 from typing import Any
 
 from gossip.connectors.lake.expressions import ROLE_SQL
+from gossip.connectors.lake.sql.findings import SECRET_KEY
+from gossip.schemas.rows import encodable
 
 VERDICT = "coalesce(live, 'unasked')"
 """SQL for the liveness of a finding's secret, as filters name it."""
@@ -40,7 +42,7 @@ class Wanted:
     until: datetime | None = None
     """Introduced before."""
     statuses: tuple[str, ...] = ()
-    """Triage statuses: `open`, `accepted`, `fixed`, `false`."""
+    """Triage statuses: `open`, `accepted`, `fixed`, `false`; or `retired`."""
     states: tuple[str, ...] = ()
     """States from scans: `open`, `present`, `removed`, `reappeared`, `retracted`."""
     ids: tuple[str, ...] = ()
@@ -57,6 +59,17 @@ class Wanted:
     def reads_occurrences(self) -> bool:
         """Whether its conditions need the table of occurrences."""
         return bool(self.rules or self.ids or self.paths or self.authors or self.roles)
+
+    @property
+    def views(self) -> tuple[str, ...]:
+        """The views that `matching_secrets` reads."""
+        return ("secrets", "found") if self.reads_occurrences else ("secrets",)
+
+
+def matching_secrets(wanted: Wanted) -> tuple[str, list[Any]]:
+    """Return the clauses FROM and WHERE for the secrets that match, and the values of their parameters."""
+    conditions, values = conditions_of(wanted, SECRET_KEY)
+    return f"FROM secrets WHERE {' AND '.join(conditions) or 'true'}", values
 
 
 def conditions_of(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
@@ -75,7 +88,8 @@ def conditions_of(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
     if wanted.rules:
         conditions.append(has_place(_RULES.format(one_of("(rule_id = ? OR rule_id GLOB ?)", wanted.rules, 2))))
     if wanted.ids:
-        named = one_of("finding_id = ?", wanted.ids)
+        named = f"finding_id IN ({', '.join('?' * len(wanted.ids))})"
+        values += wanted.ids
         conditions.append(f"({key}) IN (SELECT {key} FROM occurrence_rows WHERE kind = 'found' AND {named})")
     if wanted.targets:
         conditions.append(one_of("(target = ? OR target GLOB ?)", wanted.targets, 2))
@@ -103,7 +117,7 @@ def conditions_of(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
         values.append(list(wanted.roles))
     if at:
         conditions.append(has_place(" AND ".join(at)))
-    return conditions, values
+    return conditions, encodable(values)
 
 
 def _ownership(wanted: Wanted) -> tuple[list[str], list[Any]]:

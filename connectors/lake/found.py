@@ -14,11 +14,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing
 from itertools import groupby
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, rank_sql
-from gossip.connectors.lake.filters import Wanted, conditions_of
+from gossip.connectors.lake.filters import Wanted, conditions_of, matching_secrets
 from gossip.connectors.lake.sql.decisions import FORMS
 from gossip.connectors.lake.sql.findings import KEYS, SECRET_KEY
 from gossip.connectors.lake.views import ROWS_PER_BATCH, connect, query
@@ -42,7 +42,7 @@ _LISTED_MAX = 1000
 _COLUMNS = """
 finding_id rule_id description level confidence status reason until decided_by decided_at state introduced first_seen
 last_seen removed_commit target secret_hash preview secret_bytes validation unreachable rule_fingerprint places paths
-target_id role finding_ids rule_ids tags reopened reopened_at removed_date labels owners occurrences
+target_id role finding_ids rule_ids tags reopened reopened_at occurrences
 """
 _PLACE_FIELDS = """
 occurrence_id path line column end_line end_column commit author email date object_id presence presence_commit
@@ -51,7 +51,7 @@ unreachable decode_path container_path location start end expires link role name
 COLUMNS = tuple(_COLUMNS.split())
 """Columns of a row, before those of `Liveness`. `occurrences` is a list of structs of PLACE_FIELDS, oldest first."""
 PLACE_FIELDS = tuple(_PLACE_FIELDS.split())
-_TIMES = frozenset({"until", "decided_at", "reopened_at", "removed_date", "introduced", "first_seen", "last_seen"})
+_TIMES = frozenset({"until", "decided_at", "reopened_at", "introduced", "first_seen", "last_seen"})
 _ORDER = "introduced, rule_id, finding_id"
 AT_HEAD = "coalesce(at_head, CASE WHEN regexp_full_match(first_path, '<(commit|tag) .*>') THEN false END)"
 """SQL for whether a secret is in the files. The lake does not record that of one which only messages hold."""
@@ -68,12 +68,13 @@ _FACTS = """
   to_json(split_part(fact, '=', 1)) || ':' || to_json(substr(fact, strpos(fact, '=') + 1))), ','), '') || '}')::JSON
 """
 
-_COUNTS = "SELECT level, live, count(*) FROM secrets WHERE {} GROUP BY ALL"
+_COUNTS = "SELECT level, live, count(*) {} GROUP BY ALL"
 _SHOWN = f"SELECT {{columns}} FROM (FROM secrets {{of}}) JOIN wanted USING ({SECRET_KEY}) ORDER BY n"
 _SUMMARY = """
 to_json(struct_pack(
   finding_id, rule_id, description, level, confidence, status, state, at_head, reopened, target, target_id, secret_hash,
   preview, validation, unreachable, tags, live, first_author, first_date, first_object_id, current_paths,
+  labels, owners, removed_date := strftime(removed_date, '%Y-%m-%dT%H:%M:%SZ'),
   main_places := main_places::JSON, expires := strftime(expires, '%Y-%m-%dT%H:%M:%SZ')
 ))
 """
@@ -129,10 +130,10 @@ class Findings:
         self._reader = LakeReader(place)
         self._connection = self._reader.connection
         try:
-            self._reader.provide([SECRETS, *(["found"] if wanted.reads_occurrences else [])])
-            conditions, values = conditions_of(wanted, SECRET_KEY)
+            self._reader.provide(wanted.views)
+            matching, values = matching_secrets(wanted)
             with Explained():
-                self._counts = self._connection.execute(_COUNTS.format(_all(conditions)), values).fetchall()
+                self._counts = self._connection.execute(_COUNTS.format(matching), values).fetchall()
             order = URGENT_FIRST if urgent_first else _ORDER
             choose(self._connection, wanted, f"{SECRET_KEY}, finding_id AS id", order, limit=limit)
         except BaseException:
@@ -163,12 +164,18 @@ class Findings:
         places = self._placed(of, also, values)
         own = (name for name in COLUMNS if name != "occurrences")
         row = _object(("type", "'secret'"), *((name, _iso(name) if name in _TIMES else f'"{name}"') for name in own))
-        live = _object(
-            ("live", "live"), ("live_at", _iso("live_at")), ("live_reason", "live_reason"), ("live_facts", _FACTS)
+        last = _object(
+            ("live", "live"),
+            ("live_at", _iso("live_at")),
+            ("live_reason", "live_reason"),
+            ("live_facts", _FACTS),
+            ("removed_date", _iso("removed_date")),
+            ("labels", "labels"),
+            ("owners", "owners"),
         )
         with Explained():
             reader = self._connection.sql(
-                _SHOWN.format(columns=f"n, {row}, {live}", of=of),
+                _SHOWN.format(columns=f"n, {row}, {last}", of=of),
                 params=values or None,
             ).to_arrow_reader(ROWS_PER_BATCH)
         for number, text, said in _values(reader):
@@ -238,6 +245,27 @@ class Findings:
         table = places_of(self._connection, f"{place} AS place", of, also, values)
         batches = table.to_batches(ROWS_PER_BATCH)
         return ((n, [text for _, text in pairs]) for n, pairs in groupby(_values(iter(batches)), key=itemgetter(0)))
+
+
+class Selected(NamedTuple):
+    """The columns of a secret that a decision by filters shows and writes."""
+
+    tenant: str
+    finding_id: str
+    target_id: str
+    target: str
+    rule_id: str
+    level: str
+    status: str
+    live: str | None
+
+
+def selected(place: Location, wanted: Wanted) -> list[Selected]:
+    """Return all secrets that match, in the order of their ids. Raises as `views.query` does."""
+    matching, values = matching_secrets(wanted)
+    with closing(connect(place, *wanted.views)) as connection, Explained():
+        sql = f"SELECT {', '.join(Selected._fields)} {matching} ORDER BY finding_id"
+        return list(map(Selected._make, connection.execute(sql, values).fetchall()))
 
 
 def choose(

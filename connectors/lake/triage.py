@@ -40,6 +40,15 @@ def record_verdicts(
     return append_next(place.table(TRIAGE, create=True), partial(triage_columns, verdicts, tenant), hook)
 
 
+def record_for_all(place: Location, verdict: Verdict, findings: Sequence[tuple[str, str]]) -> int:
+    """Add the same decision for findings, given by tenant and id, in one commit. Returns as `record_verdicts` does."""
+    if not findings:
+        return 0
+    names = {"tenant": [tenant for tenant, _ in findings], "finding_id": [finding for _, finding in findings]}
+    verdicts = [verdict] * len(findings)
+    return append_next(place.table(TRIAGE, create=True), lambda seq: triage_columns(verdicts, "", seq) | names)
+
+
 class _Decision(NamedTuple):
     status: str
     at: datetime

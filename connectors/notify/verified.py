@@ -6,6 +6,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.connection import Explained
+from gossip.connectors.lake.sql.decisions import IN_FORCE
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import connect
 from gossip.schemas.live import WORKING
@@ -16,9 +17,9 @@ if TYPE_CHECKING:
 
     from gossip.connectors.lake.location import Location
 
-_SECRETS = """
+_SECRETS = f"""
 WITH fixes AS (
-  SELECT tenant, target_id, secret_hash, max(decided_at) AS fixed_at FROM triage_rows
+  SELECT tenant, target_id, secret_hash, max(decided_at) AS fixed_at FROM {IN_FORCE}
   JOIN (SELECT DISTINCT tenant, finding_id, target_id, secret_hash FROM found) USING (tenant, finding_id)
   WHERE status = 'fixed' GROUP BY ALL
 ), links AS (
@@ -35,7 +36,7 @@ FROM secrets LEFT JOIN fixes USING (tenant, target_id, secret_hash)
 LEFT JOIN links USING (tenant, target_id, secret_hash, first_commit, first_path, first_line)
 WHERE tenant = $tenant AND status = 'open' AND state <> 'retracted' AND (live IN $verdicts OR news)
 ORDER BY target, path, line
-"""
+"""  # noqa: S608 - it is made of constants
 
 
 def verified_secrets(lake: Location, tenant: str, verdicts: Collection[str]) -> list[dict[str, Any]]:

@@ -181,7 +181,7 @@ class _Block:
             *(f"{step}-encoded" for step in dict.fromkeys(place.decode_path) if step in _ENCODINGS),
             f"also in {counted(row.other_files, 'other file')}" if row.other_files else "",
         )
-        if text := ", ".join(filter(None, (*self._notes, *notes))):
+        if text := ", ".join(filter(None, (*self._notes, *notes, *row.notes))):
             yield from (self._styled(line, "dim") for line in folded(text, self._room))
         if row.presence in {"history", "no ref"} and place.object_id:
             yield from (self._styled(line, "dim") for line in command_lines(git_show(place, row.commit), self._room))

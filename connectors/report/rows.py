@@ -45,6 +45,8 @@ class Row(NamedTuple):
     excerpt: Excerpt | None = None
     others: tuple[Row, ...] = ()
     """The similar secrets that are folded into this row."""
+    notes: tuple[str, ...] = ()
+    """What only a lake knows: the date of removal, the owners and the labels."""
 
     @property
     def expired(self) -> bool:

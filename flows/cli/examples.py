@@ -53,13 +53,20 @@ EXAMPLES = MappingProxyType(
                 "Export the findings that were added since a date.",
                 "findings --state ~/.gossip --since 2026-01-01 -o new.csv",
             ),
-            ("List the secrets that `gossip verify` found to work.", "findings --state ~/.gossip --live"),
+            (
+                "Count, by team, the secrets that `gossip verify` found to work.",
+                "findings --state ~/.gossip --live --group-by label:team",
+            ),
         ),
         "findings accept": (
             ("Accept a risk for good.", "findings accept 3f9a1c5e --state ~/.gossip --reason 'test account'"),
             (
                 "Accept it until a date, with GOSSIP_STATE set.",
                 "findings accept 3f9a1c5e --reason planned --until 2030-06-30",
+            ),
+            (
+                "Accept the low findings of one team.",
+                "findings accept --label team=qa --level low --reason 'test data'",
             ),
         ),
         "findings false": (
@@ -68,18 +75,32 @@ EXAMPLES = MappingProxyType(
                 "findings false 3f9a1c5e --state ~/.gossip --reason 'a checksum'",
             ),
             ("Close two at once, with GOSSIP_STATE set.", "findings false 3f9a1c5e 8b04d7e2 --reason 'sample values'"),
+            (
+                "See how many findings a filter would close.",
+                "findings false --path samples/ --reason examples --dry-run",
+            ),
         ),
         "findings fix": (
             ("Close a finding after you have revoked its secret.", "findings fix 3f9a1c5e --state ~/.gossip"),
             ("Also record what was done.", "findings fix 3f9a1c5e --state ~/.gossip --reason 'key replaced'"),
+            ("Close a revoked secret in all targets.", "findings fix --secret 3f9a1c5e --state ~/.gossip"),
+        ),
+        "findings history": (
+            ("List the latest decisions.", "findings history --state ~/.gossip"),
+            ("Print all of them for a script.", "findings history --state ~/.gossip -f json"),
         ),
         "findings reopen": (
-            ("Undo a decision.", "findings reopen 3f9a1c5e --state ~/.gossip"),
+            ("Open a finding again.", "findings reopen 3f9a1c5e --state ~/.gossip"),
             ("Also record why.", "findings reopen 3f9a1c5e --state ~/.gossip --reason 'still works'"),
+            ("Open all accepted secrets that work.", "findings reopen --status accepted --live --state ~/.gossip"),
         ),
         "findings show": (
             ("See where a secret is and how to revoke it.", "findings show 3f9a1c5e --state ~/.gossip"),
             ("Print the same for a script.", "findings show 3f9a1c5e --state ~/.gossip -f json"),
+        ),
+        "findings undo": (
+            ("Undo the latest decision.", "findings undo --state ~/.gossip"),
+            ("Undo decision 12 without a question.", "findings undo 12 --yes --state ~/.gossip"),
         ),
         "hook": (
             ("Check the staged changes, as the installed hook does.", "hook pre-commit"),
@@ -101,6 +122,14 @@ EXAMPLES = MappingProxyType(
         "lake compact": (
             ("Compact the tables of a state folder.", "lake compact ~/.gossip"),
             ("Compact only the tables that have many files.", "lake compact s3://bucket/gossip --if-needed"),
+        ),
+        "lake rebuild": (
+            ("Repair tables that `gossip lake verify` found to differ.", "lake rebuild ~/.gossip"),
+            ("Rebuild the tables in a bucket.", "lake rebuild s3://bucket/gossip"),
+        ),
+        "lake update": (
+            ("Add the tables to the lake of an earlier Gossip.", "lake update ~/.gossip"),
+            ("Show expired acceptances as open to other programs.", "lake update s3://bucket/gossip"),
         ),
         "lake vacuum": (
             ("Count the files that would be removed.", "lake vacuum ~/.gossip --dry-run"),

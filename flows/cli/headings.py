@@ -37,8 +37,15 @@ _HOOK = (
     ("Limits of a push", "--max-objects --max-mib"),
     (_OTHER, "--no-settings --tenant-key-file"),
 )
-_PAGE = (("The page", "--output --listen --token-file --target --rules"), _SAVED)
-_DECISION = (("The decision", "--reason --until --author"), _SAVED)
+_PAGE = (("The page", "--output --listen --token-file --target --label --owner --rules"), _SAVED)
+_FILTERS = (
+    "Filters",
+    (
+        "--level --status --live --liveness --secret --rule --target --label --owner --path --role --added-by --since "
+        "--added-until"
+    ),
+)
+_DECISION = (("The decision", "--reason --until --author --yes --dry-run"), _FILTERS, _SAVED)
 
 HEADINGS = MappingProxyType(
     {
@@ -56,11 +63,11 @@ HEADINGS = MappingProxyType(
         ),
         "explain": (_DETECTION, (_OTHER, "--format --no-settings")),
         "findings": (
-            ("Filters", "--level --status --live --liveness --rule --target --path --role --author --since --until"),
-            ("Output", "--all --limit --format --output --rules --exit-zero"),
+            _FILTERS,
+            ("Output", "--group-by --all --limit --format --output --rules --exit-zero"),
             _SAVED,
         ),
-        **{f"findings {name}": _DECISION for name in ("accept", "false", "fix", "reopen")},
+        **{f"findings {name}": _DECISION for name in ("accept", "false", "fix", "reopen", "undo")},
         "hook": _HOOK,
         "install-hook": (("Installation", "--type --append --force --remove"), *_HOOK),
         "query": (("Output", "--format --output"), _SAVED),

@@ -45,6 +45,24 @@ def lake_options(command: Function) -> Function:
     return click.option("--state", metavar="DIR", help=STATE_HELP)(command)
 
 
+def _label_pairs(
+    _context: click.Context, _parameter: click.Parameter, given: tuple[str, ...]
+) -> tuple[tuple[str, str], ...]:
+    for text in given:
+        if text.find("=") < 1:
+            raise click.BadParameter(f"{text!r} is not NAME=GLOB, such as team=payments")
+    return tuple(text.partition("=")[::2] for text in given)
+
+
+def ownership_options(command: Function) -> Function:
+    """Add `--label` and `--owner`. Their values are the fields `labels` and `owners` of `Wanted`."""
+    text = "Only findings with this owner in CODEOWNERS; '' selects those without one."
+    command = click.option("--owner", "owners", multiple=True, metavar="GLOB", help=text)(command)
+    text = "Only findings in targets with this label; NAME= selects those without it."
+    label = click.option("--label", "labels", multiple=True, metavar="NAME=GLOB", callback=_label_pairs, help=text)
+    return label(command)
+
+
 def declared(options: Mapping[str, Option]) -> Callable[[Function], Function]:
     """Return a decorator that adds `options` to a command, as keyword arguments with the same names."""
 

@@ -29,16 +29,21 @@ def run_query(
 ) -> None:
     """Run a query and write its rows to stdout or a file. Raises MisuseError for bad input, and lake errors."""
     from gossip.connectors.lake.views import query
-    from gossip.connectors.report.base import Output
 
     place = lake_named(state, uri, options)
     chosen = fmt or default_format(output)
     if chosen == "parquet" and output is None and sys.stdout.isatty():
         raise MisuseError("parquet is no text for a terminal: give -o FILE")
-    answer = query(place, sql)
+    write_answer(query(place, sql), chosen, output)
+
+
+def write_answer(answer: Answer, fmt: str, output: str | None) -> None:
+    """Write the rows of an answer to stdout or a file, and close it. Raises lake and output errors."""
+    from gossip.connectors.report.base import Output
+
     out = Output(output)
     try:
-        _WRITERS[chosen](answer, out)
+        _WRITERS[fmt](answer, out)
         out.commit()
     except BrokenPipeError:
         # A closed pipe is not an error. Redirect stdout, or Python would complain when it flushes it at exit.

@@ -12,6 +12,7 @@ from gossip.connectors.report.rows import Row, with_lines
 from gossip.connectors.report.today import commit_time, presence_of
 from gossip.connectors.state.folder import is_state, open_state
 from gossip.engine.roles import role_of
+from gossip.flows.findings.text import status_words
 from gossip.flows.run.config import config_of
 from gossip.flows.run.keys import given_key
 from gossip.flows.run.lake_names import usual_state
@@ -30,8 +31,9 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.found import Findings
 
 _IN_FILES = {"present": True, "reappeared": True, "removed": False}
-_STATUS_WORDS = {"false": "false positive", "retracted": "no longer matched"}
 _HEADS_OPEN_MAX = 16
+_NAMES_MAX = 3
+"""The list shows this many owners and labels of a secret."""
 
 
 class CurrentPaths:
@@ -103,9 +105,19 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
         commit=shown["commit"] or "",
         link=shown["link"],
         other_files=len({place["path"] for place in present} - {shown["path"]}) + max(unlisted, 0),
-        status=", ".join(_STATUS_WORDS.get(remark, remark) for remark in remarks),
+        status=", ".join(map(status_words, remarks)),
         live=record["live"] or "",
+        notes=tuple(_notes(record)),
     )
+
+
+def _notes(record: Mapping[str, Any]) -> Iterable[str]:
+    if record["removed_date"]:
+        yield f"removed on {record['removed_date'].partition('T')[0]}"
+    for lead, names in (("owned by ", record["owners"]), ("", list(map("=".join, record["labels"].items())))):
+        if names:
+            more = f" and {len(names) - _NAMES_MAX:,} more" if len(names) > _NAMES_MAX else ""
+            yield f"{lead}{' '.join(names[:_NAMES_MAX])}{more}"
 
 
 def _facts(place: Mapping[str, Any]) -> dict[str, str]:

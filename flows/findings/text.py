@@ -1,4 +1,4 @@
-"""The text that `gossip findings show` prints about a finding in the lake."""
+"""The text that `gossip findings` and its subcommands print about a finding in the lake."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ from gossip.connectors.report.display import visible
 from gossip.connectors.report.live import time_told, verdict_told
 from gossip.connectors.report.phrases import FORMS, expiry
 from gossip.connectors.report.terminal import wrapped
+from gossip.flows.process.command_line import command
+from gossip.flows.run.lake_names import lake_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -24,9 +26,20 @@ _HEAD = {
     "retracted": "not known: the current rules and options no longer find it",
 }
 _PRESENCE = {"present": "in the files", "absent": "not in the files"}
+_STATUS_WORDS = {"false": "false positive", "retracted": "no longer matched"}
 _LABEL_CHARS = 13
 _REVOKE = "revoke the secret where it was issued and replace it; taking it out of the files is not enough"
 _CLOSE = "make sure that it is revoked for good, and not only suspended; a refusal does not close the finding, you do"
+
+
+def status_words(status: str) -> str:
+    """Return a status or a state as lists and messages name it."""
+    return _STATUS_WORDS.get(status, status)
+
+
+def verify_command(values: Mapping[str, Any], *words: str) -> str:
+    """Return a `gossip verify` command line. With `--lake` the state folder is unknown, and shown as DIR."""
+    return command("verify", *(lake_words(values["state"]) if values["uri"] is None else ("--state", "DIR")), *words)
 
 
 def finding_lines(
@@ -58,6 +71,10 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
     yield f"  finding    {row['finding_id']}"
     yield f"  secret     {row['preview']}  {row['secret_hash']}"
     yield f"  target     {row['target']}"
+    if row.get("labels"):
+        yield f"  labels     {', '.join(map('='.join, row['labels'].items()))}"
+    if row.get("owners"):
+        yield f"  owners     {', '.join(row['owners'])}"
     if row["role"]:
         yield f"  role       {row['role']}"
     yield f"  status     {_status(row)}"
@@ -69,6 +86,8 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
         yield f"  found as   {other['rule_id']}  {other['finding_id'][:12]}  {other['status']}, {other['state']}"
     introduced, first, last = (_time(row[name]) for name in ("introduced", "first_seen", "last_seen"))
     yield f"  introduced {introduced}"
+    if row.get("removed_date"):
+        yield f"  removed    {_time(row['removed_date'])}"
     yield f"  seen       first {first}, last {last}"
     if row["validation"] in FORMS:
         yield f"  format     {FORMS[row['validation']]}"
@@ -80,6 +99,8 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
 
 
 def _status(row: Mapping[str, Any]) -> str:
+    if row["status"] == "retired":
+        return "retired with its target"
     if row["decided_by"] is None:
         return str(row["status"])
     decided = f"{_time(row['decided_at'])} by {row['decided_by']}"

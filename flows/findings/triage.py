@@ -1,46 +1,44 @@
-"""Implementation of `gossip findings`: list, show and triage."""
+"""Implementation of `gossip findings` and `gossip findings show`."""
 
 from __future__ import annotations
 
-import getpass
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
-from datetime import UTC, date, datetime, time, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.report.display import counted, utf8
 from gossip.connectors.report.folding import fold
 from gossip.connectors.report.listing import ROWS_MAX, Style, listed
+from gossip.flows.findings.deciding import record_decision
+from gossip.flows.findings.filters import moment, wanted_of
 from gossip.flows.findings.interrupts import interruptible_queries
-from gossip.flows.findings.query import default_format
+from gossip.flows.findings.query import default_format, write_answer
 from gossip.flows.findings.rows import list_rows, with_source_lines
-from gossip.flows.findings.text import finding_lines
+from gossip.flows.findings.text import finding_lines, verify_command
 from gossip.flows.process.command_line import command
 from gossip.flows.process.stdio import say
 from gossip.flows.run.lake_names import lake_named, lake_words
-from gossip.flows.run.tables import update_tables
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import LEVELS
-from gossip.schemas.live import LIVE_STATUSES, WORKING, Liveness
+from gossip.schemas.live import LIVE_STATUSES, Liveness
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_FINDINGS
-from gossip.schemas.triage import KNOWN_STATES, REASON_CHARS_MAX, STATUSES
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.filters import Wanted
     from gossip.connectors.lake.found import Findings
-    from gossip.schemas.triage import VerdictStatus
+    from gossip.connectors.lake.location import Location
+
+__all__ = ["TABLE_ROWS", "list_findings", "moment", "record_decision", "show_finding", "wanted_of"]
 
 TABLE_ROWS = 100
 """Default row limit of a table written to a file or a pipe."""
 _SCREEN_SECRETS = 200
 """Most secrets that are read for one screen. It has fewer rows, but many secrets may be folded into each."""
-_ALL_STATES = (*KNOWN_STATES, "retracted")
 _CSV_COLUMNS = (
     "finding_id", "rule_id", "description", "level", "confidence", "status", "reason", "until", "decided_by",
     "decided_at", "state", "introduced", "first_seen", "last_seen", "removed_commit", "target", "preview",
     "validation", "unreachable", "places", "authors", "occurrences", *Liveness._fields, "role", "finding_ids",
-    "rule_ids", "reopened",
+    "rule_ids", "reopened", "removed_date", "labels", "owners",
 )  # fmt: skip
 
 
@@ -55,6 +53,8 @@ def list_findings(values: Mapping[str, Any]) -> int:
     if chosen == "parquet":
         raise MisuseError("findings are written as table, jsonl or csv; `gossip query` writes Parquet")
     wanted = wanted_of(values)
+    if values.get("group_by"):
+        return _list_groups(place, wanted, chosen, values)
     limit = values["limit"]
     out = Output(values["output"])
     on_terminal = chosen == "table" and out.is_terminal
@@ -85,11 +85,24 @@ def list_findings(values: Mapping[str, Any]) -> int:
     return EXIT_FINDINGS if total and not values["exit_zero"] else EXIT_CLEAN
 
 
+def _list_groups(place: Location, wanted: Wanted, fmt: str, values: Mapping[str, Any]) -> int:
+    from gossip.connectors.lake.groups import grouped
+
+    limit = values["limit"]
+    if limit is None and fmt == "table" and not values["everything"]:
+        limit = TABLE_ROWS
+    answer, total = grouped(place, wanted, values["group_by"], limit)
+    write_answer(answer, fmt, values["output"])
+    if limit and limit < total:
+        say(f"gossip: {total - limit} more; --limit 0 shows all {total}\n")
+    return EXIT_FINDINGS if total and not values["exit_zero"] else EXIT_CLEAN
+
+
 def _footer(found: Findings, shown: int, values: Mapping[str, Any]) -> str:
     """Return the text that follows the list on a terminal: the counts and the next step."""
     if not found.total and (values["live"] or values["liveness"]):
         return (
-            f"No secrets to list. Only verified secrets have a verdict; to verify, run:\n  {_verify_command(values)}\n"
+            f"No secrets to list. Only verified secrets have a verdict; to verify, run:\n  {verify_command(values)}\n"
         )
     if not found.total:
         return "No secrets to list; --status all includes those that were triaged\n"
@@ -111,99 +124,6 @@ def _footer(found: Findings, shown: int, values: Mapping[str, Any]) -> str:
 def _finding_command(verb: str, finding_id: str, values: Mapping[str, Any]) -> str:
     """Return the command line `gossip findings VERB ID` for this lake."""
     return command("findings", verb, finding_id[:12], *lake_words(values["state"], values["uri"]))
-
-
-def _verify_command(values: Mapping[str, Any], *words: str) -> str:
-    """Return a `gossip verify` command line. With `--lake` the state folder is unknown, and shown as DIR."""
-    return command("verify", *(lake_words(values["state"]) if values["uri"] is None else ("--state", "DIR")), *words)
-
-
-def wanted_of(values: Mapping[str, Any]) -> Wanted:
-    """Return the filters that the options select. Raises MisuseError for an invalid date."""
-    from gossip.connectors.lake.filters import Wanted
-
-    given = set(values["statuses"])
-    statuses = tuple(status for status in STATUSES if status in given)
-    # The views call an unknown head state `open`. The command line says `unknown`, as `open` is a triage status.
-    states = tuple(state for state in _ALL_STATES if ("unknown" if state == "open" else state) in given)
-    if not given:
-        statuses = ("open",)
-    if "all" in given:
-        statuses = states = ()
-    elif not states:
-        states = KNOWN_STATES
-    return Wanted(
-        rules=values["rules"],
-        levels=values["levels"],
-        targets=values["targets"],
-        paths=values["paths"],
-        authors=values["authors"],
-        roles=values["roles"],
-        since=None if values["since"] is None else moment(values["since"], "--since"),
-        until=None if values["until"] is None else moment(values["until"], "--until", end=True),
-        statuses=statuses,
-        states=states,
-        liveness=(*values.get("liveness", ()), *(sorted(WORKING) if values.get("live") else ())),
-    )
-
-
-def moment(text: str, option: str, *, end: bool = False) -> datetime:
-    """Parse an ISO 8601 date or time, UTC by default. With `end`, a date means its end. Raises MisuseError."""
-    try:
-        day = date.fromisoformat(text)
-    except ValueError:
-        pass
-    else:
-        return datetime.combine(day + timedelta(days=end), time(), UTC)
-    try:
-        found = datetime.fromisoformat(text)
-    except ValueError as err:
-        raise MisuseError(f"{option} {text!r}: give a date such as 2026-12-31, or a time in ISO 8601") from err
-    return found if found.tzinfo is not None else found.replace(tzinfo=UTC)
-
-
-@interruptible_queries()
-def record_decision(values: Mapping[str, Any], status: VerdictStatus) -> None:
-    """Record a triage decision for findings. Raises MisuseError and lake errors."""
-    from gossip.connectors.lake.found import resolve
-    from gossip.connectors.lake.liveness import working_findings
-    from gossip.connectors.lake.triage import record_verdicts
-    from gossip.schemas.triage import Verdict
-
-    now = datetime.now(UTC)
-    reason = str(values["reason"]).strip()
-    if not reason and status in {"accepted", "false"}:
-        raise MisuseError("--reason: needs a text, not an empty one (is a variable unset?)")
-    if len(reason) > REASON_CHARS_MAX:
-        raise MisuseError(f"--reason: has {len(reason)} characters; give at most {REASON_CHARS_MAX}")
-    until = moment(values["until"], "--until", end=True) if values.get("until") else None
-    if until is not None and until <= now:
-        raise MisuseError(f"--until {values['until']}: is over already")
-    author = values["author"] or _login()
-    place = lake_named(values["state"], values["uri"], values["options"])
-    by_tenant: dict[str, list[str]] = {}
-    for tenant, finding in dict.fromkeys(resolve(place, values["ids"])):
-        by_tenant.setdefault(tenant, []).append(finding)
-    proto = Verdict("", status, author, now, reason, until)
-    for tenant, ids in sorted(by_tenant.items()):
-        record_verdicts(place, [replace(proto, finding_id=finding) for finding in ids], tenant=tenant)
-    update_tables(place)
-    count = sum(map(len, by_tenant.values()))
-    say(f"gossip: marked {counted(count, 'finding')} as {'false positive' if status == 'false' else status}\n")
-    for row in working_findings(place, [one for ids in by_tenant.values() for one in ids]) if status == "fixed" else ():
-        name = row["finding_id"][:12]
-        say(
-            f"gossip: warning: {name} was {row['live']} when it was last verified, on {row['live_at']:%Y-%m-%d}. "
-            f"If it still works, it will be open again. Revoke it, then run:\n"
-            f"  {_verify_command(values, '--finding', name)}\n"
-        )
-
-
-def _login() -> str:
-    try:
-        return getpass.getuser()
-    except (KeyError, OSError):
-        return "unknown"
 
 
 @interruptible_queries()
@@ -233,7 +153,7 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
         out.write(json_utf8(row) + b"\n")
     else:
         has_check = any(rule in checks for rule in row["rule_ids"])
-        verify = _verify_command(values, "--finding", finding[:12]) if has_check else ""
+        verify = verify_command(values, "--finding", finding[:12]) if has_check else ""
         lines = finding_lines(row, rows[0], out.columns, _finding_command("fix", finding, values), verify)
         out.write("".join(f"{line}\n" for line in lines).encode())
     out.commit()

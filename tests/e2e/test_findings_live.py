@@ -82,15 +82,15 @@ def test_rows(folder: Path) -> None:
     """Four keys and columns behind all that were there; the order stays oldest first."""
     names = ["occurrences", "live", "live_at", "live_reason", "live_facts"]
     rows = findings(folder).records
-    assert {tuple(row)[-5:] for row in rows} == {tuple(names)}
-    assert [list(row.values())[-4:] for row in rows] == [
+    assert {tuple(row)[-8:-3] for row in rows} == {tuple(names)}
+    assert [list(row.values())[-7:-3] for row in rows] == [
         ["live", FIRST, "timeout", {"login": HOSTILE, "scopes": "a=b"}],
         ["limited", FIRST, None, {"": "id=7"}],
         ["unclear", FIRST, "html", {}],
         [None, None, None, {}],
         ["revoked", FIRST, None, {}],
     ]
-    assert [row[-9:-4] for row in csv.reader(io.StringIO(findings(folder, "-f", "csv").out.decode()))] == [
+    assert [row[-12:-7] for row in csv.reader(io.StringIO(findings(folder, "-f", "csv").out.decode()))] == [
         names,
         ["src/file1.py:2", "live", FIRST, "timeout", f"login={SHOWN};scopes=a=b"],
         ["src/file2.py:3", "limited", FIRST, "", "'=id=7"],

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gossip.connectors.lake.expressions import FACT_SQL
-from gossip.schemas.triage import REOPENED, STILL_ACCEPTED
+from gossip.schemas.triage import REOPENED, STILL_ACCEPTED, UNDO_PATTERN
 
 FORMS = """
 SELECT DISTINCT l.tenant, l.target_id, l.secret_hash, o.secret_hash AS form FROM (
@@ -15,10 +15,20 @@ SELECT DISTINCT l.tenant, l.target_id, l.secret_hash, o.secret_hash AS form FROM
 """
 """For each of `secrets`, the hashes of all its forms: a changed rule may match more or less of the same text."""
 
-TRIAGE_VIEW = f"""
+UNDOES_SQL = f"try_cast(regexp_extract(author, '{UNDO_PATTERN}', 1) AS BIGINT)"
+"""The number of the decision that a row of the table `triage` undoes; null for the row of a decision."""
+IN_FORCE = f"""(
+  FROM triage_rows ANTI JOIN (SELECT {UNDOES_SQL} AS seq FROM triage_rows) USING (seq) WHERE {UNDOES_SQL} ISNULL
+)"""
+"""The rows of the decisions that have not been undone."""
+
+
+def triage_of(rows: str) -> str:
+    """Return the SQL of the view `triage` for a subquery of `triage_rows`."""
+    return f"""
 WITH judged AS (
   SELECT DISTINCT t.*, o.target_id, o.secret_hash
-  FROM triage_rows t LEFT JOIN (
+  FROM {rows} t LEFT JOIN (
     SELECT tenant, finding_id AS name, target_id, secret_hash FROM occurrence_rows
     WHERE kind = 'found' AND finding_id IN (SELECT finding_id FROM triage_rows)
     UNION ALL
@@ -51,6 +61,9 @@ SELECT tenant, coalesce(f.finding_id, l.finding_id) AS finding_id,
 FROM last l LEFT JOIN findings f USING (tenant, target_id, secret_hash)
 LEFT JOIN again USING (tenant, target_id, secret_hash)
 """
+
+
+TRIAGE_VIEW = triage_of(IN_FORCE)
 """Each finding with the last triage decision on its secret in its target, whichever rule's finding that was made on.
 `holds` is the status in effect now, since an acceptance may have expired, and `fixed` may have turned out false.
 """

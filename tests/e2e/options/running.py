@@ -48,7 +48,7 @@ class Runner:
         values = {name: str(getattr(self, name)) for name in re.findall(r"\{(\w+)\}", line)}
         copy = self._root / self.unique
         shutil.copytree(self.samples, copy, ignore=lambda *_: () if "damaged" in line else ("damaged",))
-        for state in values.keys() & {"state", "live", "many"}:
+        for state in values.keys() & {"state", "decided", "live", "many"}:
             values[state] = str(shutil.copytree(values[state], copy / "state"))
         self._asked.clear()
         before = _times(copy)
@@ -125,6 +125,12 @@ class Runner:
         """A state of `repo` and `folder`. Each run gets its own copy."""
         scan = "scan -j1 --rules ../rules.toml @ {samples}"
         return self._prepare("state", f"{scan}/repo ; {scan}/folder")
+
+    @cached_property
+    def decided(self) -> Path:
+        """A copy of `state` with two decisions on `finding`."""
+        shutil.copytree(self.state, self._root / "decided")
+        return self._prepare("decided", "findings accept {finding} --reason x @ ; findings fix {finding} @")
 
     @cached_property
     def live(self) -> Path:
