@@ -20,6 +20,7 @@ from gossip.engine.incremental.order import TargetProgress
 from gossip.engine.incremental.records import shard_of
 from gossip.operators.failures import reported
 from gossip.operators.pace import PacedLogic
+from gossip.operators.removals import add_removals
 from gossip.operators.rounds import Assignments
 from gossip.operators.worker import Worker
 from gossip.schemas.ledger import KIND_HEAD, UnitRecord
@@ -167,9 +168,11 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             shard = self._shard_of(record.target_id)
             files = getattr(head, "current_files", None)
             find = self._value_paths(files, searched_commit(shard.last_head(record))) if files else None
-            record.events, whole = presence(head, shard.seen(record.target_id), find)
+            seen = list(shard.seen(record.target_id))
+            record.events, whole = presence(head, seen, find)
             if reopened := shard.reopen(record, head):
                 self._waiting.append(Result(mark.target, reopened))
+            whole &= add_removals(self._worker, shard, record, head, seen)
             # HEAD may have moved since the plan was made, and the next scan trusts the commit in the version.
             if not whole or searched_commit(record.version) not in ("", head.commit):
                 record.version = ""  # no target has this version, so the next scan compares again

@@ -105,6 +105,10 @@ class ValueFinder:
                 found[secret].setdefault(value_place.file.path, value_place)
         return {secret: list(by_path.values()) for secret, by_path in found.items()}
 
+    def secrets_in(self, file: StoredFile) -> set[str]:
+        """Return the secrets whose values are in one file, which may be of any commit."""
+        return {secret for secret, _ in self._places_in((file,))}
+
     @cached_property
     def _forms(self) -> dict[str, list[Form]]:
         """The forms of the secrets that can be read again. A blob is opened once for all that are sought in it."""

@@ -44,6 +44,9 @@ KIND_ACCESS = "access"
 """Unit kind for an outage of a whole target: `failed_retryable` at its start, and `skipped` once it is over."""
 UNITS_WITHOUT_CONTENT = (KIND_ACCESS, KIND_FINDINGS, KIND_COVERED, KIND_WALK, KIND_RULES, KIND_CHANGE, KIND_HEAD)
 
+REMOVAL_KINDS = ("removed", "on_branch")
+"""The kinds of event that say what became of a secret that is not in the head."""
+
 CODE = re.compile(rf"(?=.*[^ ])[A-Za-z0-9 _\-.:/]{{1,{CODE_CHARS_MAX}}}")
 
 
@@ -115,9 +118,12 @@ class Event:
 
     `present` and `absent` state whether the occurrence is in the head of the target, as of `commit`. A `present`
     with a `path` says that the content is gone, but the file at that path has the same value.
+
+    `removed` and `on_branch` are about the occurrence's secret, which is not in the head. The first has the `commit`
+    that removed its last place, if that is known. The second has, as `path`, a branch whose tip still has it.
     """
 
-    kind: Literal["retracted", "restored", "present", "absent"]
+    kind: Literal["retracted", "restored", "present", "absent", "removed", "on_branch"]
     rule_id: str = ""
     rule_fingerprint: str = ""
     finding_id: str = ""
@@ -133,7 +139,7 @@ class Event:
     def __post_init__(self) -> None:
         if self.kind in {KIND_RETRACTED, KIND_RESTORED} and not self.rule_fingerprint:
             raise MisuseError(f"event {self.kind}: it is about a rule; give its fingerprint")
-        if self.kind in {KIND_PRESENT, KIND_ABSENT} and not (self.finding_id and self.occurrence_id):
+        if self.kind in {KIND_PRESENT, KIND_ABSENT, *REMOVAL_KINDS} and not (self.finding_id and self.occurrence_id):
             raise MisuseError(f"event {self.kind}: it is about an occurrence; give its id and its finding's")
 
     @property

@@ -94,6 +94,9 @@ class Shard(Protocol):
     def last_head(self, record: UnitRecord) -> str:
         """Return the version of the last `head` unit of a record's target; empty if the rules have changed since."""
 
+    def searched_tips(self, target_id: str) -> set[str]:
+        """Return the tips whose history the stored removals of a target account for."""
+
     def seen(self, target_id: str) -> Iterator[Seen]:
         """Yield each occurrence of a target once, under all policies, committed or not, the newest first."""
 

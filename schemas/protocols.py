@@ -203,6 +203,20 @@ class IncrementalSource(Source, Protocol):
         """Return the current state of the target. Raises GossipError if it cannot be determined."""
 
 
+REFS_VERSION = "refs-"
+"""The start of a head's `refs_version`. A `head` mark without such a word was written without looking for removals."""
+
+
+class Removal(NamedTuple):
+    """What became of a secret that is not in the current files. All fields are empty if no known commit removed it."""
+
+    commit: str = ""
+    date: str = ""
+    """The committer date, ISO 8601."""
+    branch: str = ""
+    """The ref of a branch whose tip still has the secret. There is no commit then."""
+
+
 class Seen(NamedTuple):
     """The fields of a stored occurrence that are needed to check whether it is still present."""
 
@@ -223,6 +237,10 @@ class Seen(NamedTuple):
     value_path: str = ""
     """The file that had its value at the last scan, if the occurrence is present for that reason alone."""
     retracted: bool = False
+    past_value_paths: frozenset[str] = frozenset()
+    """Every `value_path` that it has had."""
+    removal: Removal | None = None
+    """The last removal of its secret, unless one of the secret's occurrences has come or gone since."""
 
 
 class StoredFile(NamedTuple):

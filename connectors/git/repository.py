@@ -161,6 +161,11 @@ class Repository:
         """The id of HEAD's commit, None where it has none yet. Raises PermanentError if it cannot be known."""
         return self.refs.head(self._own_prefix())
 
+    @cached_property
+    def head_left_out(self) -> bool:
+        """Whether HEAD names a branch that was not fetched, as in a mirror of selected refs."""
+        return not self._selection.everything and self.head() is None and self.workdir is None
+
     def _own_prefix(self) -> bytes:
         """The prefix of the names of this worktree's own refs; empty for the main worktree."""
         gitdir, common = (os.path.realpath(os.fsencode(path)) for path in (self.git.path, self.common))

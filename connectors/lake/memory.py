@@ -16,7 +16,7 @@ from gossip.connectors.lake.shard import CommitShard, commit_together, half_comm
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.triage import Verdicts
 from gossip.engine.identity import match_id, tenant_id
-from gossip.engine.incremental.ledger import ledger_state
+from gossip.engine.incremental.ledger import ledger_state, searched_tips
 from gossip.engine.incremental.news import SecretRanks, Shown, backfill_of
 from gossip.engine.incremental.policies import LedgerRow, Running, Standing, standing
 from gossip.engine.incremental.records import Records, shard_of
@@ -27,13 +27,14 @@ from gossip.schemas.ledger import (
     KIND_ACCESS,
     KIND_HEAD,
     KIND_RULES,
+    REMOVAL_KINDS,
     STATUS_OF_LABEL,
     UNITS_WITHOUT_CONTENT,
     ShardContext,
     UnitRecord,
 )
 from gossip.schemas.memory import LedgerState, News, Shard
-from gossip.schemas.protocols import Seen
+from gossip.schemas.protocols import Removal, Seen
 from gossip.schemas.rows import FINDING_ROW, stored_finding
 from gossip.schemas.tables import KIND_ABSENT, KIND_FOUND, KIND_PRESENT, OCCURRENCES
 
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Head
     from gossip.schemas.rows import Columns
 
+_NO_PATHS = frozenset[str]()
 _VERDICTS_PAUSE = timedelta(seconds=15)
 """Longest time that triage decisions are cached. They are read once for all targets of a commit."""
 
@@ -147,6 +149,7 @@ class LakeMemory:
             "secret_hash",
             "preview",
             "decode_path",
+            "commit",
             "date",
             "kind",
             "seq",
@@ -156,17 +159,28 @@ class LakeMemory:
         later = zip(*(buffered[name] for name in columns), strict=True)
         presence: dict[str, tuple[tuple[int, int], bool, str]] = {}
         found: dict[str, tuple[Any, ...]] = {}
-        for *where, date, kind, seq, ordinal in chain(self.found(target_id, shard, columns), later):
+        value_paths: dict[str, frozenset[str]] = {}
+        removals: list[tuple[tuple[int, int], str, Removal | None]] = []
+        for *where, commit, date, kind, seq, ordinal in chain(self.found(target_id, shard, columns), later):
             if kind == KIND_FOUND:
                 found[where[0]] = (date or "", *where)
             elif kind in (KIND_PRESENT, KIND_ABSENT):
                 event = ((seq, ordinal), kind == KIND_PRESENT, where[2] or "")
                 presence[where[0]] = max(presence.get(where[0], event), event)
+                if where[2]:
+                    value_paths[where[0]] = value_paths.get(where[0], _NO_PATHS) | {where[2]}
+            elif kind in REMOVAL_KINDS:
+                removals.append(((seq, ordinal), where[0], Removal(commit or "", date or "", where[2] or "")))
+        if removals:  # a later change of presence cancels a removal
+            removals += ((moment, name, None) for name, (moment, _, _) in presence.items())
+        secret_at = 1 + columns.index("secret_hash")
+        last = {found[name][secret_at]: removal for _, name, removal in sorted(removals) if name in found}
         for _, *place, container, mark, secret, preview, steps in sorted(found.values(), reverse=True):
             _, present, value_path = presence.get(place[0], (None, None, ""))
             match = match_id(tenant, item, bytes.fromhex(mark), bytes.fromhex(secret))
             value = secret, preview or "", tuple(steps or ()), value_path
-            yield Seen._make((*place, tuple(container or ()), present, match, *value, False))
+            past = value_paths.get(place[0], _NO_PATHS), last.get(secret)
+            yield Seen._make((*place, tuple(container or ()), present, match, *value, False, *past))
 
     def shard(self, number: int) -> LakeShard:
         """Open a shard for writing. Creates the lake if there is none."""
@@ -308,6 +322,11 @@ class LakeShard:
     def last_head(self, record: UnitRecord) -> str:
         """The version of the last `head` mark of a record's target; empty if the rules have changed since."""
         return (self._targets.get(record.target_id) or self._load(record)).head
+
+    def searched_tips(self, target_id: str) -> set[str]:
+        """The tips whose history the stored removals of a target account for."""
+        stands, rows = self._memory.stands(target_id, self._number)
+        return searched_tips(rows, stands)
 
     def seen(self, target_id: str) -> Iterator[Seen]:
         """Each occurrence of a target once, as the lake has it after the next commit."""

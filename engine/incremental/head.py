@@ -54,7 +54,8 @@ class HeadVersion:
         if values and self._all:
             values += "-on-disk"  # the files of the commit are not searched
         files = self._files.hexdigest() if self._any else ""
-        return " ".join(filter(None, (commit, asked, values, getattr(self._head, "staged", ""), files))) or "empty"
+        staged, refs = getattr(self._head, "staged", ""), getattr(self._head, "refs_version", "")
+        return " ".join(filter(None, (commit, asked, values, staged, files, refs))) or "empty"
 
 
 def searched_commit(version: str) -> str:
@@ -124,13 +125,14 @@ def _by_value(seen: Iterable[Seen], held: set[Seen], find: ValuePaths) -> dict[S
     if not gone:
         return {}
     paths = find(
-        {secret: [_place_of(one) for one in own] for secret, own in gone.items()},
+        {secret: [secret_place(one) for one in own] for secret, own in gone.items()},
         {secret: own[0].value_path or own[0].path for secret, own in gone.items() if own[0].present},
         {secret for secret, own in gone.items() if any(one.present is not False for one in own)},
     )
     return {one: path for secret, path in paths.items() for one in (gone[secret][:1] if path else gone[secret])}
 
 
-def _place_of(seen: Seen) -> SecretPlace:
+def secret_place(seen: Seen) -> SecretPlace:
+    """The place from which the value of an occurrence can be read again."""
     shared = {name: getattr(seen, name) for name in SecretPlace._fields if name in Seen._fields}
     return SecretPlace(**shared, rule_id="", confidence=0, validation="", facts=(), target="", line=0)

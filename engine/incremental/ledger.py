@@ -16,6 +16,7 @@ from gossip.schemas.ledger import (
     read_coverage,
 )
 from gossip.schemas.memory import Failure, LedgerState
+from gossip.schemas.protocols import REFS_VERSION
 
 _FAILED = (Status.FAILED_RETRYABLE, Status.FAILED_PERMANENT)
 
@@ -45,6 +46,15 @@ def last_end(rows: list[LedgerRow], stands: Standing) -> LedgerRow | None:
     """The mark that ended the last complete scan of a target, or None if its rules have changed since."""
     last = max((row for row in rows if row.kind in (KIND_RULES, KIND_HEAD)), default=None)
     return last if last is not None and last.kind == KIND_HEAD and last.policy == stands.policy else None
+
+
+def searched_tips(rows: list[LedgerRow], stands: Standing) -> set[str]:
+    """The tips that were covered when the last scan ended, if that scan has looked for removals under these rules."""
+    end = last_end(rows, stands)
+    if end is None or REFS_VERSION not in end.version:
+        return set()
+    covered = (row for row in rows if row.kind == KIND_COVERED and row.moment < end.moment)
+    return {tip for row in covered for tip in read_coverage(row.version)[0]}
 
 
 def _under(rows: list[LedgerRow], policies: Iterable[str], unparked: Mapping[str, int]) -> LedgerState:

@@ -55,9 +55,9 @@ def test_life_in_a_repository(tmp_path: Path, rules: str) -> None:
     five = push({b"renamed/b.txt": body(token, "moved")}, five)
     assert scanned() == [("token", "reappeared", 3, "a.txt", one, None)]
     side = push({b"c.txt": body(plain_token(2))}, one, ref="refs/heads/side")
-    assert ("token", "removed", 1, "c.txt", side, five) in scanned()
-    pushed = push({b"x.txt": b"nothing"})
-    rows = [("token", "removed", 1, "c.txt", side, five), ("token", "removed", 3, "a.txt", one, pushed)]
+    assert ("token", "open", 1, "c.txt", side, None) in scanned()
+    push({b"x.txt": b"nothing"})
+    rows = [("token", "open", 1, "c.txt", side, None), ("token", "removed", 3, "a.txt", one, side)]
     assert scanned() == rows
 
 

@@ -70,7 +70,7 @@ class Introduced(NamedTuple):
     losses: tuple[Loss, ...]
 
 
-_ADDED = {20: re.compile(rb"(?s)(.{20})([^\0]*)\0"), 32: re.compile(rb"(?s)(.{32})([^\0]*)\0")}
+ADDED_FILES = {20: re.compile(rb"(?s)(.{20})([^\0]*)\0"), 32: re.compile(rb"(?s)(.{32})([^\0]*)\0")}
 """Patterns that split `Introduced.added`, by the size of an id."""
 
 
@@ -159,7 +159,7 @@ def introduce(walker: Walker, history: History, wanted: Container[bytes] | None 
 
 def files_in(walker: Walker, graph: Graph) -> Iterator[tuple[bytes, bytes]]:
     """Yield (path, blob id) of the files that the commits of a graph introduce. Losses are not reported."""
-    files = _ADDED[walker.store.form.size]
+    files = ADDED_FILES[walker.store.form.size]
     for history in histories(walker.store, graph, ()):
         for added in introduce(walker, history).added:
             yield from ((path, blob) for blob, path in files.findall(added))
@@ -194,7 +194,7 @@ def walk_commits(
     places: dict[tuple[bytes, bytes], BlobPlace] = {}
     counts: Counter[bytes] = Counter()
     by_path: list[BlobPlace] = []
-    files = _ADDED[walker.store.form.size]
+    files = ADDED_FILES[walker.store.form.size]
     for number, (commit, added) in enumerate(zip(history.commits, history.added, strict=True), history.first):
         here: Place | None = None
         for blob, path in files.findall(added) if added else ():

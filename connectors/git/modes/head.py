@@ -15,15 +15,16 @@ from gossip.connectors.git.packs.entries import parse_entries
 from gossip.engine.findings import display_path
 from gossip.engine.roles import role_of
 from gossip.schemas.errors import PermanentError
-from gossip.schemas.protocols import StoredFile
+from gossip.schemas.protocols import REFS_VERSION, StoredFile
 from gossip.schemas.roles import ROLE_RANKS
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Collection, Iterator, Mapping
 
     from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.repository import Checkout, Repository
-    from gossip.schemas.protocols import CurrentFiles, Opened, Seen
+    from gossip.schemas.protocols import CurrentFiles, Opened, Removal, Seen
+    from gossip.schemas.removals import GoneSecret
     from gossip.schemas.selection import Selection
 
 
@@ -45,6 +46,7 @@ class RepositoryHead:
         self._selection, self._checkout, self._reopen = selection, checkout, reopen
         name = repository.head()
         self._store = store
+        self._repository = repository
         self.commit = name.hex() if name else ""
         self._commit = store.read(name)[1] if name else b""
         self._disk = DiskHead(repository.workdir) if repository.workdir is not None else None
@@ -58,6 +60,27 @@ class RepositoryHead:
     def additions(self) -> CommitAdditions:
         """Compares commits with their parents."""
         return CommitAdditions(self._store, TreeReader(self._store, self._selection), self.commit)
+
+    @cached_property
+    def refs_version(self) -> str:
+        """A digest of the refs and of the shallow commits; empty if no history is scanned."""
+        tips = self._repository.tips() if self._reopen else []
+        text = ascii((tips, sorted(self._repository.shallow())))
+        return REFS_VERSION + blake3(text.encode()).hexdigest() if tips else ""
+
+    def removals(
+        self,
+        secrets: Mapping[str, GoneSecret],
+        searched_tips: Collection[str],
+        values_in: Callable[[StoredFile], set[str]],
+    ) -> dict[str, Removal]:
+        """Return the branch or the removing commit of secrets that HEAD lacks. See `RemovalHistory`."""
+        from gossip.connectors.git.history.removals import RemovalSearch, Tips
+        from gossip.connectors.git.history.secret_files import SecretFiles
+
+        tips = Tips(self._repository.head(), self._repository.tips(), self._repository.shallow())
+        files = SecretFiles(self._store, self._selection, secrets, values_in)
+        return RemovalSearch(self._store, tips, files).removals(secrets, searched_tips)
 
     @cached_property
     def _author(self) -> tuple[str, str, str]:
@@ -126,6 +149,8 @@ class RepositoryHead:
         """
         if not seen.object_id:
             return self._disk is not None and self._disk.holds(seen)
+        if self._repository.head_left_out:  # nothing shows that what an earlier scan saw in HEAD has gone
+            return bool(seen.present)
         if self.path_of(seen.object_id, seen.path, by_content=seen.end > seen.start) is not None:
             return True
         return any(StoredFile(raw, seen.object_id) in self._uncommitted.get(raw, ()) for raw in raw_paths(seen.path))

@@ -39,6 +39,18 @@ _GLOB = lazy.regex(r"[*?\[]")
 _STEP = lazy.regex(r"[~^]")
 """Separates the ref from the ancestry steps in a revision such as `main~2`."""
 _BAD = lazy.regex(r"[\x00-\x20\x7f~^:\\]")
+_BRANCH = lazy.regex(
+    r"refs/heads/.+|(worktrees/[^/]+/)?HEAD|refs/remotes/(?!([^/]+/)?(pr|pull|merge-requests)/\d+(/head|/merge)?$).+"
+)
+
+
+def is_branch(name: str) -> bool:
+    """Whether a ref is a local or remote-tracking branch, or a checkout. A fetched pull request is not.
+
+    >>> [is_branch(f"refs/{name}") for name in ("remotes/origin/next", "remotes/origin/pr/7", "pull/7/head", "tags/v1")]
+    [True, False, False, False]
+    """
+    return _BRANCH.fullmatch(name) is not None
 
 
 @dataclass(frozen=True)
