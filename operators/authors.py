@@ -55,6 +55,7 @@ class RedactedHead:
         self._head = head
         self.current_files = getattr(head, "current_files", None)
         self.additions = getattr(head, "additions", None)
+        self.refs_version, self.removals = getattr(head, "refs_version", ""), getattr(head, "removals", None)
         self.commit, self.date = head.commit, head.date
         self.author, self.email = maker.author(head.author, head.email)
 

@@ -10,7 +10,10 @@ _FIRST = (
     Column("confidence", "int64", "Highest confidence of its occurrences, from 0 to 10."),
     Column("level", "string", "`low`, `medium` or `high`: the confidence in words."),
     Column(
-        "state", "string", "What scans saw: `present`, `removed`, `reappeared`, `retracted`, or `open` (unknown).", True
+        "state",
+        "string",
+        "What scans saw: `present`, `removed`, `reappeared`, `retracted`, or `open` (unknown, or on another branch).",
+        True,
     ),
     Column(
         "status",
@@ -35,7 +38,7 @@ _FIRST = (
     Column("first_path", "string", "Path of its oldest occurrence."),
     Column("first_line", "int64", "Line of that occurrence, from 1."),
     Column("first_object_id", "string", "Git blob of that occurrence."),
-    Column("removed_commit", "string", "Commit that removed the secret's last place; null if there is none."),
+    Column("removed_commit", "string", "Commit that removed the secret's last place; null if none is known."),
     Column("removed_at", "timestamp", "When a scan saw the secret go; null if it was gone before the first scan."),
     Column("secret_hash", "string", "Keyed hash of the secret. It is the same in all targets of a tenant.", True),
     Column("preview", "string", "Redacted secret: at most its first four characters, then its length."),
@@ -62,7 +65,7 @@ _OF_SECRETS = (
 _LAST = (
     Column("reopened", "string", "Why a secret that was marked as fixed is open again."),
     Column("reopened_at", "timestamp", "When that was noticed."),
-    Column("removed_date", "timestamp", "Date of `removed_commit`."),
+    Column("removed_date", "timestamp", "Committer date of `removed_commit`."),
     Column("labels", "map", "Labels of the target, by name."),
     Column("owners", "strings", "Code owners of its paths, sorted."),
 )

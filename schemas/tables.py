@@ -64,7 +64,12 @@ _SHARD = (
 )
 
 OCCURRENCES_COLUMNS: tuple[Column, ...] = (
-    Column("kind", "string", "`found`, or an event: `retracted`, `restored`, `present`, `absent`.", True),
+    Column(
+        "kind",
+        "string",
+        "`found`, or an event: `retracted`, `restored`, `present`, `absent`, `removed`, `on_branch`.",
+        True,
+    ),
     *_SHARD,
     Column("seen_at", "timestamp", "When the shard received the row, by its clock; for `found`, first seen.", True),
     Column("finding_id", "string", "The secret under its rule in its target: 64 hex digits. Null for rule events."),

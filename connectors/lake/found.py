@@ -221,6 +221,14 @@ class Findings:
             )
             return next(iter(found.to_arrow_table().to_pylist()), None)
 
+    def branch(self, tenant: str, target_id: str, secret_hash: str) -> str | None:
+        """Return the ref of a branch whose tip has a secret that is not in the current files, if there is one."""
+        self._reader.provide(["heads"])
+        sql = "SELECT max(branch) FROM heads WHERE tenant = $1 AND target_id = $2 AND secret_hash = $3"
+        with Explained():
+            ref: str | None = self._connection.execute(sql, [tenant, target_id, secret_hash]).fetchall()[0][0]
+        return ref
+
     def also(self, finding_id: str, named: str) -> list[dict[str, Any]]:
         """Return `finding_id`, `rule_id`, `status` and `state` of the other findings of a secret.
 

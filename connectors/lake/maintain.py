@@ -117,6 +117,8 @@ CHECKS: tuple[tuple[str, str, str], ...] = (
             "SELECT unit_id AS id FROM occurrence_rows WHERE CASE WHEN kind = 'found' THEN secret_hash IS NULL "
             "OR occurrence_id IS NULL OR finding_id IS NULL "
             "WHEN kind IN ('present', 'absent') THEN occurrence_id IS NULL OR finding_id IS NULL "
+            "WHEN kind = 'removed' THEN occurrence_id IS NULL OR finding_id IS NULL OR path IS NOT NULL "
+            "WHEN kind = 'on_branch' THEN occurrence_id IS NULL OR finding_id IS NULL OR path IS NULL "
             "WHEN kind IN ('retracted', 'restored') THEN rule_fingerprint IS NULL ELSE true END"
         ),
     ),

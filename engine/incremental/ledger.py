@@ -53,7 +53,9 @@ def searched_tips(rows: list[LedgerRow], stands: Standing) -> set[str]:
     end = last_end(rows, stands)
     if end is None or REFS_VERSION not in end.version:
         return set()
-    covered = (row for row in rows if row.kind == KIND_COVERED and row.moment < end.moment)
+    # That scan's `covered` mark may directly follow its end. One with newer commits comes after their units.
+    last = min((row.moment for row in rows if row.moment > end.moment), default=end.moment)
+    covered = (row for row in rows if row.kind == KIND_COVERED and row.moment <= last)
     return {tip for row in covered for tip in read_coverage(row.version)[0]}
 
 

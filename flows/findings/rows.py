@@ -89,6 +89,8 @@ def _row(record: Mapping[str, Any], current_path: CurrentPaths) -> Row:
     shown = min(present or places, key=lambda place: (bool(place["unreachable"]), ROLE_RANKS[place["role"]]))
     in_files = False if record["state"] == "open" and is_message(shown["path"]) else _IN_FILES.get(record["state"])
     remarks = [record["status"]] if record["status"] != "open" else []
+    if record["state"] == "open" and record["at_head"] is False:
+        remarks.append("on another branch")
     if record["reopened"]:
         remarks.append(f"open again: {record['reopened']}")
     if in_files is False and not (record["first_object_id"] or shown["object_id"]):

@@ -80,8 +80,7 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
     yield f"  status     {_status(row)}"
     if row["live"] is not None:
         yield from _verdict(row)
-    removed = f", removed in {row['removed_commit']}" if row["removed_commit"] else ""
-    yield f"  in files   {_HEAD[row['state']]}{removed}"
+    yield from _presence(row)
     for other in row["also"]:
         yield f"  found as   {other['rule_id']}  {other['finding_id'][:12]}  {other['status']}, {other['state']}"
     introduced, first, last = (_time(row[name]) for name in ("introduced", "first_seen", "last_seen"))
@@ -96,6 +95,16 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
     yield f"  places     {row['places']}"
     for place in row["occurrences"]:
         yield from _place(place)
+
+
+def _presence(row: Mapping[str, Any]) -> Iterable[str]:
+    if ref := row.get("branch"):
+        yield f"  in files   on another branch: {ref.removeprefix('refs/heads/').removeprefix('refs/remotes/')}"
+        return
+    removed = f", removed in {row['removed_commit']}" if row["removed_commit"] else ""
+    yield f"  in files   {_HEAD[row['state']]}{removed}"
+    if row["removed_date"]:
+        yield f"  removed    {_time(row['removed_date'])}"
 
 
 def _status(row: Mapping[str, Any]) -> str:

@@ -142,12 +142,13 @@ def show_finding(name: str, values: Mapping[str, Any]) -> None:
         row["also"] = found.also(row["finding_id"], finding)
         rows = with_source_lines(list_rows(found.summaries() if values["fmt"] != "json" else []), found, values)
         last_check = found.verification(tenant, row["secret_hash"]) if row["live"] else None
+        branch = found.branch(tenant, row["target_id"], row["secret_hash"]) if row["state"] == "open" else None
     references, checks = advice(Path(values["rules_file"]) if values["rules_file"] else None)
     row["references"] = list(references.get(row["rule_id"], ()))
     # The rule whose check got an answer identifies the provider, even if this finding comes from a generic rule.
     answered = last_check["rule_id"] if last_check and row["live"] != "unclear" else ""
     revoking = checks.get(answered) or checks.get(row["rule_id"])
-    row |= {"live_check": last_check, "revoke": revoking._asdict() if revoking else None}
+    row |= {"live_check": last_check, "revoke": revoking._asdict() if revoking else None, "branch": branch}
     out = Output(None)
     if values["fmt"] == "json":
         out.write(json_utf8(row) + b"\n")

@@ -12,10 +12,13 @@ import tempfile
 from collections import Counter
 from contextlib import closing
 
+from gossip.connectors.git.refs.selection import is_branch
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
+from gossip.engine.detect.values import is_distinctive
 
 AGREES, ON_BRANCH, UNEXPLAINED = "agrees", "is at the tip of the named branch", "UNEXPLAINED"
+_LONGER_WORD = "git log -S also counts the text inside longer words"
 _SECRETS = """
 SELECT s.finding_id, s.removed_commit, h.branch, min(struct_pack(o.object_id, o.start, o."end", o.path)) FILTER (
   o."end" > o.start AND len(o.container_path) = 0 AND o.object_id <> '' AND o.path NOT LIKE '<%')
@@ -45,23 +48,27 @@ class Git:
         theirs = (self.run(*log, "HEAD", "--branches", "--remotes") or self.run(*log, "--all")).decode().strip()
         return self._reason(value, ours, theirs), theirs
 
+    def _only_in_words(self, commit: str, value: bytes) -> bool:
+        return not any(self.has(revision, value, "-w") for revision in (commit, f"{commit}^"))
+
     def _reason(self, value: bytes, ours: str, theirs: str) -> str:
         if not ours:
             tips = self.run("for-each-ref", "--format=%(refname)", "--contains", theirs) if theirs else b""
             kept = [ref for ref in tips.decode().split() if self.has(ref, value)]
-            never = not theirs or (kept and not any(ref.startswith("refs/heads/") for ref in kept))
-            return "no commit removed it: no branch leads to it" if never else UNEXPLAINED
+            if not theirs or (kept and not any(map(is_branch, kept))):
+                return "no commit removed it: no branch leads to it"
+            return _LONGER_WORD if self._only_in_words(theirs, value) else UNEXPLAINED
         if ours == theirs:
             return AGREES
         parents = self.run("rev-parse", f"{ours}^@").decode().split()
         if not any(self.has(parent, value) for parent in parents):
             return UNEXPLAINED
         if self.has(ours, value, "-w"):
-            return "the text stayed in a file where no rule matches it"
+            return UNEXPLAINED if is_distinctive(value) else "a short value counts only with the name before it"
         if len(parents) > 1:
             return "a merge removed it, and git log -S skips merges"
-        if not any(self.has(revision, value, "-w") for revision in (theirs, f"{theirs}^")) or self.has(ours, value):
-            return "git log -S also counts the text inside longer words"
+        if self._only_in_words(theirs, value) or self.has(ours, value):
+            return _LONGER_WORD
         if self.has(theirs, value):
             return "the commit of git log -S still has the text"
         return UNEXPLAINED

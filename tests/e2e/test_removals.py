@@ -5,6 +5,7 @@ from unittest.mock import patch
 
 import pytest
 
+from gossip.connectors.git.history.removals import RemovalSearch
 from gossip.connectors.git.modes.head import RepositoryHead
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
@@ -74,7 +75,8 @@ def test_backfill_and_later_scans(project):
     assert project.scanned() == ("removed", fix, False)
     assert project.shown() == [f"in files   no, removed in {fix}", "removed    2025-06-15 15:06:40 UTC"]
     tip = project.push(CLEAN, tip)
-    assert project.scanned() == ("removed", fix, False)
+    with patch.object(RemovalSearch, "_walk", side_effect=AssertionError("old commits are walked again")):
+        assert project.scanned() == ("removed", fix, False)
     again = project.push(CLEAN, project.push(LEAK, tip))
     assert project.scanned() == ("removed", again, False)
     assert project.rows("SELECT commit FROM history WHERE kind = 'removed' ORDER BY moment") == [(fix,), (again,)]

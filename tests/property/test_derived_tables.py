@@ -69,6 +69,20 @@ class _Lake:
         events = [Event(kind, "", "", one.finding_id, one.occurrence_id) for kind, one in zip(kinds, own, strict=True)]
         self._commit(target, events=events)
 
+    def removal(self):
+        """All secrets of a target leave the head. Then their branches change while the head stays."""
+        target = self.random.choice(self.found).target
+        ids = [("", "", one.finding_id, one.occurrence_id) for one in self.found if one.target == target]
+        kinds = [("on_branch", {"path": "refs/heads/next"}), ("removed", {"commit": "c1", "date": START.isoformat()})]
+
+        def removals():
+            chosen = self.random.choices([*kinds, ("removed", {})], k=len(ids))
+            return [Event(kind, *one, **fields) for one, (kind, fields) in zip(ids, chosen, strict=True)]
+
+        self._commit(target, events=[*(Event("absent", *one) for one in ids), *removals()])
+        update(self.place)
+        self._commit(target, events=removals())
+
     def decision(self):
         self._decide(self.random.choice(STATUSES))
 

@@ -68,8 +68,7 @@ SELECT {SECRET_KEY}, finding_id, max(last_of_all) AS last_found, coalesce(any_va
        bool_and(coalesce(unreachable, false)) AS unreachable,
        arg_min(struct_pack(commit, author, email, date, path, line, object_id), age) AS f, min(age) AS first_age,
        arg_max(validation, moment) AS validation, arg_max(rule_fingerprint, moment) AS rule_fingerprint,
-       bool_or(presence = 'present') AS at_head, arg_max(presence_commit, presence_moment) AS left_by,
-       max(presence_moment) AS left_moment,
+       bool_or(presence = 'present') AS at_head,
        min(role_rank) AS best_ever, min(if(presence = 'present', role_rank, NULL)) AS best_today,
        arg_max(tags, moment) AS tags, max(try_cast(nullif({FACT_SQL[EXPIRES]}, '') AS TIMESTAMPTZ)) AS expires
 FROM valid LEFT JOIN seen USING (tenant, finding_id) LEFT JOIN finding_owners USING (tenant, finding_id) GROUP BY ALL
@@ -99,7 +98,7 @@ LEFT JOIN triage t USING (tenant, finding_id) LEFT JOIN live_secrets v USING (te
 
 
 _WITH_STATE_OF_VALUE = f"""
-SELECT * REPLACE (bool_or(at_head) OVER same AS at_head, arg_max(left_by, left_moment) OVER same AS left_by)
+SELECT * REPLACE (bool_or(at_head) OVER same AS at_head)
 FROM finding_groups WINDOW same AS (PARTITION BY {SECRET_KEY}, retracted)
 """
 """Gives each finding the state of its secret. A retracted finding stays retracted."""
@@ -112,7 +111,7 @@ SELECT {SECRET_KEY}, {", ".join(f"arg_min_null({name}, precedence) AS {name}" fo
        flatten(list(files)) AS files, min(introduced) AS introduced, min(first_seen) AS first_seen,
        max(greatest(last_seen, last_of_all)) AS last_seen,
        bool_and(retracted) AS retracted, bool_and(unreachable) AS unreachable,
-       arg_min(f, first_age) AS f, bool_or(at_head) AS at_head, arg_max(left_by, left_moment) AS left_by,
+       arg_min(f, first_age) AS f, bool_or(at_head) AS at_head,
        min(best_ever) AS best_ever, min(best_today) AS best_today, max(expires) AS expires,
        list_sort(any_value(ids)) AS finding_ids, list_sort(list(rule_id)) AS rule_ids,
        list_sort(list_distinct(flatten(list(owners)))) AS owners,

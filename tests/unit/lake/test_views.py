@@ -40,14 +40,14 @@ LIVES: list[tuple[str, list[list[Event]], tuple[object, ...]]] = [
         [
             [presence("present", OLD, "c1"), presence("present", NEW, "c1")],
             [presence("absent", OLD, "c2")],
-            [presence("absent", NEW, "c3")],
+            [presence("absent", NEW, "c4"), presence("removed", OLD, "c3")],
         ],
         ("removed", False, "c3"),
     ),
     (
         "it was never in the head",
         [[presence("absent", OLD, "c1"), presence("absent", NEW, "c1")]],
-        ("removed", False, "c1"),
+        ("removed", False, None),
     ),
     (
         "an edit moved it to another blob",
@@ -63,11 +63,11 @@ LIVES: list[tuple[str, list[list[Event]], tuple[object, ...]]] = [
         "it came back and left again",
         [
             [presence("present", OLD, "c1")],
-            [presence("absent", OLD, "c2")],
+            [presence("absent", OLD, "c2"), presence("removed", OLD, "c2")],
             [presence("present", NEW, "c3")],
             [presence("absent", NEW, "c4")],
         ],
-        ("removed", False, "c4"),
+        ("removed", False, None),
     ),
     (
         "the same is said twice",
@@ -76,6 +76,7 @@ LIVES: list[tuple[str, list[list[Event]], tuple[object, ...]]] = [
             [presence("present", OLD, "c2")],
             [presence("absent", OLD, "c3")],
             [presence("absent", OLD, "c4")],
+            [presence("removed", OLD, "c3")],
         ],
         ("removed", False, "c3"),
     ),
