@@ -18,6 +18,7 @@ from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id
 from gossip.schemas.rows import encodable
 from gossip.schemas.tables import OCCURRENCES
+from gossip.schemas.units import CONTINUES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -147,6 +148,10 @@ class Session:
             finished_at=datetime.now(UTC),
         )
         write_run(self.state.lake, run, summary)
+        if any(target.option(CONTINUES) for target in config.targets):
+            from gossip.connectors.lake.merged_targets import move_secrets
+
+            move_secrets(self.state.lake, config.tenant)
         update_tables(self.state.lake)
 
 

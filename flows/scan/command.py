@@ -16,7 +16,15 @@ from gossip.flows.scan.execution import execute, has_bytewax
 from gossip.flows.scan.fetching import fetching, mirrors_max
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
-from gossip.flows.scan.settings import baseline_of, config_of_scan, notifier_of, open_session, topic_of, use_stores
+from gossip.flows.scan.settings import (
+    baseline_of,
+    catalog_of,
+    config_of_scan,
+    notifier_of,
+    open_session,
+    topic_of,
+    use_stores,
+)
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
 from gossip.schemas.config import ScanConfig
@@ -30,6 +38,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.engine.rules.cache import Compiling
+    from gossip.flows.run.catalog import Catalogued
     from gossip.flows.run.delivery import Delivery
     from gossip.flows.run.session import Session
     from gossip.flows.scan.profile import Profiles
@@ -51,10 +60,10 @@ def run_scan(options: ScanOptions) -> int:
     check_outputs(named, options)
     known, notifier = baseline_of(options), notifier_of(options)
     to = topic_of(named, options, known)
-    with (
-        open_session(options, named, to) as session,
-        fetching(_identified(named, session, sources), options, sources) as (fetched, backfill),
-    ):
+    with ExitStack() as held:
+        session = held.enter_context(open_session(options, named, to))
+        found = None if session is None else _identified(named, options, session, sources)
+        fetched, backfill = held.enter_context(fetching(found.config if found else named, options, sources))
         config = replace(fetched, tenant_key=session.state.tenant_key) if session else fetched
         if known is not None and options.is_supplied("baseline"):
             known.note_key(config.tenant_key)  # every state has its own key, so an error would rule out all states
@@ -63,6 +72,8 @@ def run_scan(options: ScanOptions) -> int:
         profiles = _profiles() if options.profile else None
         scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
         health = scan.health(options.lists)
+        if health and found:
+            health.retired = found.retired
         extracts = backfill.extracts(config) if backfill else None
         reread = extracts.config if extracts else config
         verifying = _verifying(reread, options, session, to) if options.verify else None
@@ -105,15 +116,11 @@ def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
     return report.summary
 
 
-def _identified(config: ScanConfig, session: Session | None, sources: OpenedSources) -> ScanConfig:
-    if session is None:
-        return config
-    from gossip.flows.run.identities import with_identities
-
-    found = with_identities(config, session.state)
-    if found.targets != config.targets:  # a source that is open has the identity of its own spelling
+def _identified(config: ScanConfig, options: ScanOptions, session: Session, sources: OpenedSources) -> Catalogued:
+    found = catalog_of(config, options, session.state)
+    if found.config.targets != config.targets:  # a source that is open has the identity of its own spelling
         sources.close()
-        sources.add(target for target in found.targets if not is_waiting(target))
+        sources.add(target for target in found.config.targets if not is_waiting(target))
     return found
 
 

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from gossip.flows.run.lake_names import STORAGE_HELP, VARIABLE
 from gossip.flows.settings.options import Configurable
 from gossip.schemas.options import KAFKA_HELP, KEY_HELP, LAKE_HELP, NOTIFY_HELP, option
 from gossip.schemas.permits import Permits
 from gossip.schemas.roles import ROLES
+
+if TYPE_CHECKING:
+    from gossip.flows.targets.labels import Listed
 
 
 @dataclass(frozen=True, repr=False, eq=False)
@@ -95,3 +99,5 @@ class ScanOptions(Permits, Configurable):
     verify: bool = option(False, "--verify", "Send the secrets to their providers to check if they work.")
     lists: tuple[str, ...] = ()
     """The files of `--targets`, whose lines are in `targets`."""
+    listed: tuple[Listed, ...] = ()
+    """The lines of those files, with their labels."""

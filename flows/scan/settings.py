@@ -7,6 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.connectors.report.display import visible
+from gossip.flows.process.errors import keeping_misuse
+from gossip.flows.process.stdio import say
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.targets.mirrors import is_waiting
@@ -15,8 +18,10 @@ from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
     from gossip.connectors.kafka.events import EventTopic
+    from gossip.connectors.state.folder import State
     from gossip.flows.notify.scan import ScanNotifier
     from gossip.flows.run.baseline import KnownSecrets
+    from gossip.flows.run.catalog import Catalogued
     from gossip.flows.run.session import Session
     from gossip.flows.scan.options import ScanOptions
     from gossip.schemas.config import ScanConfig
@@ -126,6 +131,19 @@ def open_session(options: ScanOptions, config: ScanConfig, to: EventTopic | None
     key = config.tenant_key if options.tenant_key_file is not None else None
     with held_state(options.state, key, options.lake, options.storage_options) as state:
         yield Session(state, to)
+
+
+def catalog_of(config: ScanConfig, options: ScanOptions, state: State) -> Catalogued:
+    """Give the targets their ids in a state's lake, and record their labels there. Raises GossipError."""
+    from gossip.flows.run.catalog import catalogued
+    from gossip.flows.run.identities import with_identities
+
+    with keeping_misuse():
+        found = catalogued(with_identities(config, state, shared=options.share is not None), state, options.listed)
+    for warning in () if options.quiet else found.warnings:
+        say(f"gossip: {visible(warning)}\n")
+    # Whoever types the name of a retired target must learn that it cannot be read.
+    return found if options.lists else found._replace(retired=frozenset())
 
 
 def check_incremental(options: ScanOptions, config: ScanConfig) -> None:

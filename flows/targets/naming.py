@@ -12,27 +12,10 @@ from gossip.schemas.units import Target
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from gossip.flows.targets.labels import Listed
+
 STDIN = "-"
 _MODE_OPTIONS = {"since": "--since", "staged": "--staged", "checkout": "--no-history"}
-LIST_BYTES_MAX = 64 << 20
-
-
-def names_in(path: str) -> list[str]:
-    """Return the targets in a file with one per line, skipping `#` comments. Raises MisuseError."""
-    from gossip.connectors.git.remote.urls import is_remote, parse_remote
-    from gossip.engine.usertext import read_text
-
-    lines = (line.strip() for line in read_text(path, most=LIST_BYTES_MAX, names=True).split("\n"))
-    names = {number: line for number, line in enumerate(lines, 1) if line and not line.startswith("#")}
-    for number, name in names.items():
-        try:
-            if is_remote(name):
-                parse_remote(name)
-        except MisuseError as err:
-            if hides_login(name):
-                continue  # it gets a message of its own later, which is sure not to show the login
-            raise MisuseError(f"{path}, line {number}: {err}") from err
-    return list(names.values())
 
 
 def distinct(paths: Iterable[str]) -> list[str]:
@@ -50,6 +33,33 @@ def distinct(paths: Iterable[str]) -> list[str]:
             first.append(path)
             seen.update(keys)
     return first
+
+
+def by_target_name(targets: Iterable[Target], listed: Iterable[Listed]) -> dict[str, Listed]:
+    """Return the entry of each listed target. Repeated entries are combined, and the first value of a label counts."""
+    if not (entries := list(listed)):
+        return {}
+    names = {key: target.name for target in targets for key in _keys(target.location)}
+    found: dict[str, Listed] = {}
+    for one in entries:
+        if (name := next((names[key] for key in _entry_keys(one.name) if key in names), None)) is not None:
+            first = found[name] if name in found and found[name].labels else one
+            found[name] = first._replace(labels={**one.labels, **first.labels})
+    return found
+
+
+def _entry_keys(name: str) -> list[str]:
+    """Return the keys of a name, and those of the location that its target has, which lacks a login."""
+    from gossip.flows.targets.sources import has_connector
+    from gossip.flows.targets.urls import is_url, url_target
+
+    if not is_url(name):
+        return _keys(name)
+    if has_connector(name.partition("://")[0].lower()):
+        return _keys(url_target(name, 0).location)
+    from gossip.connectors.objects.names import parse_url
+
+    return [key for exact in (True, False) for key in _keys(parse_url(name, exact=exact).location)]
 
 
 def _keys(path: str) -> list[str]:

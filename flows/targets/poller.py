@@ -17,8 +17,8 @@ from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.mirror_folder import mark_watched
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.git.remote.urls import Login, Remote
-from gossip.engine.findings import item_of
-from gossip.flows.targets.mirrors import MIRRORS_FOLDER, as_mirrored, is_waiting
+from gossip.flows.targets.ids import item_if_readable
+from gossip.flows.targets.mirrors import MIRRORS_FOLDER, as_mirrored
 from gossip.flows.targets.sources import opened
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.rounds import Polled, Rounds
@@ -26,7 +26,6 @@ from gossip.operators.selection import selected, selection_of
 from gossip.operators.server_pool import SERVER_LIMIT
 from gossip.operators.shared import SharedLog
 from gossip.operators.target_list import TargetList, target_from
-from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -99,7 +98,7 @@ class Poller:
 
     def item(self, index: int) -> bytes:
         """The id of a target, which needs no mirror; empty for a local one that cannot be opened."""
-        return _item_of(self.as_named(index))
+        return item_if_readable(self.as_named(index))
 
     def server(self, target: Target) -> str:
         """The name under which the requests for a target are limited; empty for a local one."""
@@ -153,20 +152,6 @@ class Poller:
             RefSelection.of(target),
             cancelled=lambda: not self.targets.has(target.location),
         )
-
-
-def item_named(target: Target) -> bytes:
-    """The id of a target as the user named it; a remote one is not fetched."""
-    # The round of a target without an id will report the error, which any shard can do.
-    return _item_of(target) or item_of(target.kind, target.name.encode("utf-8", "surrogateescape"))
-
-
-def _item_of(target: Target) -> bytes:
-    try:
-        with opened(replace(target, kind="lost") if is_waiting(target) else target) as source:
-            return item_of(source.connector, source.instance)
-    except (GossipError, OSError):
-        return b""
 
 
 def _without_index(target: Target) -> tuple[object, ...]:

@@ -19,7 +19,6 @@ from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import tune_for_weeks, usable_cpus
 from gossip.flows.run.detector import build_detector
-from gossip.flows.run.identities import with_identities
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
 from gossip.flows.service.health import TargetHealth
@@ -31,13 +30,14 @@ from gossip.flows.share.health import SharedHealth
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import WATCH, SharedSession
 from gossip.flows.targets.poller import Poller
+from gossip.flows.watch.catalog import CatalogFollower
 from gossip.flows.watch.options import WatchOptions
 from gossip.flows.watch.pushes.service import Pushes
 from gossip.flows.watch.reloading import RELOAD_SECONDS, Reloader
 from gossip.flows.watch.settings import WatchSettings
 from gossip.flows.watch.upkeep import LakeUpkeep, MirrorUpkeep
 from gossip.operators.rounds import Assigned, Polled, Rounds
-from gossip.schemas.errors import MisuseError, RetryableError
+from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 from gossip.schemas.results import Result
 
 if TYPE_CHECKING:
@@ -90,6 +90,7 @@ class Watch(Service):
         self._notifier.configure(self._settings.notify, self._settings.unreadable_after)
         self._verifier = _verifier(options, self._settings)
         self._cluster: _Cluster
+        self._catalog = CatalogFollower(state)
         self._lake = LakeUpkeep(None if page is None else self.metrics.gauges)
 
     def run(self) -> None:
@@ -105,6 +106,7 @@ class Watch(Service):
             raise
         finally:
             self._notifier.close()
+            self._catalog.end()
             self._lake.end()
             if self._verifier is not None:
                 self._verifier.end()
@@ -160,7 +162,10 @@ class Watch(Service):
         return True
 
     def _identified(self, settings: WatchSettings) -> ScanConfig:
-        return with_identities(settings.config, self._state, shared=self._machine is not None)
+        """Return the settings with the ids that the lake has for their targets. Raises GossipError."""
+        found = self._catalog.look_up(settings)
+        self._health.retired = found.retired
+        return found.config
 
     def _session(self, settings: WatchSettings) -> Session:
         if self._machine is None:
@@ -202,7 +207,9 @@ class Watch(Service):
     def _announce(self, settings: WatchSettings, rules: int) -> None:
         targets = counted(len(settings.config.targets), "target")
         self.say(f"watching {targets} with {counted(rules, 'rule')}")
-        for name in settings.absent:
+        for warning in self._catalog.current.warnings:
+            log(warning, "warning")
+        for name in (name for name in settings.absent if name not in self._health.retired):
             log(f"{name}: not there; it is looked for again every {RELOAD_SECONDS:.0f} s", "warning", target=name)
 
     def tick(self, now: float) -> None:
@@ -228,6 +235,8 @@ class Watch(Service):
         cluster.mirrors.tick(now, self._settings.mirrors_max)
         if self._unparked():
             self.drain()
+        elif self._catalog.tick(now, cluster.commits.totals()[0]):
+            self._follow_catalog()
         else:
             self._reloader.tick(now, self._apply)
             self.metrics.rejected_settings = self._reloader.rejections
@@ -241,16 +250,32 @@ class Watch(Service):
 
     def _apply(self, found: WatchSettings) -> None:
         """Hand new targets to the running cluster, or drain it for any other change. Raises GossipError."""
-        before, targets = self._settings, self._identified(found).targets
+        before = self._settings
         same = found.plan() == before.plan()
         if not same:
             build_detector(found.config)  # raises if the new rules are invalid
+        changed = not same or found.target_list() != before.target_list()
+        # A clone may have been given another origin, which changes its id but not the settings.
+        moved = not changed and self._catalog.has_other_ids(found)
+        config = self._identified(found) if changed or moved else None
         self._notifier.configure(found.notify, found.unreadable_after)
-        if same and (found.config, found.remotes, found.absent) == (before.config, before.remotes, before.absent):
+        if config is not None:
+            self.say("settings have changed")
+            self._change_targets(found, config, restart=not same)
+
+    def _follow_catalog(self) -> None:
+        before = self._catalog.current
+        try:
+            config = self._identified(self._settings)
+        except GossipError as err:
+            log(f"the changes of targets could not be read: {err}", "warning")
             return
-        self.say("settings have changed")
-        poller = self._cluster.poller
-        if same and poller.change(targets, found.remotes):
+        if (config, self._health.retired) != (before.config, before.retired):
+            self.say("targets were renamed, retired or resumed")
+            self._change_targets(self._settings, config)
+
+    def _change_targets(self, found: WatchSettings, config: ScanConfig, *, restart: bool = False) -> None:
+        if not restart and self._cluster.poller.change(config.targets, found.remotes):
             self._cluster.rounds.wake()
             self._health.list_changed(found.absent)
             self._announce(found, self.metrics.rules)

@@ -22,8 +22,10 @@ from gossip.engine.yamltext import read_yaml
 from gossip.flows.run.baseline import known_secrets
 from gossip.flows.run.config import scan_config
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
+from gossip.flows.targets.labels import Listed, checked_labels
+from gossip.flows.targets.lists import read_list
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.naming import STDIN, distinct, names_in
+from gossip.flows.targets.naming import STDIN, distinct
 from gossip.operators.rounds import INTERVAL_SECONDS, INTERVAL_SECONDS_MIN
 from gossip.operators.server_pool import SERVER_LIMIT
 from gossip.schemas.config import ScanConfig
@@ -55,6 +57,15 @@ def _as_list(value: object) -> object:
     raise ValueError("must be a pattern or a list of patterns")
 
 
+def _as_labels(value: object) -> dict[str, str]:
+    try:
+        if isinstance(value, dict):
+            return checked_labels(value.items())
+    except MisuseError as err:
+        raise ValueError(str(err)) from err
+    raise ValueError("must be a mapping, such as {team: payments}")
+
+
 class _Strict(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
@@ -69,6 +80,7 @@ class Entry(_Strict):
     exclude_refs: list[str] = []
     gitignore: bool = False
     ignored: bool = False
+    labels: Annotated[dict[str, str], BeforeValidator(_as_labels)] = {}
 
     @model_validator(mode="before")
     @classmethod
@@ -171,12 +183,18 @@ class WatchSettings:
     """The address for webhooks, which cannot change while the watch runs."""
     notify: tuple[Route, ...] = ()
     unreadable_after: float = 0.0
+    listed: tuple[Listed, ...] = field(default=(), repr=False)
+    """The entries of the targets that exist, with their labels."""
 
     def plan(self) -> tuple[object, ...]:
         """Return a value that changes whenever the running cluster must be restarted. Targets are not in it."""
         known = None if self.known is None else self.known.baseline
         detection = replace(self.config, targets=()), self.rules_version
         return *detection, self.events, self.kafka, self.to, known, self.logins, self.server_limit
+
+    def target_list(self) -> tuple[object, ...]:
+        """Return a value that changes with the targets, their logins and their labels."""
+        return self.config.targets, self.remotes, self.absent, self.listed
 
     def signature(self) -> tuple[object, ...]:
         """Return a value that changes whenever one of `files` does."""
@@ -196,11 +214,13 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
     known = _known(file, base, files, tenant_key)
     options: dict[str, Entry] = {}
     absent: list[str] = []
-    given_names = [(entry, name) for entry in file.targets for name in _names(entry, base, files)]
+    listed: list[Listed] = []
+    given_names = [(entry, one) for entry in file.targets for one in _listed(entry, path, base, files)]
     for entry, pattern in given_names:
-        for name in _expanded(pattern, base):
+        for name in _expanded(pattern.name, base):
             if _is_url(name) or os.path.lexists(name):
                 options.setdefault(name, entry)
+                listed.append(pattern._replace(name=name))
             else:
                 absent.append(without_credentials(name, message=True))
     names = distinct(options)
@@ -231,10 +251,11 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         mirrors_max=None if file.mirrors_max is None else bytes_of(file.mirrors_max, f"{path}: mirrors_max"),
         server_limit=file.server_limit,
         rules_version=rules and _stat(rules),
-        has_paths=not all(_is_url(name) for _, name in given_names),
+        has_paths=not all(_is_url(one.name) for _, one in given_names),
         listen=file.listen if given is None or given.listen is None else given.listen,
         notify=parse_routes(file.notify, f"{path}: notify") + parse_routes(given and given.notify, "--notify"),
         unreadable_after=file.notify_unreadable_after,
+        listed=tuple(listed),
     )
 
 
@@ -297,11 +318,11 @@ def _check_topic(where: str, address: str, kafka: dict[str, str]) -> None:
         raise MisuseError(f"{where}: {err}") from err
 
 
-def _names(entry: Entry, base: str, files: list[str]) -> list[str]:
+def _listed(entry: Entry, path: str, base: str, files: list[str]) -> list[Listed]:
     if entry.path is not None:
-        return [entry.path]
+        return [Listed(entry.path, entry.labels, os.path.basename(path))]
     files.append(os.path.join(base, os.path.expanduser(entry.file or "")))
-    return names_in(files[-1])
+    return [one._replace(labels={**entry.labels, **one.labels}) for one in read_list(files[-1], base)]
 
 
 def _is_url(name: str) -> bool:

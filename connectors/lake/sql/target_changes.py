@@ -6,7 +6,19 @@ SELECT tenant, target_id, arg_max(target, seq) FILTER (kind = 'renamed') AS name
          (split_part(one, '=', 1), one[strpos(one, '=') + 1:])
          FOR one IN arg_max(labels, seq) FILTER (kind = 'labelled')
        ]) AS labels,
-       arg_max_null(if(kind = 'retired', changed_at, NULL), seq) FILTER (kind IN ('retired', 'resumed')) AS retired_at
+       arg_max_null(if(kind = 'retired', changed_at, NULL), seq) FILTER (kind IN ('retired', 'resumed')) AS closed_at,
+       coalesce(min(changed_at) FILTER (kind = 'merged'), closed_at) AS retired_at
 FROM target_change_rows GROUP BY ALL
 """
-"""At most one row for each target. A column is null if nothing was said about it."""
+"""At most one row for each target. A column is null if nothing was said about it.
+
+A merged target is no longer read, so it counts as retired. Only a user's retirement, at `closed_at`, closes findings.
+"""
+
+STATUS_SQL = """
+CASE WHEN concat(tenant, target_id, secret_hash) IN (
+       SELECT concat(tenant, target_id, secret_hash) FROM target_change_rows WHERE kind = 'moved'
+     ) THEN 'retired'
+     WHEN t.holds <> 'open' THEN t.holds WHEN first_seen <= a.closed_at THEN 'retired' ELSE 'open' END
+"""
+"""The status of a finding, given its row `t` in the view `triage` and its target's row `a` in `target_facts`."""

@@ -1,0 +1,36 @@
+"""`gossip targets`: lists the view `targets`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from gossip.connectors.lake.filters import Wanted, conditions_of
+from gossip.flows.findings.query import default_format, run_query
+from gossip.schemas.errors import MisuseError
+
+_TABLE_COLUMNS = """
+target, health, array_to_string([one.key || '=' || one.value FOR one IN map_entries(labels)], ' ') AS labels,
+strftime(last_read, '%Y-%m-%d %H:%M') AS "last read (UTC)", if(health IN ('ok', 'retired'), NULL, last_error) AS error
+"""
+_COLUMNS = {"table": _TABLE_COLUMNS, "csv": "* REPLACE (to_json(labels)::TEXT AS labels)"}
+_NOT_MERGED = "target_id NOT IN (SELECT target_id FROM target_change_rows WHERE kind = 'merged')"
+
+
+def list_targets(values: Mapping[str, Any]) -> None:
+    """Write the targets that match the options, those with problems first. Raises GossipError."""
+    if not all(all(text.partition("=")[:2]) for text in values["labels"]):
+        raise MisuseError("--label: give NAME=VALUE, such as team=payments, or team= for targets without that label")
+    labels = tuple(text.partition("=")[::2] for text in values["labels"])
+    conditions, parameters = conditions_of(Wanted(targets=values["targets"], labels=labels), "target_id")
+    if values["health"]:
+        conditions.append("list_contains(?, health)")
+        parameters.append(list(values["health"]))
+    fmt = values["fmt"] or default_format(values["output"])
+    run_query(
+        f"SELECT {_COLUMNS.get(fmt, '*')} FROM targets WHERE {' AND '.join([_NOT_MERGED, *conditions])} "  # noqa: S608
+        "ORDER BY health = 'retired', health = 'ok', health, target, target_id",
+        **{name: values[name] for name in ("state", "uri", "output", "options")},
+        fmt=fmt,
+        parameters={str(number): value for number, value in enumerate(parameters, 1)},
+    )
