@@ -232,7 +232,8 @@ class Tools:
                 if target not in self._planned_items:
                     raise
                 return self._planned_items[target]
-            self._items[target] = number, item_of(source.connector, source.instance)
+            own = item_of(source.connector, source.instance)
+            self._items[target] = number, self.config.targets[target].kept_item(own)
         return self._items[target][1]
 
     def name(self, target: int) -> str:

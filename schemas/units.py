@@ -5,7 +5,7 @@ Types that are sent by the thousand are named tuples, which pickle several times
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 if TYPE_CHECKING:
@@ -14,6 +14,9 @@ if TYPE_CHECKING:
     from gossip.schemas.finding import Part, Validation
     from gossip.schemas.ledger import UnitRecord
     from gossip.schemas.summary import Loss
+
+CONTINUES = "continues"
+"""The option with which a renamed target keeps its id."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +36,15 @@ class Target:
     def option(self, key: str, default: str = "") -> str:
         """One option's value."""
         return dict(self.options).get(key, default)
+
+    def continuing(self, own: str, kept: str) -> Target:
+        """Return this target with the id `kept` for as long as its source gives the id `own`. Both are in hex."""
+        return replace(self, options=tuple(sorted({**dict(self.options), CONTINUES: f"{own} {kept}"}.items())))
+
+    def kept_item(self, own: bytes) -> bytes:
+        """Return the target's id, given that of its source. They differ after a rename."""
+        given, _, kept = self.option(CONTINUES).partition(" ")
+        return bytes.fromhex(kept) if given == own.hex() else own
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,13 +34,15 @@ _CHOSEN = (
 )
 _SECRETS = "SELECT count(DISTINCT secret_hash) FROM wanted WHERE fixed_at ISNULL OR rule_id IN (SELECT unnest($1))"
 _PLACES = f"""
-SELECT o.secret_hash, finding_id, w.rule_id, o.preview, o.validation, o.facts, o.target, path, line,
+SELECT o.secret_hash, finding_id, w.rule_id, o.preview, o.validation, o.facts, path, line,
+       coalesce(a.name, o.target) AS target,
        coalesce(object_id, '') AS object_id, start, "end", decode_path, container_path, target_id,
        max(seen_at) OVER (PARTITION BY finding_id) AS seen_at, {FACT_SQL[NAME_HASH]} AS name_hash, tags,
        coalesce(o."commit", '') AS "commit", fixed_at,
        if(w.level = 'low', o.confidence, w.confidence) AS confidence,
        if(w.level = 'low', coalesce(role, ''), {ROLE_SQL}) AS role
 FROM found o JOIN wanted w USING (tenant, finding_id) LEFT JOIN presence USING (tenant, occurrence_id)
+LEFT JOIN target_facts a USING (tenant, target_id)
 WHERE NOT o.retracted AND w.rule_id IN (SELECT unnest($rules)) AND tenant = $tenant
 QUALIFY row_number() OVER (
   PARTITION BY finding_id
@@ -82,7 +84,7 @@ def secret_places(
 
     Raises the errors of `views.query`.
     """
-    with closing(connect(place, FINDINGS, "found", "presence")) as connection:
+    with closing(connect(place, FINDINGS, "found", "presence", "target_facts")) as connection:
         choose(connection, wanted, _CHOSEN, view="findings")
         with Explained():
             ((secrets,),) = connection.execute(_SECRETS, [[*rules, ""]]).fetchall()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
@@ -16,7 +16,6 @@ from gossip.schemas.target_changes import LABELLED, MERGED, MOVED, RENAMED, RESU
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
     from gossip.connectors.lake.table import LakeTable
-    from gossip.schemas.health import Health
     from gossip.schemas.rows import Columns
 
 
@@ -75,11 +74,3 @@ def _with_merged(changes: Sequence[TargetChange], catalog: Catalog) -> list[Targ
         merged[into].append(target_id)
     whole = (one for one in changes if one.kind != MOVED)
     return [*changes, *(one._replace(target_id=its, aliases=None) for one in whole for its in merged[one.target_id])]
-
-
-def with_retired_as_left(place: Location, health: Mapping[str, Health]) -> dict[str, Health]:
-    """Return the health of targets by name, in which retired ones count as having left. Raises GossipError."""
-    retired = read_catalog(place).retired
-    names = {one.target for one in retired.values()}
-    gone = (name for name, one in health.items() if (one.target_id in retired if one.target_id else name in names))
-    return {**health, **{name: health[name]._replace(left=True) for name in gone}}

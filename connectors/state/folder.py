@@ -6,6 +6,7 @@
     lock          held by the processes of the run that uses the folder; names the first of them
     targets.json  absolute paths of targets that were given as relative ones, so that their secrets can be read again
     identities.json  the identity that each spelling of a repository's URL stands for
+    catalog.json  a copy of the lake's labels, renames and retirements of targets
     asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
     health.json   when each target was last read, and its last error; health-share.json has those of a whole share
     outbox/       findings that are in the lake and may not be on the topic of `--to` yet; an id for its transactions
@@ -47,6 +48,7 @@ LOCK_WAIT_SECONDS = 5.0
 
 _FORMAT, _KEY, _LOCK, _UNPARKED = "format.json", "tenant.key", "lock", "unparked.json"
 _UNPARKED_LOCK, _TARGETS, _IDENTITIES = "unparked.lock", "targets.json", "identities.json"
+_CATALOG = "catalog.json"
 _LOCK_BYTES_MAX = 4096
 
 
@@ -142,6 +144,18 @@ def identities_of(folder: str) -> dict[str, Any]:
     """The record of the identities of repositories; empty if there is none."""
     with explained(folder):
         return _read_json(folder, _IDENTITIES) or {}
+
+
+def note_catalog(folder: str, record: Mapping[str, Any]) -> None:
+    """Replace the copy of the lake's changes of targets."""
+    with explained(folder):
+        _write(folder, _CATALOG, json.dumps(record).encode(), 0o644)
+
+
+def stored_catalog(folder: str) -> dict[str, Any]:
+    """The copy of the lake's changes of targets; empty if there is none."""
+    with explained(folder):
+        return _read_json(folder, _CATALOG) or {}
 
 
 @contextlib.contextmanager

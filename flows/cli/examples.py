@@ -202,6 +202,22 @@ EXAMPLES = MappingProxyType(
             ("Keep sending findings to another topic.", "stream --from kafka://broker/logs --to kafka://broker/leaks"),
             ("Pass the messages on without their secrets.", "stream --from kafka://broker/logs --forward clean-logs"),
         ),
+        "targets": (
+            ("List the targets of a team.", "targets --state ~/.gossip --label team=payments"),
+            ("Export those that cannot be read.", "targets --state ~/.gossip --health failing -o failing.csv"),
+        ),
+        "targets rename": (
+            ("Follow a repository that has moved.", "targets rename /srv/app.git /srv/shop.git --state ~/.gossip"),
+            ("Do so after both names were scanned.", "targets rename /srv/app.git /srv/shop.git --merge"),
+        ),
+        "targets resume": (
+            ("Undo a retirement.", "targets resume /srv/app.git --state ~/.gossip"),
+            ("Name the target by its id.", "targets resume 5d41402a --state ~/.gossip"),
+        ),
+        "targets retire": (
+            ("Retire a deleted repository.", "targets retire https://example.org/team/app.git --state ~/.gossip"),
+            ("Retire two at once, with GOSSIP_STATE set.", "targets retire /srv/app.git /srv/web.git"),
+        ),
         "unpark": (
             ("Make the next scan retry everything that kept failing.", "unpark --state ~/.gossip"),
             ("Do the same for a scan on several machines.", "unpark --share audit --lake s3://bucket/gossip"),

@@ -38,6 +38,7 @@ COMMANDS = MappingProxyType(
         "serve": ("gossip.flows.cli.serve:serve", "Show the findings in a browser, kept up to date."),
         "status": ("gossip.flows.cli.state:status", "Show the targets and progress recorded in a state folder."),
         "stream": ("gossip.flows.cli.stream:stream", "Scan the messages of a Kafka topic, until stopped."),
+        "targets": ("gossip.flows.cli.targets:targets", "List, rename and retire the targets of saved findings."),
         "unpark": ("gossip.flows.cli.state:unpark", "Retry content that scans gave up on after failures."),
         "verify": ("gossip.flows.cli.verify:verify", "Check with the providers which secrets still work."),
         "watch": ("gossip.flows.cli.watch:watch", "Follow targets for new commits and files, until stopped."),

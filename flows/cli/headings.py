@@ -12,7 +12,7 @@ TASKS = MappingProxyType(
         "Keep secrets out of a repository": "init install-hook hook baseline",
         "Work with the findings that --state has saved": "findings verify report serve query",
         "Understand and test rules": "explain rules eval",
-        "Maintain a state folder": "status unpark lake",
+        "Maintain a state folder": "status targets unpark lake",
         "Set up your shell": "completion man",
     }
 )
@@ -100,6 +100,8 @@ HEADINGS = MappingProxyType(
             _SAVED,
             _SERVICE,
         ),
+        "targets": (("Filters", "--target --label --health"), ("Output", "--format --output"), _SAVED),
+        "targets rename": (("The new name", "--merge"), _SAVED),
         "verify": (
             (_EVERYDAY, "--state --dry-run --again"),
             ("Choosing secrets", "--level --rule --target --secret"),

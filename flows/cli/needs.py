@@ -10,7 +10,7 @@ import click
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_OF_LAKE = frozenset({"findings", "lake", "query", "status", "unpark", "verify"})
+_OF_LAKE = frozenset({"findings", "lake", "query", "status", "targets", "unpark", "verify"})
 _OF_PAGE = frozenset({"report", "serve"})
 _SERVICES = frozenset({"stream", "watch"})
 

@@ -7,7 +7,7 @@ import stat
 import sys
 from dataclasses import replace
 from types import MappingProxyType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from gossip.flows.process.stdio import is_pipe, is_terminal, say
 from gossip.flows.run.lake_names import usual_state
@@ -17,6 +17,9 @@ from gossip.flows.settings.options import Configurable
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.options import Option, options_of
 from gossip.schemas.permits import Permits, refuse_idle_permits
+
+if TYPE_CHECKING:
+    from gossip.flows.targets.labels import Listed
 
 _SHARED = options_of(Permits) | options_of(Configurable)
 SCAN_OPTIONS = MappingProxyType(
@@ -35,9 +38,10 @@ SCAN_OPTIONS = MappingProxyType(
 
 def scan_with(*, lists: tuple[str, ...] = (), verbose: bool = False, as_json: bool = False, **values: Any) -> int:
     """Run the scan that the values of `SCAN_OPTIONS` and the `targets` describe. Returns the exit code."""
-    targets = (*values["targets"], *(name for path in lists for name in _listed(path)))
+    listed = tuple(one for path in lists for one in _listed(path))
+    targets = (*values["targets"], *(one.name for one in listed))
     values["targets"] = targets or (os.curdir,)
-    options = ScanOptions(**values, lists=lists)
+    options = ScanOptions(**values, lists=lists, listed=listed)
     options = replace(options, fmt=_format(options, verbose=verbose, as_json=as_json))
     refuse_idle_permits(options, verify=options.verify, typed=options.typed)
     if options.exit_zero and "fail_on" in options.typed:
@@ -80,14 +84,14 @@ def _run(options: ScanOptions) -> int:
     return run_scan(options)
 
 
-def _listed(path: str) -> list[str]:
+def _listed(path: str) -> list[Listed]:
     """Return the targets listed in a `--targets` file. Raises MisuseError."""
-    from gossip.flows.targets.naming import names_in
+    from gossip.flows.targets.lists import read_list
 
-    names = names_in("/dev/stdin" if path == "-" else path)
-    if not names:
+    listed = read_list("/dev/stdin" if path == "-" else path)
+    if not listed:
         raise MisuseError(f"--targets {path}: names no target; write one a line")
-    return [os.path.expanduser(name) for name in names]
+    return [one._replace(name=os.path.expanduser(one.name)) for one in listed]
 
 
 def _format(options: ScanOptions, *, verbose: bool, as_json: bool) -> str | None:

@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
 def _opened(values: Mapping[str, Any]) -> tuple[Location, dict[str, str]]:
     """Return the lake that the options name, and the names of its targets by id."""
-    place = lake_named(values["state"], values["uri"], values["options"] or ())
-    use_options(storage_options(values["options"] or ()))  # the id of a bucket depends on its endpoint
+    place = lake_named(values["state"], values["uri"], values["options"])
+    use_options(storage_options(values["options"]))  # the id of a bucket depends on its endpoint
     with closing(query(place, "SELECT target_id, target FROM targets")) as answer:
         return place, dict(answer.rows())
 
@@ -66,7 +66,7 @@ def set_retired(values: Mapping[str, Any], *, retired: bool) -> None:
 def rename_target(values: Mapping[str, Any]) -> None:
     """Let the name `new` continue the target `old`. Raises GossipError."""
     place, scanned = _opened(values)
-    changes = record_changes(place, partial(_renaming, scanned, values["old"], values["new"], merge=values["merge"]))
+    changes = record_changes(place, partial(renaming, scanned, values["old"], values["new"], merge=values["merge"]))
     move_secrets(place)
     update_tables(place)
     if not changes:
@@ -77,7 +77,8 @@ def rename_target(values: Mapping[str, Any]) -> None:
         tell("The two targets are merged. Secrets that only the new name had get new ids at its next scan\n")
 
 
-def _renaming(scanned: Mapping[str, str], old: str, new: str, catalog: Catalog, *, merge: bool) -> list[TargetChange]:
+def renaming(scanned: Mapping[str, str], old: str, new: str, catalog: Catalog, *, merge: bool) -> list[TargetChange]:
+    """Return the changes of a rename, its own first. `scanned` has the lake's names by id. Raises MisuseError."""
     known = TargetNames(scanned, catalog)
     target_id = known.find(old)
     last = catalog.renamed.get(target_id)

@@ -6,7 +6,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from gossip.connectors.lake.filters import Wanted, conditions_of
-from gossip.flows.findings.query import default_format, run_query
+from gossip.connectors.lake.views import query
+from gossip.flows.findings.interrupts import interruptible_queries
+from gossip.flows.findings.query import default_format, write_answer
+from gossip.flows.run.lake_names import lake_named
 from gossip.schemas.errors import MisuseError
 
 _TABLE_COLUMNS = """
@@ -17,6 +20,7 @@ _COLUMNS = {"table": _TABLE_COLUMNS, "csv": "* REPLACE (to_json(labels)::TEXT AS
 _NOT_MERGED = "target_id NOT IN (SELECT target_id FROM target_change_rows WHERE kind = 'merged')"
 
 
+@interruptible_queries()
 def list_targets(values: Mapping[str, Any]) -> None:
     """Write the targets that match the options, those with problems first. Raises GossipError."""
     if not all(all(text.partition("=")[:2]) for text in values["labels"]):
@@ -27,10 +31,8 @@ def list_targets(values: Mapping[str, Any]) -> None:
         conditions.append("list_contains(?, health)")
         parameters.append(list(values["health"]))
     fmt = values["fmt"] or default_format(values["output"])
-    run_query(
-        f"SELECT {_COLUMNS.get(fmt, '*')} FROM targets WHERE {' AND '.join([_NOT_MERGED, *conditions])} "  # noqa: S608
-        "ORDER BY health = 'retired', health = 'ok', health, target, target_id",
-        **{name: values[name] for name in ("state", "uri", "output", "options")},
-        fmt=fmt,
-        parameters={str(number): value for number, value in enumerate(parameters, 1)},
-    )
+    order = "health = 'retired', health = 'ok', health, target, target_id"
+    sql = f"FROM targets SELECT {_COLUMNS.get(fmt, '*')} WHERE {' AND '.join([_NOT_MERGED, *conditions])}"
+    place = lake_named(values["state"], values["uri"], values["options"])
+    numbered = {str(number): value for number, value in enumerate(parameters, 1)}
+    write_answer(query(place, f"{sql} ORDER BY {order}", numbered), fmt, values["output"])

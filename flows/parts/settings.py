@@ -21,6 +21,7 @@ from gossip.flows.library import library_config
 from gossip.flows.process.launcher import check_recovery, peers
 from gossip.flows.run import scan as runs
 from gossip.flows.run.baseline import known_secrets
+from gossip.flows.run.catalog import catalogued
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.identities import with_identities
 from gossip.flows.run.keys import given_key
@@ -95,6 +96,7 @@ class Scan:
         opened = _opened_state(options, config, tenant_key)
         if opened is not None:
             config = with_identities(replace(config, tenant_key=opened.tenant_key), opened, forks=False)
+            config = catalogued(config, opened, forks=False).config
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(config.tenant_key)

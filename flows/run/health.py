@@ -29,6 +29,8 @@ class HealthRecorder:
     def __init__(self, folder: str, wall: Callable[[], float] = time.time) -> None:
         self.known = read_health(folder)
         self.targets: Sequence[Target] = ()
+        self.retired: frozenset[str] = frozenset()
+        """The names of the targets whose failures are recorded, but not reported."""
         self._folder, self._wall = folder, wall
         self._failed: set[int] = set()
         """The targets whose current round has had an error."""
@@ -72,6 +74,11 @@ class HealthRecorder:
         self._put(name, one)
         self.save_if_due()
         return bool(before.failing_since) and not one.failing_since
+
+    def reported_losses(self, result: Result) -> list[Loss]:
+        """Return the losses of a result, except that a retired target cannot be read at all."""
+        name = self.targets[result.target].name
+        return [loss for loss in result.losses if not (name in self.retired and is_whole_target(loss, name))]
 
     def _put(self, name: str, health: Health) -> None:
         if self.known.get(name) != health:

@@ -120,7 +120,7 @@ class RunReport:
             self._unplaced |= unplaced
             self._unplaced -= placed
             summary.secrets = len(self._seen)
-        summary.add_losses(result.losses, result.target)
+        summary.add_losses(self.health.reported_losses(result) if self.health else result.losses, result.target)
         if isinstance(result, PlanResult):
             self._planned_units += result.planned_units
         if self._watcher is not None:

@@ -137,6 +137,10 @@ class Session:
         """Write the run row, unless it exists, and update the derived tables. Raises storage errors."""
         from gossip.connectors.lake.status import write_run
 
+        if any(target.option(CONTINUES) for target in self._config.targets):
+            from gossip.connectors.lake.merged_targets import move_secrets
+
+            move_secrets(self.state.lake, self._config.tenant)
         config = replace(self._config, tenant_key=_NO_KEY, cache_folder=None)
         run = RunRecord(
             run_id=self.context.run_id,
@@ -148,10 +152,6 @@ class Session:
             finished_at=datetime.now(UTC),
         )
         write_run(self.state.lake, run, summary)
-        if any(target.option(CONTINUES) for target in config.targets):
-            from gossip.connectors.lake.merged_targets import move_secrets
-
-            move_secrets(self.state.lake, config.tenant)
         update_tables(self.state.lake)
 
 

@@ -20,6 +20,7 @@ from gossip.flows.scan.settings import (
     baseline_of,
     catalog_of,
     config_of_scan,
+    listed_labels,
     notifier_of,
     open_session,
     topic_of,
@@ -81,7 +82,8 @@ def run_scan(options: ScanOptions) -> int:
         if backfill is not None:
             backfill.bar = outputs.bar
         if notifier is not None:
-            notifier.attach(scan, known, options.roles)
+            labels = found.labels if found else listed_labels(named, options)
+            notifier.attach(scan, known, options.roles, labels=labels)
             outputs.reporters.append(notifier)
         report = report_of(scan, options, outputs, known)
         report.health = health

@@ -108,7 +108,10 @@ def _plain(config: ScanConfig, typed: ScanOptions) -> Dataflow:
 
 
 def _incremental(named: ScanConfig, typed: ScanOptions, session: Session) -> Dataflow:
+    from gossip.flows.run.catalog import catalogued
+
     config, cluster = replace(named, tenant_key=session.state.tenant_key), peers()
+    config = catalogued(config, session.state, forks=False).config
     scan = Scan(config, session)
     settings: Settings = {
         "their targets": config.targets,

@@ -13,6 +13,7 @@ from gossip.flows.process.stdio import say
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.naming import by_target_name
 from gossip.flows.targets.urls import is_elsewhere, use_storage_options
 from gossip.schemas.errors import MisuseError
 
@@ -144,6 +145,12 @@ def catalog_of(config: ScanConfig, options: ScanOptions, state: State) -> Catalo
         say(f"gossip: {visible(warning)}\n")
     # Whoever types the name of a retired target must learn that it cannot be read.
     return found if options.lists else found._replace(retired=frozenset())
+
+
+def listed_labels(config: ScanConfig, options: ScanOptions) -> dict[str, dict[str, str]]:
+    """Return the labels that the lists give the targets, by name. A scan without a state has no others."""
+    listed = by_target_name(config.targets, options.listed)
+    return {name: {label: value for label, value in one.labels.items() if value} for name, one in listed.items()}
 
 
 def check_incremental(options: ScanOptions, config: ScanConfig) -> None:

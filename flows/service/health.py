@@ -86,7 +86,7 @@ class TargetHealth(HealthRecorder):
 
     def failing(self) -> Mapping[str, tuple[float, str]]:
         """This machine's failing targets, each with the Unix time since which it fails, and its last error."""
-        return dict(self._failing)
+        return {name: failure for name, failure in self._failing.items() if name not in self.retired}
 
     def _follow_assignments(self) -> None:
         if self._assignments is not None:

@@ -124,6 +124,8 @@ class Journal:
         target, name = result.target, self._targets[result.target].name
         if self._metrics.health is not None and self._metrics.health.take(result) and not self._quiet:
             self._log.recovered(name)
+        if self._metrics.health is not None:
+            result.losses = self._metrics.health.reported_losses(result)
         current = self._rounds.setdefault(target, _Round(time.monotonic()))
         lost = {(loss.kind, loss.where) for loss in result.losses}
         unreported = lost - current.losses - self._lost.get(target, set())

@@ -222,7 +222,8 @@ class Metrics:
         now, listed, absent = self.wall(), {}, 0
         if self.health is not None:
             self.health.refresh()
-            listed, absent = self.health.listed(), len(self.health.absent)
+            listed = {name: one for name, one in self.health.listed().items() if name not in self.health.retired}
+            absent = len(self.health.absent - self.health.retired)
         own = {name: one for name, one in listed.items() if not one.elsewhere}
         states = Counter(one.state(now) for one in listed.values())
         others = sum(one.elsewhere and one.condition(now) != OK for one in listed.values())

@@ -21,13 +21,20 @@ from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import usable_cpus
 from gossip.flows.run.delivery import Delivery
 from gossip.flows.run.detector import build_detector, policy_of
-from gossip.flows.run.identities import with_identities
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.run.report import RunReport
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import held_state
 from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
-from gossip.flows.scan.settings import baseline_of, check_incremental, config_of_scan, notifier_of, topic_of, use_stores
+from gossip.flows.scan.settings import (
+    baseline_of,
+    catalog_of,
+    check_incremental,
+    config_of_scan,
+    notifier_of,
+    topic_of,
+    use_stores,
+)
 from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
 from gossip.flows.service.loop import Service
@@ -35,8 +42,9 @@ from gossip.flows.share.health import SharedHealth
 from gossip.flows.share.machine import Machine, assigned
 from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
+from gossip.flows.targets.ids import item_named
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
-from gossip.flows.targets.poller import Poller, item_named
+from gossip.flows.targets.poller import Poller
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL
@@ -46,6 +54,7 @@ if TYPE_CHECKING:
     from gossip.connectors.state.folder import State
     from gossip.flows.notify.scan import ScanNotifier
     from gossip.flows.run.baseline import KnownSecrets
+    from gossip.flows.run.catalog import Catalogued
     from gossip.flows.scan.options import ScanOptions
     from gossip.flows.share.session import SharedSession
     from gossip.schemas.results import Result
@@ -74,9 +83,9 @@ def run_shared_scan(options: ScanOptions) -> int:
         state = held.enter_context(held_state(folder, key, own.lake, own.storage_options, SHARDS))
         if known is not None:
             known.check_key(state.tenant_key, options.state)
-        config = with_identities(replace(named, tenant_key=state.tenant_key), state, shared=True)
-        poller = Poller(config, remotes_of(config, own.targets), folder, keep=options.state is not None)
-        return SharedScan(own, settings, state, poller, to).run(known, notifier)
+        found = catalog_of(replace(named, tenant_key=state.tenant_key), own, state)
+        poller = Poller(found.config, remotes_of(found.config, own.targets), folder, keep=options.state is not None)
+        return SharedScan(own, settings, state, poller, to).run(found, known, notifier)
 
 
 def _settings(options: ScanOptions) -> ShareSettings:
@@ -113,15 +122,16 @@ class SharedScan(Service):
         self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
         """The transient losses of each target's last round. A retry, on any machine, may still read that content."""
 
-    def run(self, known: KnownSecrets | None, notifier: ScanNotifier | None = None) -> int:
+    def run(self, found: Catalogued, known: KnownSecrets | None, notifier: ScanNotifier | None = None) -> int:
         """Scan until all shards have ended or a signal arrives, and return the exit code."""
         config, options = self._poller.config, self._options
+        self._health.retired = found.retired
         self._join()  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
         report = self._report = report_of(self._scan, options, outputs, known)
         self._delivery = Delivery(self._scan, report)
         if notifier is not None:
-            notifier.attach(self._scan, known, options.roles, shared=True)
+            notifier.attach(self._scan, known, options.roles, shared=True, labels=found.labels)
         self.take_signals()
         try:
             self.loop()
@@ -180,6 +190,7 @@ class SharedScan(Service):
         target = result.target
         self._machine.count(result)
         self._health.take(result)
+        result.losses = self._health.reported_losses(result)
         if target in self._ended:  # the target is being retried
             self._ended.remove(target)
             self._transient.pop(target, None)
@@ -194,6 +205,7 @@ class SharedScan(Service):
     def _end(self) -> tuple[str, ...] | None:
         """Close the report. If all shards have ended, also end the run and return the share's parked targets."""
         report, parked = self._report, self._machine.status.parked
+        parked = parked and tuple(name for name in parked if name not in self._health.retired)
         left_out = frozenset(parked or ())
         for target, losses in self._transient.items():
             if parked is None or self._poller.config.targets[target].name in left_out:

@@ -14,10 +14,11 @@ from gossip.engine.identity import scan_policy
 from gossip.engine.incremental.records import shard_of
 from gossip.engine.limits import KEY_BYTES_MAX
 from gossip.flows.run.keys import given_key, open_tenant_key
+from gossip.flows.targets.ids import item_named
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.poller import item_named
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.units import CONTINUES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -65,7 +66,7 @@ def shared_key(file_key: bytes | None, state: str) -> bytes | None:
 
 def digest_of(targets: Iterable[Target]) -> str:
     """A digest of the targets' names and options that does not depend on their order."""
-    derived = (KNOWN_AS, OPTION_STRICT)  # a share that an earlier version began has a digest without these
+    derived = (CONTINUES, KNOWN_AS, OPTION_STRICT)  # a share that an earlier version began has a digest without these
     named = ((t.name, tuple(pair for pair in t.options if pair[0] not in derived)) for t in targets)
     return scan_policy(bytes(32), ascii(sorted(named)).encode()).hex()
 

@@ -165,6 +165,7 @@ class Watch(Service):
         """Return the settings with the ids that the lake has for their targets. Raises GossipError."""
         found = self._catalog.look_up(settings)
         self._health.retired = found.retired
+        self._notifier.label(found.labels)
         return found.config
 
     def _session(self, settings: WatchSettings) -> Session:

@@ -217,6 +217,11 @@ def test_unpark(run: Run, state: str) -> None:
     assert (run("--state", state).code, run("--state", state, "nonsense").code) == (0, 2)
 
 
+def test_targets(run: Run, state: str) -> None:
+    """The scanned folder is listed."""
+    assert [(Path(row["target"]).name, row["health"]) for row in run("--state", state).records] == [("tree", "ok")]
+
+
 def test_verify(desk: Desk, provider: Provider) -> None:
     """A secret that a mock provider accepts is reported as live."""
     provider.reply = lambda _: LIVE

@@ -17,9 +17,11 @@ from gossip.connectors.lake.derived.stored import StoredTable
 from gossip.connectors.lake.derived.updating import update
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.shard import HOOK_POINTS
+from gossip.connectors.lake.target_changes import record_changes
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.ledger import Event
 from gossip.schemas.live import VerificationResult
+from gossip.schemas.target_changes import TargetChange
 from gossip.schemas.triage import STATUSES, Verdict
 from tests.support.derived import answered, computed, stored
 from tests.support.lake import START, Clock, asking, context, digest, finding, record_askings, shard, unit
@@ -135,6 +137,17 @@ class _Lake:
         with ThreadPoolExecutor() as pool:
             list(pool.map(machine, [self._finding(target) for target in TARGETS[:2]]))
         assert stored(self.place) == computed(self.place)
+
+    def target_changes(self):
+        one, other = self.random.sample(TARGETS, 2)
+        changes = [
+            TargetChange("labelled", digest(one), one, labels=["team=a=b"]),
+            TargetChange("renamed", digest(one), "shop"),
+            TargetChange("retired", digest(one), "shop"),
+            TargetChange("merged", digest(other), "shop", merged_into=digest(one)),
+            *(TargetChange("moved", digest(other), "shop", secret_hash=digest("secret", n)) for n in range(4)),
+        ]
+        record_changes(self.place, lambda _catalog: changes)
 
     def vacuum(self):
         self.scan()

@@ -6,6 +6,7 @@ from types import MappingProxyType
 
 from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, ROLE_SQL
 from gossip.connectors.lake.sql.presence import REMOVED_AT_SQL, REMOVED_COMMIT_SQL, REMOVED_DATE_SQL, STATE_SQL
+from gossip.connectors.lake.sql.target_changes import STATUS_SQL
 from gossip.schemas.finding import EXPIRES
 from gossip.schemas.roles import ROLE_RANKS
 
@@ -81,7 +82,7 @@ def _completed(merged: str, more: str = "", last: str = "") -> str:
     return f"""
 SELECT tenant, finding_id, g.rule_id, description, confidence, level,
        {STATE_SQL} AS state,
-       coalesce(nullif(t.holds, 'open'), if(a.retired_at ISNULL, 'open', 'retired')) AS status,
+       {STATUS_SQL} AS status,
        t.reason, t.until, t.author AS decided_by, t.decided_at,
        g.at_head, places, list_unique(files)::BIGINT AS paths, introduced, first_seen, last_seen,
        f.commit AS first_commit, f.author AS first_author, f.email AS first_email, f.date AS first_date,
