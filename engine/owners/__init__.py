@@ -1,0 +1,1 @@
+"""Finds the owners of paths in a CODEOWNERS file of GitHub or GitLab."""
