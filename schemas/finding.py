@@ -150,6 +150,8 @@ class Finding(NamedTuple):
     """Why a secret that was marked as fixed is open again; else empty."""
     known: bool | None = None
     """Whether its secret was known in the target before this scan, so that reports omit it. None without a state."""
+    owners: tuple[str, ...] = ()
+    """The code owners of its path, sorted. Set only in a run that can send notifications."""
 
     def open_again(self, reason: str) -> Finding:
         """Return this occurrence as the one that opens its fixed secret again."""
@@ -218,6 +220,7 @@ class Finding(NamedTuple):
 _NO_COLUMNS = (
     "secret", "characters", "unix_hash", "version_id", "severity", "former_id", "first_rule_id", "liveness", LINK,
     "name_hash", "lowered", "cut_hash", "first_occurrence", "backfill", "reopened", "known",
+    "owners",
 )  # fmt: skip
 FINDING_FIELDS: tuple[str, ...] = tuple(name for name in Finding._fields if name not in _NO_COLUMNS)
 """Columns of every record. A new field of `Finding` becomes a column unless it is listed in `_NO_COLUMNS`."""

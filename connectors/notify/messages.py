@@ -19,13 +19,15 @@ if TYPE_CHECKING:
     from gossip.engine.rules.model import Rule
 
 Message = dict[str, Any]
+Labels = dict[str, dict[str, str]]
+"""The labels of targets, by the names of the targets."""
 
 VERSION = 1
 LISTED_MAX = 1000
 """Most secrets or targets that one message lists. Its counts stay exact."""
 _LISTED_BYTES_MAX = 800_000
 """Many servers refuse a body of more than a megabyte."""
-_ERROR_CHARS_MAX = 300
+_GROUPS_MAX, _ERROR_CHARS_MAX = 100, 300
 _LISTED = ("finding_id", "secret_hash", "rule_id", "level", "target", "path", "line", "commit", "author", "link")
 _COPIED = (*_LISTED, "email", "date", "reopened", "live")
 
@@ -37,12 +39,18 @@ class Notice(NamedTuple):
     backfill: bool = False
     """Whether it goes into a digest."""
     news: bool = True
-    """If False, only a verdict is new, which concerns only the routes by liveness."""
+    """If False, only a verdict or a place is new, which concerns only the routes by liveness or by owners."""
+
+    @property
+    def is_further_place(self) -> bool:
+        """Whether it tells the owners of another file about a new secret."""
+        return not (self.news or self.message["live"])
 
     @property
     def key(self) -> str:
         """Identifies the notice, so that a repeated one is dropped."""
-        return "/".join(self.message.get(name, "") for name in ("id", "level", "live"))
+        key = "/".join(self.message.get(name, "") for name in ("id", "level", "live"))
+        return f"{key}/{id_of(self.message['owners'])}" if self.is_further_place else key
 
 
 def id_of(*parts: object) -> str:
@@ -72,7 +80,16 @@ def secret_message(target_id: str, found: Mapping[str, Any], rule: Rule | None, 
         | {name: "" if found.get(name) is None else found[name] for name in _COPIED}
         | {"container_path": list(found.get("container_path") or ())}
         | {"kind": kind_of(found["rule_id"], rule.description if rule else ""), "revoke": how, "revoke_url": page}
+        | {"owners": list(found.get("owners") or ()), "labels": dict(found.get("labels") or ())}
     )
+
+
+def labelled(message: Message, labels: Labels) -> Message:
+    """Return a queued message with the current labels of its targets. One of an earlier version also lacks `owners`."""
+    if message["type"] != "secret":
+        return message | {"targets": [one | {"labels": labels.get(one["target"], {})} for one in message["targets"]]}
+    own = labels.get(message["target"], message.get("labels", {}))
+    return message | {"owners": message.get("owners", []), "labels": own}
 
 
 def targets_message(kind: str, errors: Mapping[str, tuple[float, str]], *identity: object) -> Message:
@@ -91,18 +108,29 @@ def targets_message(kind: str, errors: Mapping[str, tuple[float, str]], *identit
 def digest_message(secrets: Iterable[Message]) -> Message | None:
     """Return one message for any number of secrets, or None for none. Its id does not depend on their order."""
     levels, targets, identity = Counter[str](), set(), 0
+    owners, labels = Counter[str](), Counter[tuple[str, str]]()
     first: list[Message] = []
     for secret in secrets:
         levels[secret["level"]] += 1
         targets.add(secret["target"])
+        owners.update(secret["owners"] or [""])
+        labels.update(secret["labels"].items())
         identity ^= int(id_of(secret["id"]), 16)
-        first.append({name: secret[name] for name in (*_LISTED, "kind", "live")})
+        first.append({name: secret[name] for name in (*_LISTED, "kind", "live", "owners", "labels")})
         if len(first) > 2 * LISTED_MAX:
             first = sorted(first, key=_urgency)[:LISTED_MAX]
     if not first:
         return None
     counts = {"count": levels.total(), "target_count": len(targets), "levels": {name: levels[name] for name in LEVELS}}
-    return _message("digest", identity) | counts | {"secrets": listed(sorted(first, key=_urgency))}
+    groups = {
+        "by_owner": [{"owner": owner, "count": count} for owner, count in _largest(owners)],
+        "by_label": [{"label": name, "value": value, "count": count} for (name, value), count in _largest(labels)],
+    }
+    return _message("digest", identity) | counts | {"secrets": listed(sorted(first, key=_urgency))} | groups
+
+
+def _largest(counts: Counter[Any]) -> list[tuple[Any, int]]:
+    return sorted(counts.items(), key=lambda group: (-group[1], group[0]))[:_GROUPS_MAX]
 
 
 def listed(items: list[Message]) -> list[Message]:

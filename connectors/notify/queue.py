@@ -13,14 +13,14 @@ import time
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING
 
-from gossip.connectors.notify.messages import Notice, digest_message
+from gossip.connectors.notify.messages import Notice, digest_message, labelled
 from gossip.connectors.notify.routes import routed
 from gossip.schemas.errors import MisuseError, RetryableError
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-    from gossip.connectors.notify.messages import Message
+    from gossip.connectors.notify.messages import Labels, Message
     from gossip.connectors.notify.routes import Route
 
 FILE, VERSION = "notify.sqlite", 1
@@ -95,7 +95,14 @@ class Queue:
             else:
                 db.executemany(f"{update} AND key = ?", ((key,) for key in keys))
 
-    def route(self, receivers: Mapping[str, Sequence[Route]], verdicts: Mapping[str, str], *, digest: bool) -> None:
+    def route(
+        self,
+        receivers: Mapping[str, Sequence[Route]],
+        verdicts: Mapping[str, str],
+        *,
+        digest: bool,
+        labels: Labels | None = None,
+    ) -> None:
         """Turn ready notices into deliveries; those of a backfill only with `digest`. `verdicts` are by secret hash."""
         with self._open() as db:
 
@@ -105,6 +112,7 @@ class Queue:
                 select = "SELECT key, body FROM notices WHERE state = 'ready' AND backfill = ? "
                 for key, body in db.execute(select + order, (backfill,)):
                     notice = Notice(*json.loads(body))
+                    notice = notice._replace(message=labelled(notice.message, labels or {}))
                     if verdict := verdicts.get(notice.message.get("secret_hash", "")):
                         notice.message["live"] = verdict
                     if message := routed(notice, routes):

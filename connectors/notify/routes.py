@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from gossip.connectors.notify.messages import Message, Notice
 
 TYPES = ("secret", "digest", "unreadable", "recovered")
-_KEYS = ("url", "level", "live", "liveness", "targets", "types")
+_KEYS = ("url", "level", "live", "liveness", "targets", "types", "labels", "owners")
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\A\$(\w+)\Z")
 _SCHEME = re.compile(r"[A-Za-z0-9]{1,20}://")
 _HASH_ROUNDS = 20_000
@@ -40,14 +40,22 @@ class Route:
     liveness: tuple[str, ...] = ()
     targets: tuple[str, ...] = ()
     types: tuple[str, ...] = TYPES
+    labels: tuple[str, ...] = ()
+    """Each is `name=glob`. A target must match one glob of every name; a label that it lacks is empty."""
+    owners: tuple[str, ...] = ()
+    """Globs in lower case. The empty one matches secrets without owners."""
 
     @property
     def is_webhook(self) -> bool:
         """Whether the receiver gets JSON, and not a text through Apprise."""
         return self.url.lower().startswith(("http://", "https://"))
 
-    def covers(self, kind: str, target: str) -> bool:
+    def covers(self, kind: str, about: Message) -> bool:
         """Whether the route takes this type of message about a target. A pattern may match from any slash on."""
+        target, wanted = about["target"], [text.partition("=")[::2] for text in self.labels]
+        matched = {name for name, glob in wanted if _matches(about["labels"].get(name, ""), glob)}
+        if matched != dict(wanted).keys():
+            return False
         names = {target, target.rstrip("/").removesuffix(".git")}
         globs = (start + pattern for pattern in self.targets or ("*",) for start in ("", "*[/:]"))
         return kind in self.types and any(fnmatchcase(name.lower(), glob.lower()) for glob in globs for name in names)
@@ -55,11 +63,18 @@ class Route:
     def takes(self, notice: Notice) -> bool:
         """Whether the route takes the notice of a secret."""
         secret = notice.message
+        news = notice.news or (notice.is_further_place and bool(self.owners))
+        owners = [owner.lower() for owner in secret["owners"]] or [""]
         return (
-            (secret["live"] in self.liveness if self.liveness else notice.news)
+            (secret["live"] in self.liveness if self.liveness else news)
             and secret["level"] in (self.levels or LEVELS)
-            and self.covers("digest" if notice.backfill and notice.news else "secret", secret["target"])
+            and any(_matches(owner, glob) for glob in self.owners or ("*",) for owner in owners)
+            and self.covers("digest" if notice.backfill and news else "secret", secret)
         )
+
+
+def _matches(text: str, glob: str) -> bool:
+    return text == glob or fnmatchcase(text, glob)
 
 
 def by_receiver(routes: Iterable[Route], key: bytes) -> dict[str, list[Route]]:
@@ -75,7 +90,7 @@ def routed(notice: Notice, routes: Sequence[Route]) -> Message | None:
     """Return the message that a receiver with these routes gets for a notice, if any."""
     message = notice.message
     if message["type"] != "secret":
-        own = [one for one in message["targets"] if any(r.covers(message["type"], one["target"]) for r in routes)]
+        own = [one for one in message["targets"] if any(r.covers(message["type"], one) for r in routes)]
         return message | {"count": len(own), "targets": listed(own)} if own else None
     taking = [route for route in routes if route.takes(notice)]
     if any(route.liveness for route in taking):  # the receiver may have had the secret before it had a verdict
@@ -99,10 +114,12 @@ def _route(entry: object, where: str) -> Route:
     if keys.get("live", True) is not True:
         raise MisuseError(f"{where}: live: can only be true; choose other verdicts with liveness")
     liveness = _words(keys, "liveness", LIVE_STATUSES, where) + (tuple(sorted(WORKING)) if "live" in keys else ())
-    types = _words(keys, "types", TYPES, where) or (("secret", "digest") if liveness else TYPES)
+    owners = tuple(map(str.lower, _globs(keys["owners"], f"{where}: owners"))) if "owners" in keys else ()
+    labels = _labels(keys["labels"], f"{where}: labels") if "labels" in keys else ()
+    types = _words(keys, "types", TYPES, where) or (("secret", "digest") if liveness or owners else TYPES)
     url = _expanded(keys["url"], where)
     name = f"{where} ({url.partition(':')[0]})"
-    route = Route(url, keys["url"], name, levels, liveness, _words(keys, "targets", (), where), types)
+    route = Route(url, keys["url"], name, levels, liveness, _words(keys, "targets", (), where), types, labels, owners)
     if not route.is_webhook:
         from gossip.connectors.notify.services import Service
 
@@ -119,6 +136,19 @@ def _words(keys: dict[str, Any], key: str, choices: Sequence[str], where: str) -
     if not words or not all(isinstance(one, str) and (one.lower() in choices if choices else one) for one in words):
         raise MisuseError(f"{where}: {key}: must be {', '.join(choices) or 'a pattern'}, or a list of these")
     return tuple(word.lower() for word in words)
+
+
+def _globs(given: object, where: str) -> list[str]:
+    globs = given if isinstance(given, list) else [given]
+    if not globs or not all(isinstance(glob, str) for glob in globs):
+        raise MisuseError(f"{where}: must be a pattern in quotes, or a list of these")
+    return globs
+
+
+def _labels(given: object, where: str) -> tuple[str, ...]:
+    if not (given and isinstance(given, dict) and all(isinstance(name, str) and "=" not in name for name in given)):
+        raise MisuseError(f"{where}: must be a mapping, such as {{team: payments}}")
+    return tuple(f"{name}={glob}" for name, globs in given.items() for glob in _globs(globs, f"{where}: each value"))
 
 
 def _expanded(written: str, where: str) -> str:

@@ -7,6 +7,7 @@ one of them would interpret is replaced by a character that looks like it.
 from __future__ import annotations
 
 import re
+from itertools import accumulate
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
@@ -56,6 +57,7 @@ def worded(message: Message) -> tuple[str, str]:
     if message["type"] == "digest":
         title = f"Gossip found {counted(message['count'], 'secret')} in {counted(message['target_count'], 'target')}"
         head = ["Levels: " + ", ".join(f"{count:,} {level}" for level, count in message["levels"].items() if count)]
+        head += _groups(message)
         lines = [
             f"{one['live'] or one['level']}: {inert(one['kind'])} in {_address(one['target'])} at {_place(one)}"
             for one in message["secrets"][:_LINES_MAX]
@@ -84,6 +86,8 @@ def _secret(message: Message) -> tuple[str, str]:
     facts = {
         "Target": _address(message["target"]),
         "Place": _place(message),
+        "Owners": _first(message.get("owners", [])),
+        "Labels": _first([f"{name}={value}" for name, value in message.get("labels", {}).items()]),
         "Commit": message["commit"][:12],
         "Author": inert(message["author"]),
         "Verdict": message["live"] and verdict_told(message["live"], ""),
@@ -94,6 +98,22 @@ def _secret(message: Message) -> tuple[str, str]:
     }
     title = f"Gossip found a secret: {inert(message['kind'])} ({message['level']})"
     return title, "\n".join(f"{label}: {text}" for label, text in facts.items() if text)
+
+
+def _groups(digest: Message) -> list[str]:
+    """Return the lines with a digest's counts by owner and by label. One that an earlier version queued has none."""
+    owners = digest.get("by_owner", [])
+    lines = {
+        "Owners": [f"{one['owner'] or 'nobody'} ({one['count']:,})" for one in owners if one["owner"] or owners[1:]],
+        "Labels": [f"{one['label']}={one['value']} ({one['count']:,})" for one in digest.get("by_label", [])],
+    }
+    return [f"{title}: {_first(groups)}" for title, groups in lines.items() if groups]
+
+
+def _first(texts: list[str]) -> str:
+    """Join as many texts as fit into a short line, because chats cut long messages."""
+    fitting = sum(size <= _FIELD_CHARS_MAX for size in accumulate(map(len, texts))) or 1
+    return ", ".join([*map(inert, texts[:fitting]), *(["and more"] if texts[fitting:] else [])])
 
 
 def _place(secret: Message) -> str:

@@ -29,7 +29,7 @@ WITH fixes AS (
 )
 SELECT target_id, target, secret_hash, finding_id, rule_id, level, confidence, role, live, link, first_path AS path,
        first_line AS line, first_commit AS commit, first_author AS author, first_email AS email, first_date AS date,
-       coalesce(epoch_us(fixed_at)::TEXT, '') AS again, preview,
+       coalesce(epoch_us(fixed_at)::TEXT, '') AS again, preview, owners, labels,
        coalesce(live IN $working AND live_at > fixed_at, false) AS news,
        if(news, 'it was marked as fixed, but the provider still accepts it', '') AS reopened
 FROM secrets LEFT JOIN fixes USING (tenant, target_id, secret_hash)

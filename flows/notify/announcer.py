@@ -61,9 +61,9 @@ class Announcer:
 
     def add(self, target_id: str, findings: Sequence[Finding]) -> None:
         """Stage the new secrets among findings that are about to be committed."""
-        first = (one for one in findings if one.first_occurrence and self._is_wanted(one.confidence, one.role))
-        if self.is_on() and (wanted := [one for one in first if not (self.known and self.known.covers(one))]):
-            new = self.queue.unknown(self.notice(target_id, one) for one in wanted)
+        places = _new_places([one for one in findings if self._is_wanted(one.confidence, one.role)])
+        if self.is_on() and (wanted := [one for one in places if not (self.known and self.known.covers(one))]):
+            new = self.queue.unknown(self.notice(target_id, one)._replace(news=one.first_occurrence) for one in wanted)
             self.store(new, "staged")
             self._staged += (notice.key for notice in new)
 
@@ -101,3 +101,14 @@ class Announcer:
 
     def _is_wanted(self, confidence: int, role: str) -> bool:
         return confidence >= self.scan.config.min_confidence and (not self.roles or role in self.roles)
+
+
+def _new_places(findings: list[Finding]) -> list[Finding]:
+    """Return the first occurrence of each new secret, and one more for each other set of owners that its files have."""
+    places = [one for one in findings if one.first_occurrence]
+    told = {(one.secret_hash, one.owners) for one in places}
+    for one in sorted((one for one in findings if one.owners and not one.known), key=lambda one: -one.confidence):
+        if (one.secret_hash, one.owners) not in told:
+            told.add((one.secret_hash, one.owners))
+            places.append(one)
+    return places

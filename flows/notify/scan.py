@@ -9,7 +9,7 @@ import time
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
-from gossip.connectors.notify.messages import Notice, id_of, targets_message
+from gossip.connectors.notify.messages import Labels, Notice, id_of, targets_message
 from gossip.connectors.notify.queue import KEPT_DAYS, Queue
 from gossip.connectors.notify.routes import by_receiver, parse_routes
 from gossip.connectors.notify.webhook import SECRET_VARIABLE, signing_key
@@ -46,9 +46,19 @@ class ScanNotifier:
         self._verdicts: dict[str, str] = {}
         self._shared: SharedNotices | None = None
 
-    def attach(self, scan: Scan, known: KnownSecrets | None, roles: Sequence[str], *, shared: bool = False) -> None:
+    def attach(
+        self,
+        scan: Scan,
+        known: KnownSecrets | None,
+        roles: Sequence[str],
+        *,
+        shared: bool = False,
+        labels: Labels | None = None,
+    ) -> None:
         """Prepare a scan that has not begun."""
         self._scan, self._receivers = scan, by_receiver(self._routes, scan.config.tenant_key)
+        self._labels = labels
+        scan.worker.owners_wanted.set()
         signs = any(route.is_webhook for route in self._routes)
         if scan.session is None:
             if signs and self._key is None and not self._quiet:
@@ -114,7 +124,7 @@ class ScanNotifier:
 
     def _deliver(self, queue: Queue, meanwhile: Callable[[], object] = lambda: None) -> bool:
         queue.release()
-        queue.route(self._receivers, self._verdicts, digest=True)
+        queue.route(self._receivers, self._verdicts, digest=True, labels=self._labels)
         couriers = {
             name: Courier(name, own[0], self._key, queue, self._shared) for name, own in self._receivers.items()
         }

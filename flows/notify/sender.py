@@ -20,6 +20,7 @@ from gossip.operators.shared import SharedLog, shared_counters
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
+    from gossip.connectors.notify.messages import Labels
     from gossip.connectors.notify.queue import Queue
     from gossip.connectors.notify.shared import SharedNotices
 
@@ -39,6 +40,8 @@ class Sender:
         self.cells = shared_counters(FAILURES + 1)
         self._settings = SharedLog(self._configure)
         """The receivers and the signing key, each time that they change."""
+        self._labels: Labels = {}
+        self._label_changes = SharedLog(self._labels.update)
         self._pipe = os.pipe()
         os.set_blocking(self._pipe[1], False)
         self._receivers: Receivers = {}
@@ -51,6 +54,13 @@ class Sender:
         """Hand the receivers and the signing key to the sender, which need not run yet."""
         fields = {name: [*map(astuple, routes)] for name, routes in receivers.items()}
         self._settings.append((fields, None if key is None else key.hex()))
+
+    def label(self, labels: Labels) -> None:
+        """Hand the labels of all targets to the sender. Only changes are logged, because the log never shrinks."""
+        self._label_changes.catch_up()
+        every: Labels = {name: {} for name in self._labels} | labels
+        if changed := {name: own for name, own in every.items() if own != self._labels.get(name, {})}:
+            self._label_changes.append(changed)
 
     def wake(self) -> None:
         """Make the sender look at the queue and the cells."""
@@ -99,7 +109,8 @@ class Sender:
             log(f"gave up {counted(expired, 'notification')} after {KEPT_DAYS} days", "error")
 
     def _route(self, *, digest: bool) -> None:
-        self._queue.route(self._receivers, {}, digest=digest)
+        self._label_changes.catch_up()
+        self._queue.route(self._receivers, {}, digest=digest, labels=self._labels)
         for courier, _ in self._couriers.values():
             courier.woken.set()
 

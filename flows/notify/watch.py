@@ -24,6 +24,7 @@ from gossip.operators.shared import shared_counters
 from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
+    from gossip.connectors.notify.messages import Labels
     from gossip.connectors.notify.routes import Route
     from gossip.connectors.state.folder import State
     from gossip.flows.notify.gathering import Failing
@@ -73,9 +74,14 @@ class Notifier:
             self._sender.wake()
         self._delay = unreadable_after
 
+    def label(self, labels: Labels) -> None:
+        """Use these labels from now on. Call it before their targets are scanned."""
+        self._sender.label(labels)
+
     def attach(self, scan: Scan, known: KnownSecrets | None, targets: TargetList, rounds: Rounds) -> None:
         """Announce the findings of a cluster that is about to be forked. Raises GossipError."""
         assert scan.session is not None, "a watch has a state"
+        scan.worker.owners_wanted.set()
         self._announcer = scan.session.memory.announcer = Announcer(
             scan, known, self._queue, self._shared, (), lambda: bool(self._cells[sender.ON]), self._sender.wake
         )

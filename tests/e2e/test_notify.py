@@ -40,6 +40,7 @@ def _commit(folder: Path, name: str, *secrets: str) -> str:
 
 def test_scans_without_a_state(desk: Desk, provider: Provider) -> None:
     """A history gives a digest, and a change gives its secrets. A lost message is never a clean exit."""
+    (desk.tree / "CODEOWNERS").write_text("b @bob")
     _commit(desk.tree, "a", *SECRETS[:2])
     commit = _commit(desk.tree, "b", SECRETS[2], SECRETS[2])
     scan = ("scan", desk.tree, "--notify", f"{provider.url}/private")
@@ -48,6 +49,7 @@ def test_scans_without_a_state(desk: Desk, provider: Provider) -> None:
     assert desk.run(*scan, "--since", "HEAD~1", "--show-secrets").code == 1
     assert _brief(provider, "/private") == [("digest", 3), ("secret", "b")]
     assert _messages(provider, "/private")[1]["link"] == f"https://github.com/acme/app/blob/{commit}/b#L1"
+    assert _messages(provider, "/private")[1]["owners"] == ["@bob"]
     assert not [secret for secret in SECRETS for heard in provider.heard if secret[4:] in heard.text]
     provider.reply = lambda _heard: DOWN
     ran = desk.run(*scan, "-q", "--exit-zero")
@@ -83,6 +85,7 @@ def test_a_state_announces_each_secret_once(desk: Desk, provider: Provider) -> N
 def test_a_false_fix_is_announced(desk: Desk, provider: Provider) -> None:
     """A secret that comes back and then proves live gives one message. Another false fix gives another."""
     notify, text = ("--notify", provider.url), lines_of(SECRETS[:1])
+    (desk.tree / "CODEOWNERS").write_text("* @ann")
     fix = ("findings", "fix", desk.scan(*notify, a=text).findings[0]["finding_id"], "--state", desk.state)
     desk.run(*fix, "--reason", "removed")
     desk.scan(*notify, "--verify", *provider.all, b=text)
@@ -91,6 +94,7 @@ def test_a_false_fix_is_announced(desk: Desk, provider: Provider) -> None:
     desk.scan(*notify)
     assert _brief(provider) == [("digest", 1), ("secret", "b"), ("secret", "a")]
     assert [(one["live"], bool(one["reopened"])) for one in _messages(provider, "/")[1:]] == [("live", True)] * 2
+    assert [one["owners"] for one in _messages(provider, "/")[1:]] == [["@ann"]] * 2
 
 
 def test_a_scan_names_unreadable_targets(desk: Desk, provider: Provider) -> None:
@@ -141,6 +145,56 @@ def test_a_watch_with_routes(desk: Desk, provider: Provider) -> None:
     assert _brief(provider) == _brief(provider, "/dead")[1:] == [("digest", 1), ("secret", "b")]
     paged = [(one["live"], one["link"]) for one in _messages(provider, "/pager")]
     assert paged == [("live", f"https://github.com/acme/app/blob/{commit}/a#L1")]
+
+
+def test_a_watch_tells_each_owner(desk: Desk, provider: Provider) -> None:
+    """A secret in the files of two owners reaches both, and any other receiver once."""
+    config, url = desk.root / "watch.yaml", provider.url
+    routes = [url, *({"url": f"{url}/{name}", "owners": f"@{name}"} for name in ("ann", "bob"))]
+    config.write_text(json.dumps({"targets": ["tree"], "interval": "100ms", "notify": routes}))
+    (desk.tree / "CODEOWNERS").write_text("a* @ann\nb* @bob\n")
+    _commit(desk.tree, "a", SECRETS[0])
+    (new := desk.root / "new").mkdir()
+    for name in "ab":
+        (new / name).write_text(f"# {name}\n{lines_of(SECRETS[1:2])}")
+    with Watching(desk.root, config, "-j1") as watch:
+        watch.until(lambda _: len(provider.heard) >= 2)
+        new.rename(desk.tree / "new")
+        watch.until(lambda _: len(provider.heard) >= 5)
+        assert watch.stop() == 0
+    assert [kind for kind, _ in _brief(provider)] == ["digest", "secret"]
+    assert _brief(provider, "/ann") == [("digest", 1), ("secret", "new/a")]
+    assert [(one["path"], one["owners"]) for one in _messages(provider, "/bob")] == [("new/b", ["@bob"])]
+
+
+def test_scans_send_the_labels_of_a_list(desk: Desk, provider: Provider) -> None:
+    """They do so with and without a state, and both warn about a CODEOWNERS that they cannot use."""
+    (desk.tree / "a").write_text(lines_of(SECRETS))
+    (desk.tree / "CODEOWNERS").write_text("* @ann\0")
+    (desk.root / "list").write_text(f"{desk.tree} team=cards")
+    for state in ((), ("--state", desk.state)):
+        ran = desk.run("scan", "--targets", desk.root / "list", "--notify", provider.url, *state)
+        assert b" ".join(ran.err.split()).count(b"CODEOWNERS is ignored because it is not valid text") == 1
+    groups = [{"label": "team", "value": "cards", "count": 4}]
+    assert [one["by_label"] for one in _messages(provider, "/")] == [groups, groups]
+
+
+def test_a_watch_follows_changed_labels(desk: Desk, provider: Provider) -> None:
+    """A target that has moved to another team is announced to that team."""
+    config = desk.root / "watch.yaml"
+    routes = [{"url": f"{provider.url}/{team}", "labels": {"team": team}} for team in "ab"]
+    settings = f"interval: 100ms\nnotify: {json.dumps(routes)}\ntargets:\n- path: tree\n  labels:\n    team: "
+    config.write_text(f"{settings}a")
+    (desk.tree / "a").write_text(lines_of(SECRETS[:1]))
+    with Watching(desk.root, config, "-j1") as watch:
+        watch.until(lambda _: provider.heard)
+        config.write_text(f"{settings}b")
+        watch.until(lambda w: w.heard("settings have changed"))
+        (desk.tree / "CODEOWNERS").write_text("* @ann\0")
+        (desk.tree / "b").write_text(lines_of(SECRETS[1:2]))
+        watch.until(lambda w: provider.heard[1:] and w.heard("CODEOWNERS is ignored"))
+        assert watch.stop() == 0
+    assert (_brief(provider, "/a"), _brief(provider, "/b")) == ([("digest", 1)], [("secret", "b")])
 
 
 def test_a_machine_dies_for_good(desk: Desk, provider: Provider) -> None:

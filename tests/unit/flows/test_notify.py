@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from gossip.connectors.notify import shared
-from gossip.connectors.notify.messages import Notice, secret_message
+from gossip.connectors.notify.messages import Notice, secret_message, targets_message
 from gossip.connectors.notify.queue import Queue
 from gossip.connectors.notify.routes import parse_routes, routed
-from gossip.connectors.notify.text import inert
+from gossip.connectors.notify.text import inert, worded
 from gossip.connectors.notify.webhook import Failure, Webhook
 from gossip.connectors.share.folder import FolderStore
 from gossip.flows.notify.courier import Courier
@@ -28,9 +28,9 @@ __all__ = ["provider"]  # a fixture
 URL = "http://127.0.0.1/private"
 
 
-def _notice(path: str = "a", level: str = "medium", *, backfill: bool = False) -> Notice:
+def _notice(path: str = "a", level: str = "medium", *, backfill: bool = False, **more: Any) -> Notice:
     found = {"secret_hash": path, "path": path, "level": level, "rule_id": "r", "target": "https://h/Acme/app.git"}
-    return Notice(secret_message("t", found, None), backfill)
+    return Notice(secret_message("t", found | more, None), backfill)
 
 
 def _taken(queue: Queue, **keys: Any) -> list[tuple[str, Any]]:
@@ -48,11 +48,39 @@ def test_routes() -> None:
     assert [keys for keys in taking + others if routed(_notice(), parse_routes({"url": URL, **keys}, ""))] == taking
 
 
+def test_routes_by_labels_and_owners() -> None:
+    """Every label must match, and any owner."""
+    notice = _notice(owners=["@Acme/Pay", "@bob"], labels={"team": "pay", "tier": "a=[1]"})
+    taking = [{"owners": "@ACME/*"}, {"owners": ["", "@bob"]}, {"labels": {"team": ["x", "p*"], "tier": "a=[1]"}}]
+    taking += [{"labels": {"site": ""}}]
+    others = [{"owners": ""}, {"owners": "@bo"}, {"labels": {"team": "pay", "site": "?*"}}, {"labels": {"team": ""}}]
+    assert [keys for keys in taking + others if routed(notice, parse_routes({"url": URL, **keys}, ""))] == taking
+    assert routed(_notice(), parse_routes({"url": URL, "owners": ""}, ""))
+
+
+def test_a_team_gets_its_own_digest_and_outages(tmp_path: Path) -> None:
+    """The digest counts by owner and label, mentions nobody, and includes a notice of an earlier version."""
+    queue, old = Queue(str(tmp_path)), _notice("d", backfill=True, target="pay")
+    del old.message["owners"], old.message["labels"]
+    found = ("a", "pay", ["@here", "@bob"]), ("b", "pay", ["@here"]), ("c", "web", ["@eve"])
+    queue.add(_notice(path, backfill=True, target=target, owners=owners) for path, target, owners in found)
+    queue.add([old, Notice(targets_message("unreadable", dict.fromkeys(("pay", "web"), (0, "refused"))))])
+    routes = parse_routes({"url": URL, "labels": {"team": "*cards"}}, "")
+    queue.route({"r": routes}, {}, digest=True, labels={"pay": {"team": "#cards"}})
+    outage, digest = queue.due("r", math.inf)
+    assert [(one["target"], one["labels"]) for one in outage["targets"]] == [("pay", {"team": "#cards"})]
+    assert digest["by_label"] == [{"label": "team", "value": "#cards", "count": 3}]
+    assert [(one["owner"], one["count"]) for one in digest["by_owner"]] == [("@here", 2), ("", 1), ("@bob", 1)]
+    lines = ["Owners: \uff20here (2), nobody (1), \uff20bob (1)", "Labels: team=\uff03cards (3)"]
+    assert worded(digest)[1].splitlines()[1:3] == lines
+
+
 @pytest.mark.parametrize(
     "given",
     [
         *("", "private", "${NOT_SET}/private", "http://h:private", "http://[private", "http:///private", f"{URL} x", 1),
-        *({"url": URL, key: "private"} for key in ("level", "live", "liveness", "types", "private")),
+        *({"url": URL, key: "private"} for key in ("level", "live", "liveness", "types", "labels", "private")),
+        *({"url": URL, key: bad} for key in ("labels", "owners") for bad in (None, [], {}, [1], {"private": 1})),
     ],
 )
 def test_an_error_repeats_nothing(given: object) -> None:
