@@ -179,6 +179,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             if losses := unanswered(head):
                 self._progress[mark.target].lost = True
                 self._waiting.append(Result(mark.target, losses=losses))
+            if files:
+                self._waiting += self._worker.tools.owners(mark.target, head).record(mark, shard, head, seen)
 
     def _value_paths(self, files: CurrentFiles, since: str) -> ValuePaths:
         def find(

@@ -94,7 +94,9 @@ def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[
     config = worker.config
     unwanted = _MESSAGE_KINDS if not config.messages else (UNREACHABLE_MESSAGES,) if config.reachable_only else ()
     item = worker.tools.item(target) if worker.incremental or has_history(config.targets[target]) else b""
-    notes = ((NO_PATHS, 1),) if config.filters_paths and config.targets[target].kind in WITHOUT_PATHS else ()
+    notes = [(NO_PATHS, 1)] if config.filters_paths and config.targets[target].kind in WITHOUT_PATHS else []
+    if worker.owners_wanted.is_set() and worker.memory is None:  # with a state, the commit step warns
+        notes += worker.tools.owners(target).notes.items()
     units = size = 0
     for one in plan:
         if isinstance(one, PlanReport):

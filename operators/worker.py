@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
     from gossip.engine.detect.delta import DeltaDetector
     from gossip.engine.incremental.records import Records
+    from gossip.operators.owners import TargetOwners
     from gossip.operators.rounds import Rounds
     from gossip.schemas.memory import LedgerState, Memory
 
@@ -86,6 +87,8 @@ class Worker:
     """Names the policy and the tenant key. A snapshot that was made under others is ignored."""
     ended: Callable[[int], bool] = lambda _target: False
     """Tells whether all results of a target that is scanned once have been reported."""
+    owners_wanted: threading.Event = field(default_factory=threading.Event)
+    """Set before the scan begins if findings need their `owners`. Copies of the worker share it."""
     _tools: dict[int, Tools] = field(default_factory=dict, init=False)
     """By thread id. `threading.local` would not work: Python sees a new thread each time that Bytewax calls it."""
 
@@ -130,6 +133,8 @@ class Tools:
         self._held: list[int] = []
         self._items: dict[int, tuple[int, bytes]] = {}
         self._planned_items: dict[int, bytes] = {}
+        self._owners_wanted = worker.owners_wanted
+        self._owners: dict[int, TargetOwners] = {}
         self._deltas: dict[frozenset[int], DeltaDetector] = {}
 
     @cached_property
@@ -200,6 +205,7 @@ class Tools:
                 self._close(target)
 
     def _close(self, target: int) -> None:
+        self._owners.pop(target, None)
         if (known := self._sources.pop(target, None)) is None:
             return
         if release := getattr(self._open, "release", None):
@@ -246,9 +252,23 @@ class Tools:
 
         return Records(self.name(target), self.item(target))
 
+    def owners(self, target: int, head: Head | None = None) -> TargetOwners:
+        """The code owners of a target. They are kept while its source is open, and read again from a given `head`."""
+        from gossip.operators.owners import TargetOwners
+
+        try:
+            source = self.source(target)
+        except (GossipError, OSError):  # the plan reports this
+            return TargetOwners(self.name(target), None, self.maker, head)
+        if head is not None or target not in self._owners:
+            self._owners[target] = TargetOwners(self.name(target), source, self.maker, head)
+        return self._owners[target]
+
     def finding(self, target: int, redacted: RedactedMatch, place: Place) -> Finding | None:
         """The finding for a match at a place in a target, or None if it is rejected there."""
         finding = self.maker.finding(redacted, place, self.name(target), self.item(target))
+        if finding is not None and self._owners_wanted.is_set():
+            finding = finding._replace(owners=self.owners(target).of(finding.path))
         if finding is not None and finding.commit:
             with suppress(GossipError, OSError):  # a repository that has vanished since still has its findings
                 source = self.source(target)

@@ -123,7 +123,7 @@ class Event:
     that removed its last place, if that is known. The second has, as `path`, a branch whose tip still has it.
     """
 
-    kind: Literal["retracted", "restored", "present", "absent", "removed", "on_branch"]
+    kind: Literal["retracted", "restored", "present", "absent", "removed", "on_branch", "owned"]
     rule_id: str = ""
     rule_fingerprint: str = ""
     finding_id: str = ""
@@ -135,6 +135,8 @@ class Event:
     path: str = ""
     reopened: str = ""
     """Why the occurrence's secret, which was marked as fixed, is open again."""
+    tags: tuple[str, ...] = ()
+    """For `owned`: the code owners that the finding has from now on."""
 
     def __post_init__(self) -> None:
         if self.kind in {KIND_RETRACTED, KIND_RESTORED} and not self.rule_fingerprint:
@@ -144,8 +146,8 @@ class Event:
 
     @property
     def subject(self) -> str:
-        """The occurrence id or rule fingerprint. Together with `kind` it identifies the event within its unit."""
-        return self.occurrence_id or self.rule_fingerprint
+        """The occurrence id, rule fingerprint or finding id. With `kind` it identifies the event within its unit."""
+        return self.occurrence_id or self.rule_fingerprint or self.finding_id
 
 
 @dataclass(slots=True)

@@ -88,6 +88,9 @@ class Shard(Protocol):
     def next_round(self, target_id: str) -> None:
         """Begin another round of a target that was not forgotten: the secrets found so far are known from now on."""
 
+    def set_owners(self, record: UnitRecord, owners: Mapping[str, tuple[str, ...]]) -> None:
+        """Note in a `head` mark whose code owners have changed, given all by finding id. Call it after `reopen`."""
+
     def reopen(self, record: UnitRecord, head: Head) -> list[Finding]:
         """Note in a `head` mark which fixed secrets are back, and return a finding of each. Then `add` the mark."""
 

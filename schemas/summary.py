@@ -19,6 +19,9 @@ MEDIA = "image, font, sound or video"
 UNNAMED_COLUMNS = "unnamed-columns"
 """The reason in `skipped` for a database's log whose rows were read without the names of their columns."""
 
+OWNERS_NOTE = "codeowners:"
+"""The start of the note for a CODEOWNERS file that cannot be used. A sentence follows."""
+
 LOSSES_REMEMBERED_MAX = 1 << 20
 """Most lost objects that are tracked so that each counts once. Beyond that, every report of an object counts."""
 

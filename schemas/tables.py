@@ -49,6 +49,7 @@ KIND_RETRACTED = "retracted"
 KIND_RESTORED = "restored"
 KIND_PRESENT = "present"
 KIND_ABSENT = "absent"
+KIND_OWNED = "owned"
 
 
 _SHARD = (
@@ -67,13 +68,13 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column(
         "kind",
         "string",
-        "`found`, or an event: `retracted`, `restored`, `present`, `absent`, `removed`, `on_branch`.",
+        "`found`, or an event: `retracted`, `restored`, `present`, `absent`, `removed`, `on_branch`, `owned`.",
         True,
     ),
     *_SHARD,
     Column("seen_at", "timestamp", "When the shard received the row, by its clock; for `found`, first seen.", True),
     Column("finding_id", "string", "The secret under its rule in its target: 64 hex digits. Null for rule events."),
-    Column("occurrence_id", "string", "Id of this occurrence: 64 hex digits. Null for rule events."),
+    Column("occurrence_id", "string", "Id of this occurrence: 64 hex digits. Null for rule events and `owned`."),
     Column("rule_id", "string", "Rule that matched, or the rule that a rule event is about."),
     Column("rule_fingerprint", "string", "BLAKE3 of the rule's definition: 64 hex digits."),
     Column("description", "string", "Description of the rule."),
@@ -104,7 +105,7 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column("validation", "string", "`valid`, `invalid`, `indeterminate` or `none`."),
     Column("facts", "strings", "Values from the validator, `location`, `link` and `name_hash`, each `name=value`."),
     Column("parts", "strings", "Components of a multi-part rule, each `rule_id@line:column=secret_hash`."),
-    Column("tags", "strings", "Tags of the rule."),
+    Column("tags", "strings", "Tags of the rule. For `owned`: the code owners of the finding."),
     Column(  # new columns go last, because readers may select columns by position
         FORMER_ID,
         "string",

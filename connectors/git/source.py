@@ -118,6 +118,11 @@ class GitSource:
         """The repository's identity, the same in every clone of it."""
         return kept_identity(self._target, self._repository.identity())
 
+    @property
+    def host_kind(self) -> str:
+        """The kind of the host of `origin`, such as `gitlab`, or an empty string."""
+        return self._links.kind if self._links else ""
+
     def web_link(self, finding: Finding) -> str:
         """The URL of a finding's line at the host of `origin`, or an empty string."""
         return self._links.of(finding) if self._links else ""

@@ -49,8 +49,8 @@ CHECKS: tuple[tuple[str, str, str], ...] = (
         "occurrence-twice",
         "an occurrence or event of a unit is there more than once",
         (
-            f"SELECT any_value(coalesce(occurrence_id, rule_fingerprint)) AS id FROM occurrence_rows "
-            f"GROUP BY {_UNIT}, kind, coalesce(occurrence_id, rule_fingerprint) HAVING count(*) > 1"
+            f"SELECT any_value(coalesce(occurrence_id, rule_fingerprint, finding_id)) AS id FROM occurrence_rows "
+            f"GROUP BY {_UNIT}, kind, coalesce(occurrence_id, rule_fingerprint, finding_id) HAVING count(*) > 1"
         ),
     ),
     (
@@ -119,6 +119,7 @@ CHECKS: tuple[tuple[str, str, str], ...] = (
             "WHEN kind IN ('present', 'absent') THEN occurrence_id IS NULL OR finding_id IS NULL "
             "WHEN kind = 'removed' THEN occurrence_id IS NULL OR finding_id IS NULL OR path IS NOT NULL "
             "WHEN kind = 'on_branch' THEN occurrence_id IS NULL OR finding_id IS NULL OR path IS NULL "
+            "WHEN kind = 'owned' THEN finding_id IS NULL "
             "WHEN kind IN ('retracted', 'restored') THEN rule_fingerprint IS NULL ELSE true END"
         ),
     ),

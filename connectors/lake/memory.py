@@ -22,6 +22,7 @@ from gossip.engine.incremental.policies import LedgerRow, Running, Standing, sta
 from gossip.engine.incremental.records import Records, shard_of
 from gossip.engine.incremental.reopening import FixedSecret, LastScan, Row, fixed_secrets, reopenings
 from gossip.engine.incremental.target import SECRET_COLUMNS, TargetMemory, known_secrets
+from gossip.engine.owners.events import OWNED_COLUMNS, owned_events
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import (
     KIND_ACCESS,
@@ -293,6 +294,11 @@ class LakeShard:
         back = {one.occurrence_id: one._replace(target=record.target) for one in found if one.occurrence_id in events}
         self._reopened = [one.open_again(events[name].reopened) for name, one in back.items()]
         return list(self._reopened)
+
+    def set_owners(self, record: UnitRecord, owners: Mapping[str, tuple[str, ...]]) -> None:
+        """Note in a `head` mark whose code owners have changed, given all by finding id. Call it after `reopen`."""
+        record.events += owned_events(owners, self._rows(record.target_id, OWNED_COLUMNS))
+        self._reopened = [one._replace(owners=owners.get(one.finding_id, ())) for one in self._reopened]
 
     def _fixed(self, target_id: str) -> list[FixedSecret]:
         fixed = self._memory.verdicts.fixed(target_id)

@@ -138,7 +138,7 @@ def _words(keys: dict[str, Any], key: str, choices: Sequence[str], where: str) -
     return tuple(word.lower() for word in words)
 
 
-def _globs(given: object, where: str) -> list[str]:
+def _globs(given: Any, where: str) -> list[str]:
     globs = given if isinstance(given, list) else [given]
     if not globs or not all(isinstance(glob, str) for glob in globs):
         raise MisuseError(f"{where}: must be a pattern in quotes, or a list of these")

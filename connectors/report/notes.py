@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from gossip.connectors.report.display import visible
+from gossip.schemas.summary import OWNERS_NOTE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -97,6 +98,8 @@ def sentences(notes: Mapping[str, int], left_out: int = 0) -> Iterator[tuple[str
         if kind in _SENTENCES:
             one, more = _SENTENCES[kind]
             yield kind, one if count == 1 else more.format(count)
+        elif kind.startswith(OWNERS_NOTE):
+            yield "codeowners", visible(kind.removeprefix(OWNERS_NOTE))
         elif kind.startswith(_LOGIN):
             yield "login", f"{visible(kind.removeprefix(_LOGIN))} holds a login; remove it before you share the folder"
         else:

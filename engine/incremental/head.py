@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from blake3 import blake3
 
+from gossip.engine.owners.location import owners_file
 from gossip.schemas.errors import GossipError
 from gossip.schemas.git_messages import is_message
 from gossip.schemas.ledger import Event
@@ -34,6 +35,7 @@ class HeadVersion:
         self._head: Head | None = None
         with suppress(GossipError, OSError):  # the plan reports this as a loss
             self._head = source.head()
+        self._owners = owners_file(source, self._head).version
         self._files = blake3()
         self._any = False
         self._all = not source.reach
@@ -55,7 +57,7 @@ class HeadVersion:
             values += "-on-disk"  # the files of the commit are not searched
         files = self._files.hexdigest() if self._any else ""
         staged, refs = getattr(self._head, "staged", ""), getattr(self._head, "refs_version", "")
-        return " ".join(filter(None, (commit, asked, values, staged, files, refs))) or "empty"
+        return " ".join(filter(None, (commit, asked, values, staged, files, refs, self._owners))) or "empty"
 
 
 def searched_commit(version: str) -> str:

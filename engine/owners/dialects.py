@@ -14,7 +14,7 @@ ANY_DEPTH = "**"
 """The part of a pattern that matches any number of names, or none."""
 OWNERS_MAX = 100
 """Most owners of one line, path or finding."""
-_PATTERN = re.compile(r"(?:\\.|[^\s\\]){1,4096}+(?!\S)")
+_PATTERN = re.compile(r"(?:\\.|[^\s\\]){1,4096}(?!\S)")
 _OWNER = re.compile(r"@@?\w[\w./-]{0,254}|[\w.+%'-]{1,64}@\w[\w.-]{0,254}")
 _HEADING = re.compile(r"\^?\[([^\]]*)\](?:\[[^\]]*\])?")
 _CLEAR_HEADING = re.compile(rf"{_HEADING.pattern}(?!\S)")

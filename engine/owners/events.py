@@ -19,14 +19,14 @@ def paths_by_finding(head: Head, seen: Iterable[Seen], events: Iterable[Event]) 
     """
     presence = (event for event in events if event.kind in (KIND_PRESENT, KIND_ABSENT))
     changes = {event.occurrence_id: (event.kind == KIND_PRESENT, event.path) for event in presence}
-    moved_to = getattr(getattr(head, "current_files", None), "path_of", None)
+    paths_of = getattr(getattr(head, "current_files", None), "paths_of", None)
     ranked: dict[str, dict[tuple[bool, bool], set[str]]] = {}
     for one in seen:
         present, path = changes.get(one.occurrence_id, (one.present, one.value_path))
-        if present and not path and one.object_id and moved_to:
-            path = moved_to(one.object_id, one.path)
+        # A blob keeps the path at which it was first found, although it may have been moved or copied since.
+        current = paths_of(one.object_id) if present and paths_of and one.object_id and one.end > one.start else ()
         paths = ranked.setdefault(one.finding_id, {}).setdefault((one.retracted, not present), set())
-        paths.add(path if present and path else one.path)
+        paths.update(current or [path or one.path])
     return {finding: paths[min(paths)] for finding, paths in ranked.items()}
 
 

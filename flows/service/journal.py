@@ -13,7 +13,7 @@ from gossip.engine.incremental.records import is_whole_target
 from gossip.flows.service.log import log
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.stream import REFUSALS
-from gossip.schemas.summary import LOSSES_REMEMBERED_MAX, Totals
+from gossip.schemas.summary import LOSSES_REMEMBERED_MAX, OWNERS_NOTE, Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -149,6 +149,9 @@ class Journal:
         if ended.losses:
             self._lost[target] = ended.losses
         totals = ended.totals
+        for note in totals.notes:
+            if note.startswith(OWNERS_NOTE):
+                log(note.removeprefix(OWNERS_NOTE), "warning", target=name)
         if self._quiet or not totals.documents:
             return
         spent = time.monotonic() - ended.began

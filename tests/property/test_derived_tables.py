@@ -85,6 +85,12 @@ class _Lake:
         update(self.place)
         self._commit(target, events=removals())
 
+    def owners(self):
+        for one in self.random.sample(self.found, 2):
+            for names in (("@ann", "@bob"), self.random.choice([(), ("@eve",)])):
+                update(self.place)
+                self._commit(one.target, events=[Event("owned", finding_id=one.finding_id, tags=names)])
+
     def decision(self):
         self._decide(self.random.choice(STATUSES))
 

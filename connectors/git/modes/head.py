@@ -108,6 +108,11 @@ class RepositoryHead:
         return blake3(b"\0".join(blob + path for path, blob in files)).hexdigest() if files else ""
 
     @property
+    def left_out(self) -> bool:
+        """Whether HEAD's branch was not fetched, so that its files are unknown."""
+        return self._repository.head_left_out
+
+    @property
     def current_files(self) -> CurrentFiles | None:
         """The files in which values are searched for."""
         return self if self._reopen else self._disk
@@ -162,9 +167,13 @@ class RepositoryHead:
         # A blob below an unreadable tree counts as present. That loss is reported elsewhere.
         if any(self._blob_at(raw) in (blob, None) for raw in raw_paths(path)):
             return path
-        moved = self._paths.get(bytes.fromhex(blob), []) if by_content else []
-        paths = (display_path(raw) for raw in moved if not self._selection.excludes(raw))
+        paths = self.paths_of(blob) if by_content else []
         return min(paths, key=lambda one: ROLE_RANKS[role_of(one)], default=None)
+
+    def paths_of(self, blob: str) -> list[str]:
+        """All selected paths of a blob in HEAD."""
+        paths = self._paths.get(bytes.fromhex(blob), [])
+        return [display_path(raw) for raw in paths if not self._selection.excludes(raw)]
 
     @cached_property
     def _files(self) -> list[tuple[bytes, bytes]]:
@@ -172,7 +181,7 @@ class RepositoryHead:
 
     @cached_property
     def _paths(self) -> dict[bytes, list[bytes]]:
-        """The paths of every blob in HEAD. Read only when a blob is no longer at its old path."""
+        """The paths of every blob in HEAD. Read only for code owners, or when a blob is no longer at its old path."""
         paths: dict[bytes, list[bytes]] = {}
         for path, blob in self._files:
             paths.setdefault(blob, []).append(path)

@@ -53,6 +53,11 @@ class Links(NamedTuple):
     base: str
     routes: _Routes
 
+    @property
+    def kind(self) -> str:
+        """The kind of the host, such as `gitlab`."""
+        return next((kind for kind, routes in _ROUTES.items() if routes == self.routes), "")
+
     def of(self, finding: Finding) -> str:
         """Return the link to a finding in its commit, or an empty string if the host has no page for it."""
         message = is_message(finding.path)

@@ -12,7 +12,8 @@ from gossip.connectors.report.notes import sentences
 from gossip.engine.owners import location as owners_location
 from gossip.flows.scan import command
 from gossip.flows.scan.options import ScanOptions
-from tests.support.cli import TOKEN_RULES
+from tests.support.cli import TOKEN_RULES, gossip
+from tests.support.gitserver import GitServer
 from tests.support.realgit import git
 from tests.support.repos import plain_token
 
@@ -43,6 +44,10 @@ def _scan(target="app", **more):
     command.run_scan(
         ScanOptions((target,), rules="rules.toml", state="state", outputs=("o.jsonl",), quiet=True, **more)
     )
+    return _stored()
+
+
+def _stored():
     rows = location("state/lake").table("findings").rows(("first_path", "owners"), None, {})
     return {path: " ".join(owners) for path, owners in rows}
 
@@ -69,6 +74,20 @@ def test_a_repository_on_gitlab():
     _commit({"x/a": A, "docs/CODEOWNERS": "/x/[ab] @lab", ".github/CODEOWNERS": "* @hub"})
     git(Path("app"), "config", "remote.origin.url", "https://gitlab.example.org/acme/app")
     assert _scan(exclude=("docs/",)) == {"x/a": "@lab"}
+
+
+@pytest.mark.slow
+def test_a_repository_on_a_server(tmp_path):
+    """Only the default branch names owners, and identical files give the owners of both."""
+    _commit({"a": A, "b": A, "CODEOWNERS": "a @ann\nb @bob"})
+    git(Path("app"), "checkout", "-qb", "side")
+    _commit({"CODEOWNERS": "* @side"})
+    git(Path("app"), "checkout", "-q", "-")
+    git(tmp_path, "clone", "-q", "--bare", "app", "app.git")
+    with GitServer(tmp_path) as server:
+        scan = ("scan", server.url("app.git"), "-j1", "--rules", "rules.toml", "--state", "state")
+        for refs, code in (((), 1), (("--branch", "side"), 0)):
+            assert (gossip(*scan, *refs, cwd=tmp_path).code, _stored()) == (code, {"a": "@ann @bob"})
 
 
 def test_owners_follow_a_folder():
