@@ -25,15 +25,16 @@ class HtmlReporter(CollectingReporter):
     def pieces(self, findings: list[Finding], summary: Summary) -> Iterator[bytes]:
         """Yield the whole page. Its content comes from the same SQL queries as the report of a lake."""
         from gossip.connectors.lake.connection import connect_rows
-        from gossip.connectors.lake.overview import overview
+        from gossip.connectors.lake.filters import Wanted
+        from gossip.connectors.lake.overview import VIEWS, overview
         from gossip.connectors.report.tables import scan_tables
         from gossip.engine.rules.cache import cached_builtin
         from gossip.engine.rules.loader import advice
 
         now = datetime.now(UTC)
-        connection = connect_rows(scan_tables(findings, summary, now, self._options.states(findings, summary)))
+        connection = connect_rows(scan_tables(findings, summary, now, self._options.states(findings, summary)), *VIEWS)
         try:
-            found = overview(connection, (), now)
+            found = overview(connection, Wanted(), now)
         finally:
             connection.close()
         rules = self._options.rules

@@ -19,6 +19,7 @@ from gossip.flows.run.lake_names import lake_named
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from gossip.connectors.lake.filters import Wanted
     from gossip.connectors.lake.location import Location
     from gossip.engine.live.model import Revoking
 
@@ -75,35 +76,39 @@ def _token(path: str | None) -> str | None:
 
 def _page_builder(place: Location, values: Mapping[str, Any]) -> Callable[[str], bytes]:
     """Load the rules once, and return a function that builds the page for a lake version. Raises MisuseError."""
+    from gossip.connectors.lake.filters import Wanted
     from gossip.engine.rules.loader import advice
 
     references, revocations = advice(Path(values["rules_file"]) if values["rules_file"] else None)
-    return partial(make_page, place, values["targets"], references, revocations=revocations)
+    wanted = Wanted(targets=values["targets"], labels=values["labels"], owners=values["owners"])
+    return partial(make_page, place, wanted, references, revocations=revocations)
 
 
 def make_page(
     place: Location,
-    targets: tuple[str, ...],
+    wanted: Wanted,
     references: Mapping[str, tuple[str, ...]],
     state: str = "",
     revocations: Mapping[str, Revoking | None] | None = None,
 ) -> bytes:
     """Build the page from the lake's current contents. Raises lake errors."""
-    from gossip.connectors.lake.overview import overview
+    from gossip.connectors.lake.overview import VIEWS, overview
     from gossip.connectors.lake.views import connect
     from gossip.connectors.report.page.building import About, build_page
     from gossip.flows.findings.rows import CurrentPaths
 
     now = datetime.now(UTC)
-    connection = connect(place)
+    connection = connect(place, *VIEWS)
     try:
-        found = overview(connection, targets, now, CurrentPaths())
+        found = overview(connection, wanted, now, CurrentPaths())
     finally:
         connection.close()
     # The table has a column for the target only if there are several.
-    names = found.findings["target"].unique().to_pylist()
+    names = {name for table in (found.findings, found.coverage) for name in table["target"].unique().to_pylist()}
+    chosen = [*wanted.labels, *(("owner", owner) for owner in wanted.owners)]
+    filters = (f"{name}: {value}" if value else f"no {name}" for name, value in chosen)
     about = About(
-        names[0] if len(names) == 1 else place.shown,
+        ", ".join((names.pop() if len(names) == 1 else place.shown, *filters)),
         now,
         gossip.__version__,
         state=state,

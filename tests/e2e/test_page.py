@@ -131,8 +131,8 @@ def test_keyboard(page: Chrome) -> None:
 
     assert press("/").get_attribute("id") == "q"
     press("repo", Keys.TAB, Keys.TAB, Keys.TAB, Keys.TAB)
-    one(page, "tbody button").send_keys("")
-    page.execute_script("document.querySelector('tbody button').focus()")
+    one(page, "#rows button").send_keys("")
+    page.execute_script("document.querySelector('#rows button').focus()")
     assert press(Keys.ARROW_DOWN).text == "Medium"
     press(Keys.ARROW_UP, Keys.ENTER)
     assert [text.split("\n")[0] for text in texts(page, ".more li")] == ["src/app.py:2:1", "src/old.py:11:1"]
@@ -149,7 +149,7 @@ def test_every_control_has_a_name(page: Chrome) -> None:
 
 def test_hostile_texts_are_texts(page: Chrome) -> None:
     """They are shown as they are, but for what steers a screen, and make no element."""
-    one(page, "tbody button").click()
+    one(page, "#rows button").click()
     one(page, "summary").click()
     assert one(page, "tbody .rule").text == SHOWN
     for place in (".more li bdi", ".more aside b", ".lost li:nth-child(1)", "tbody .who", "tbody .secret"):
@@ -173,7 +173,7 @@ def test_on_a_telephone(page: Chrome) -> None:
     """Nothing is wider than the screen."""
     size = page.get_window_size()
     page.set_window_size(500, 900)
-    one(page, "tbody button").click()
+    one(page, "#rows button").click()
     assert page.execute_script("return document.documentElement.scrollWidth - innerWidth") <= 0
     page.set_window_size(size["width"], size["height"])
 
@@ -224,7 +224,7 @@ def test_all_outputs_name_the_same_place(browser: Chrome, tmp_path: Path) -> Non
             one(browser, ".lead").text
             == "1 still in the current files, 1 only in history, 1 only in unreachable Git objects."
         )
-        one(browser, "tbody button").click()
+        one(browser, "#rows button").click()
         assert browser.find_element("link text", "z.ini:41:5").get_attribute("href") == link
         assert complaints(browser) == []
     record = gossip("findings", "--state", "st", "--status", "present", cwd=tmp_path).records[0]

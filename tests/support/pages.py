@@ -10,6 +10,7 @@ from base64 import b64decode
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
+from gossip.connectors.lake.filters import Wanted
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.overview import overview
 from gossip.connectors.lake.status import write_run
@@ -103,7 +104,7 @@ def page_of(folder: Path) -> bytes:
     connection = connect(location(str(folder)))
     try:
         return build_page(
-            overview(connection, (), NOW), About("the lake", NOW, "0"), {"token": ("https://example.com/x",)}
+            overview(connection, Wanted(), NOW), About("the lake", NOW, "0"), {"token": ("https://example.com/x",)}
         )
     finally:
         connection.close()

@@ -1,4 +1,4 @@
-"""Builds the report page from an overview: numbers and charts as HTML, findings as compressed columns, and a Content
+"""Builds the report page from an overview: totals as HTML, findings and targets as compressed columns, and a Content
 Security Policy that runs only the page's own script and fetches nothing.
 """
 
@@ -13,15 +13,13 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import cache
 from importlib.resources import files
-from importlib.util import find_spec
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
 
-from gossip.connectors.lake.overview import RANKED_MAX
+from gossip.connectors.lake.overview import EARLIEST, JSON_COLUMNS
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.report.live import MEANINGS
-from gossip.connectors.report.page import charts
 from gossip.connectors.report.phrases import FORMS
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import REASONS, WORKING
@@ -33,7 +31,8 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.overview import Overview
     from gossip.engine.live.model import Revoking
 
-_NO_CHARTS: Final = "For charts on this page: pip install vl-convert-python"
+_SCRIPTS: Final = ("rows.js", "statistics.js", "elements.js", "charts.js", "groups.js", "overview.js", "page.js")
+_STYLES: Final = ("page.css", "overview.css")
 _VERDICTS: Final = (
     ("live", "live"), ("limited", "limited"), ("unclear", "unclear"), ("unasked", "not asked"), ("revoked", "revoked")
 )  # fmt: skip
@@ -72,10 +71,9 @@ def build_page(
     """Return the whole HTML document. `references` gives, by rule, links on how to rotate its secrets; `revocations`
     gives the instructions for revoking them from the rule's check.
     """
-    script, style = _text("rows.js") + _text("page.js"), _text("page.css")
+    script, style = "".join(map(_text, _SCRIPTS)), "".join(map(_text, _STYLES))
     connect = "'self'" if about.state else "'none'"
     totals = overview.totals
-    drawn = find_spec("vl_convert") is not None
     headline = _headline(totals, kept=about.kept)
     working = sum(overview.verdicts.get(name, 0) for name in WORKING)
     alarm = f"{working:,} still {'works' if working == 1 else 'work'}" if working else ""
@@ -95,8 +93,8 @@ def build_page(
         totals=totals,
         lost=sum(loss["count"] for loss in overview.losses),
         losses=[_shown(loss) for loss in overview.losses],
-        notes=about.notes if drawn or not totals["open"] else (*about.notes, _NO_CHARTS),
-        charts=_charts(overview, kept=about.kept) if drawn and totals["open"] else [],
+        notes=about.notes,
+        unread=_unread(overview) if about.kept else "",
         foot=_foot(overview, about),
         data=_data(overview, about, references, revocations or {}),
     )
@@ -164,12 +162,15 @@ def _headline(totals: Mapping[str, Any], *, kept: bool) -> str:
 def _lead(overview: Overview) -> str:
     totals = overview.totals
     if not totals["open"]:
-        return f"{counted(totals['findings'], 'secret')} found, all of them dealt with." if totals["findings"] else ""
-    parts = [f"in {counted(len(overview.targets), 'target')}"] if len(overview.targets) > 1 else []
+        how = "dealt with or in retired targets" if totals["retired"] else "dealt with"
+        return f"{counted(totals['findings'], 'secret')} found, all of them {how}." if totals["findings"] else ""
+    parts = [f"in {counted(totals['targets'], 'target')}"] if totals["targets"] > 1 else []
     known = totals["open"] - totals["head_unknown"]
     if known:
         parts.append(f"{totals['at_head']:,} still in the current files")
-    if past := known - totals["at_head"] - totals["unreachable"]:
+    if totals["on_branch"]:
+        parts.append(f"{totals['on_branch']:,} on another branch")
+    if past := known - totals["at_head"] - totals["on_branch"] - totals["unreachable"]:
         parts.append(f"{past:,} only in history")
     if totals["unreachable"]:
         parts.append(f"{totals['unreachable']:,} only in unreachable Git objects")
@@ -189,36 +190,17 @@ def _figures(totals: Mapping[str, Any], *, kept: bool) -> Iterator[tuple[str, st
         yield "Fixed", f"{totals['fixed']:,}", ""
         yield "Accepted", f"{totals['accepted']:,}", ""
         yield "No secret", f"{totals['false']:,}", ""
+    if totals["retired"]:
+        yield "Retired", f"{totals['retired']:,}", ""
 
 
 def _shown(loss: Mapping[str, Any]) -> dict[str, Any]:
     return {**loss, "named": [(visible(target), visible(text)) for target, text in loss["named"]]}
 
 
-def _charts(overview: Overview, *, kept: bool) -> list[list[dict[str, Any]]]:
-    """Return the charts, grouped into the columns of the page."""
-    from markupsafe import Markup
-
-    def chart(title: str, svg: str, legend: Iterable[tuple[str, str]] = (), more: str = "") -> dict[str, Any]:
-        return {"title": title, "svg": Markup(svg), "legend": legend, "more": more}  # noqa: S704 - made by Vega
-
-    short = short_names([row["name"] for row in overview.targets])
-
-    def ranked(name: str, rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-        others = rows[RANKED_MAX:]
-        more = f"{sum(row['open'] for row in others):,} in {counted(len(others), f'other {name}')}" if others else ""
-        return chart(f"By {name}", charts.ranked(rows[:RANKED_MAX], name, short), more=more)
-
-    first, second, third = [], [ranked("rule", overview.rules)], []
-    if len(overview.targets) > 1:
-        third.append(ranked("target", overview.targets))
-    if kept or overview.totals["dated"]:
-        moved = (("came", "introduced"), ("left", "left the files"))
-        first.append(chart("Open over time", charts.over_time(overview.over_time, overview.period), moved[: 1 + kept]))
-        spent = (("came", "open"), ("left", "until fixed")) if kept else ()
-        shorter = third if len(overview.targets) <= RANKED_MAX // 2 else first
-        shorter.append(chart("Exposed for up to", charts.exposure(overview.exposure), spent))
-    return [group for group in (first, second, third) if group]
+def _unread(overview: Overview) -> str:
+    count = overview.scanned["unread"]
+    return f"{counted(count, 'target')} {'is' if count == 1 else 'are'} failing or not read yet" if count else ""
 
 
 def _foot(overview: Overview, about: About) -> str:
@@ -235,20 +217,27 @@ def _data(
     revocations: Mapping[str, Revoking | None],
 ) -> str:
     rules, targets = (overview.findings.column(name).unique().to_pylist() for name in ("rule", "target"))
+    coverage = overview.coverage if about.kept else overview.coverage.slice(0, 0)
+    covered = coverage["target"].to_pylist()
+    short = short_names([*targets, *covered])
     data = {
         "size": overview.findings.num_rows,
         "kept": about.kept,
         "stated": about.kept or overview.totals["open"] > overview.totals["head_unknown"],
+        "dated": about.kept or overview.totals["dated"] > 0,
+        "days": [int(time.timestamp() // 86400) for time in (EARLIEST, about.made)],
         "forms": dict(FORMS),
         "roles": ROLES,
         "lake": about.lake_options,
-        "targets": {visible(name): visible(short) for name, short in short_names(targets).items()},
+        "targets": {visible(name): visible(short[name]) for name in targets},
         "references": {
             visible(rule): [url for url in references.get(rule, ()) if _is_page(url)] for rule in sorted(rules)
         },
         "live": _live(overview, revocations) if overview.verdicts else None,
         "findings": columns(overview.findings),
         "places": columns(overview.places.drop_columns(["n"])),
+        "covered": [visible(short[name]) for name in covered],
+        "coverage": columns(coverage),
     }
     packed = gzip.compress(json.dumps(data, separators=(",", ":")).encode(), 6, mtime=0)
     return b64encode(packed).decode()
@@ -273,6 +262,12 @@ def _is_page(url: str) -> bool:
     return parts.scheme in {"http", "https"} and bool(parts.hostname)
 
 
+def _visible(value: Any) -> Any:
+    if isinstance(value, str):
+        return visible(value)
+    return [_visible(one) for one in value] if isinstance(value, list) else value
+
+
 def columns(table: Any) -> dict[str, Any]:
     """Convert an Arrow table to JSON by column, with all text passed through `visible`. A column is a list of values
     or, if they repeat, the distinct values (`of`) and each row's index into them (`at`, omitted if all are equal).
@@ -280,7 +275,8 @@ def columns(table: Any) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for name, column in zip(table.column_names, table.columns, strict=True):
         coded = column.combine_chunks().dictionary_encode("encode")
-        values = [visible(value) if isinstance(value, str) else value for value in coded.dictionary.to_pylist()]
+        values = coded.dictionary.to_pylist()
+        values = _visible([json.loads(value) for value in values] if name in JSON_COLUMNS else values)
         at = coded.indices.to_pylist()
         if len(values) * 2 > len(at):
             found[name] = [values[index] for index in at]

@@ -1,10 +1,13 @@
-// Rendering and interaction. Text from scanned content, rules and providers only ever becomes text nodes.
+// The table of findings, the address of the page, and its start.
 
 const PAGE = 50, PLACES = 100;
 const LOOK = 3000, QUIET = 5000;
-const STATUS = { open: "Open", accepted: "Accepted", fixed: "Fixed", false: "No secret" };
-const STATE = { present: "In files", reappeared: "In files again", removed: "In history", open: "" };
-const NOW = { files: "In current files", history: "Only in history", unreachable: "Unreachable", unknown: "Not known" };
+const STATUS = { open: "Open", accepted: "Accepted", fixed: "Fixed", false: "No secret", retired: "Retired" };
+const STATE = { present: "In files", reappeared: "In files again", branch: "On a branch", removed: "In history" };
+const NOW = {
+  files: "In current files", branch: "On another branch", history: "Only in history", unreachable: "Unreachable",
+  unknown: "Not known",
+};
 const VERDICT = { live: "Live", limited: "Limited", unclear: "Unclear", unasked: "Not asked", revoked: "Revoked" };
 const HEADS = {
   level: "Level", verdict: "Verdict", rule: "Rule", secret: "Secret", target: "Target", path: "Place",
@@ -12,42 +15,13 @@ const HEADS = {
 };
 const HIGHEST_FIRST = ["level", "verdict", "places", "date"];
 
-const $ = (id) => document.getElementById(id);
-const number = (n) => n.toLocaleString("en");
-const joined = (parts, by = ", ") => parts.filter(Boolean).join(by);
-
-/** Run an optional action that the browser may refuse. */
-function attempt(act) {
-  try { return act(); } catch { return null; }
-}
-
-let findings, state;
-
-/** Format a day number as a date; a commit's date may be out of range. */
-function day(number) {
-  const date = new Date(number * 86400000);
-  return number === null || isNaN(date) ? "" : date.toISOString().slice(0, 10);
-}
-
-function el(tag, attributes, ...children) {
-  const made = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes || {})) {
-    if (name.startsWith("on")) made.addEventListener(name.slice(2), value);
-    else if (value) made.setAttribute(name, value);
-  }
-  made.append(...children.filter(Boolean));
-  return made;
-}
-
-/** Untrusted text, isolated so that it cannot change the direction of the text around it. */
-const text = (value, title) => el("bdi", { title }, value);
-
-const link = (url, label = url.replace(/^https?:\/\//, "")) =>
-  /^https?:\/\//.test(url) ? el("a", { href: url, rel: "noreferrer noopener", target: "_blank" }, label) : label;
+let findings, state, overview;
+/** The chosen values of labels and the chosen owner, by the key of their dimension. */
+let scope;
 
 const mark = (verdict) => verdict !== "unasked" && el("span", { class: `mark is-${verdict}` }, VERDICT[verdict]);
 
-const several = () => Object.keys(findings.data.targets).length > 1;
+const several = () => Object.keys(findings.data.targets).length > 1 || findings.data.covered.length > 1;
 const columns = () => Object.keys(HEADS).filter((name) =>
   (name !== "target" || several()) && (name !== "state" || findings.data.stated)
   && (name !== "verdict" || findings.data.live));
@@ -56,13 +30,37 @@ function readAddress() {
   const given = new URLSearchParams(location.hash.slice(1));
   state = Object.fromEntries(Object.entries(DEFAULTS).map(([name, value]) => [name, given.get(name) ?? value]));
   if (!(state.sort.replace("-", "") in HEADS)) state.sort = DEFAULTS.sort;
+  if (!SPANS.has(state.span)) state.span = DEFAULTS.span;
+  scope = new Map([...given].filter(([key]) => isScope(key)));
+}
+
+function addressOf(view, within) {
+  const changed = Object.entries(view).filter(([name, value]) => value !== DEFAULTS[name]);
+  return `#${new URLSearchParams([...within, ...changed])}`;
+}
+
+/** A link to the open findings in a scope that pass some filters. */
+function findingsLink(filters, within, ...children) {
+  const href = addressOf({ by: state.by, span: state.span, ...filters }, within);
+  return el("a", { href, onclick: () => location.hash === href && goTo("findings") }, ...children);
+}
+
+function goTo(id) {
+  $(id)?.focus({ preventScroll: true });
+  $(id)?.scrollIntoView();
+}
+
+/** Narrow the page to a value of a label or to an owner. Without a value, remove that restriction. */
+function narrow(key, value) {
+  if (value === undefined) scope.delete(key);
+  else scope.set(key, value);
+  show({});
 }
 
 /** Store the view in the URL, so that it can be bookmarked, shared and reloaded. */
 function writeAddress() {
-  const changed = Object.entries(state).filter(([name, value]) => value !== DEFAULTS[name]);
   // Browsers limit the rate of URL changes. Faster typing loses an update of the URL, but the search still works.
-  attempt(() => history.replaceState(null, "", `#${new URLSearchParams(changed)}`));
+  attempt(() => history.replaceState(null, "", addressOf(state, scope)));
 }
 
 function show(changes) {
@@ -72,7 +70,12 @@ function show(changes) {
 }
 
 function draw() {
-  const { rows: matching, counts } = findings.filter(state);
+  overview.draw();
+  if (findings.size) drawTable();
+}
+
+function drawTable() {
+  const { rows: matching, counts } = findings.filter(state, overview.rows);
   const named = state.id ? matching.find((row) => findings.named(row, state.id)) : undefined;
   if (named !== undefined) findings.unfolded.add(findings.likeness(named));
   const { rows, hidden } = findings.fold(matching), folded = matching.length - rows.length;
@@ -114,12 +117,24 @@ function drawFilters(counts) {
     button.lastChild.textContent = ` ${number(counts.level.get(button.value) || 0)}`;
   }
   drawChoice("verdict", counts, "Any verdict", VERDICT);
-  drawChoice("status", counts, "Any status", STATUS, "all");
+  const { retired, ...usual } = STATUS;
+  const anyRetired = counts.status.has("retired") || state.status === "retired";
+  drawChoice("status", counts, "Any status", anyRetired ? STATUS : usual, "all");
   drawChoice("now", counts, "Anywhere", NOW);
   drawChoice("role", counts, "Any role", Object.fromEntries(findings.data.roles.map((role) => [role, role])));
   drawChoice("rule", counts, "All rules");
   drawChoice("target", counts, "All targets");
-  $("clear").hidden = ["q", ...FILTERS].every((name) => state[name] === DEFAULTS[name]);
+  $("clear").hidden = ["q", "shared", ...FILTERS].every((name) => state[name] === DEFAULTS[name]);
+  drawChips();
+}
+
+/** Name the restrictions that were chosen above the table. Each can be removed. */
+function drawChips() {
+  const chip = (label, remove) => el("button", {
+    type: "button", "aria-label": `Remove the filter ${label}`, onclick: () => { remove(); goTo("findings"); },
+  }, text(label));
+  $("chips").replaceChildren(...[...scope].map(([key, value]) => chip(describe(key, value), () => narrow(key))));
+  if (state.shared) $("chips").append(chip("one secret", () => show({ shared: "" })));
 }
 
 function drawChoice(name, counts, all, labels, none = "") {
@@ -218,8 +233,13 @@ function drawAdvice(row) {
   const say = (...parts) => about.append(el("p", {}, ...parts));
   say(el("b", {}, text(of.description(row) || of.rule(row))));
   if (of.other_rules(row)) say(text(`Also found by ${of.other_rules(row)}.`));
+  if (of.labels(row).length) say(text(joined(of.labels(row).map((pair) => pair.join(": ")))));
+  if (of.owners(row).length) say("Owned by ", text(joined(of.owners(row))));
+  if (of.shared(row)) say(findingsLink({ shared: of.shared(row), status: "all" }, [], "Show it in all targets"));
+  if (of.removed(row)) say(`It left the files on ${day(of.removed(row))}.`);
+  if (status === "retired") say(`Its target was retired on ${day(of.ended(row))}.`);
   if (of.verdict(row) !== "unasked") drawVerdict(row, say);
-  if (of.decided_by(row)) {
+  if (of.decided_by(row) && status !== "retired") {
     const until = of.until(row) && `until ${day(of.until(row))}`;
     say(text(joined([`${STATUS[status]} since ${day(of.decided(row))}`, until, `by ${of.decided_by(row)}`])));
   }
@@ -259,7 +279,7 @@ function sortBy(name) {
   show({ sort: state.sort === once ? again : once });
 }
 
-function prepare() {
+function prepareTable() {
   $("levels").append(...LEVELS.map((level) => el("button",
     { type: "button", value: level, class: `dot ${level}`, onclick: () => chooseLevel(level) }, level, el("span"))));
   $("heads").append(...columns().map((name) => el("th",
@@ -275,7 +295,7 @@ function prepare() {
   }
   $("filters").addEventListener("submit", (event) => event.preventDefault());
   $("clear").addEventListener("click", () => {
-    show({ ...DEFAULTS, sort: state.sort });
+    show({ ...DEFAULTS, sort: state.sort, by: state.by, span: state.span });
     $("q").focus();
   });
   for (const [name, step] of [["before", -1], ["after", 1]]) {
@@ -285,13 +305,16 @@ function prepare() {
     });
   }
   document.addEventListener("keydown", press);
-  addEventListener("hashchange", () => {
-    if (location.hash !== "#findings") {
-      readAddress();
-      draw();
-    }
-    $("findings").scrollIntoView();
-  });
+}
+
+function followLink() {
+  const section = ["findings", "coverage"].find((id) => location.hash === `#${id}`);
+  if (section) writeAddress();
+  else {
+    readAddress();
+    draw();
+  }
+  goTo(section || "findings");
 }
 
 function chooseTheme() {
@@ -329,15 +352,17 @@ function follow() {
 
 chooseTheme();
 follow();
-if ($("findings")) {
-  unpack($("data").textContent).then((data) => {
-    findings = new Rows(data);
-    prepare();
-    readAddress();
-    draw();
-    scrollTo(0, attempt(() => sessionStorage.getItem("gossip-scroll")) || scrollY);
-    attempt(() => sessionStorage.removeItem("gossip-scroll"));
-    // For benchmarks: milliseconds from requesting the page to displaying its table.
-    requestAnimationFrame(() => setTimeout(() => { document.body.dataset.ready = Math.ceil(performance.now()); }));
-  });
-}
+unpack($("data").textContent).then((data) => {
+  findings = new Rows(data);
+  overview = new Overview(new Statistics(findings));
+  if (findings.size) prepareTable();
+  addEventListener("hashchange", followLink);
+  readAddress();
+  draw();
+  const scrolled = attempt(() => sessionStorage.getItem("gossip-scroll"));
+  if (scrolled) scrollTo(0, scrolled);
+  else if (state.id) document.querySelector(".row.open")?.scrollIntoView({ block: "center" });
+  attempt(() => sessionStorage.removeItem("gossip-scroll"));
+  // For benchmarks: milliseconds from requesting the page to displaying its table.
+  requestAnimationFrame(() => setTimeout(() => { document.body.dataset.ready = Math.ceil(performance.now()); }));
+});

@@ -5,7 +5,7 @@ const LEVELS = ["high", "medium", "low"];
 const URGENCY = { live: 3, limited: 2, unclear: 1, unasked: 1, revoked: 0 };
 const DEFAULTS = {
   q: "", level: "", status: "open", now: "", rule: "", target: "", verdict: "", role: "", sort: "", page: "1",
-  id: "",
+  id: "", shared: "", by: "", span: "",
 };
 const FILTERS = ["level", "status", "now", "rule", "target", "verdict", "role"];
 const FOLDED_MIN = 4;
@@ -24,7 +24,7 @@ function reader(column, read = (value) => value) {
 }
 
 /** Return a test for whether a row's text contains a word. Repeated text is searched once. */
-const holder = (column, word) => reader(column, (text) => text !== null && text.toLowerCase().includes(word));
+const holder = (column, word) => reader(column, (text) => text !== null && `${text}`.toLowerCase().includes(word));
 
 const readers = (columns) =>
   Object.fromEntries(Object.entries(columns).map(([name, column]) => [name, reader(column)]));
@@ -85,6 +85,7 @@ class Rows {
   now(row) {
     const state = this.of.state(row);
     if (state === "removed") return this.of.unreachable(row) ? "unreachable" : "history";
+    if (state === "branch") return state;
     return state === "open" ? "unknown" : "files";
   }
 
@@ -141,6 +142,7 @@ class Rows {
     for (const word of text.toLowerCase().split(/\s+/).filter(Boolean)) {
       const own = [
         "id", "other_ids", "rule", "other_rules", "description", "preview", "target", "reason", "decided_by", "facts",
+        "labels", "owners",
       ].map((name) => holder(findings[name], word));
       const there = ["path", "who", "commit", "inside"].map((name) => holder(places[name], word));
       for (let row = 0; row < this.size; row++) {
@@ -154,8 +156,8 @@ class Rows {
     return found;
   }
 
-  /** The rows that pass all filters, sorted; and how many rows each value of each filter would give. */
-  filter(state) {
+  /** Those of the rows `among` that pass all filters, sorted; and how many rows each value of each filter would give. */
+  filter(state, among) {
     const found = this.search(state.q), levels = state.level.split(",").filter(Boolean), rows = [];
     const computed = { now: (row) => this.now(row), role: (row) => this.roles(row) };
     const read = FILTERS.map((name) => computed[name] || this.of[name]);
@@ -165,8 +167,8 @@ class Rows {
       return (value) => !state[name] || state[name] === "all" || state[name] === value;
     });
     const counts = FILTERS.map(() => new Map());
-    for (let row = 0; row < this.size; row++) {
-      if (!found[row]) continue;
+    for (const row of among) {
+      if (!found[row] || (state.shared && this.of.shared(row) !== state.shared)) continue;
       let misses = 0, missed = -1;
       for (let at = 0; at < passes.length; at++) {
         if (!passes[at](read[at](row))) [misses, missed] = [misses + 1, at];

@@ -2,23 +2,29 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.derived.updating import update
+from gossip.connectors.lake.filters import Wanted
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.overview import Overview, overview
+from gossip.connectors.lake.overview import VIEWS, Overview, overview
 from gossip.connectors.lake.views import connect
-from tests.support.lake import START, digest
-from tests.support.pages import HOSTILE, NOW, fill
+from gossip.flows.findings.page import make_page
+from tests.support import teams
+from tests.support.lake import digest, finding, shard, unit
+from tests.support.lake_store import BUCKET, LakeStore, options_of
+from tests.support.pages import HOSTILE, NOW, data_of, fill
 
 
 def seen(folder: Path, *targets: str) -> Overview:
     """The overview at NOW."""
-    connection = connect(location(str(folder)))
+    connection = connect(location(str(folder)), *VIEWS)
     try:
-        return overview(connection, targets, NOW)
+        return overview(connection, Wanted(targets=targets), NOW)
     finally:
         connection.close()
 
@@ -32,38 +38,49 @@ def lake(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_numbers(lake: Path) -> None:
-    """Totals, ranks and exposure; open ones were introduced 114, 62, 38 and 0 days ago, one of them in the future."""
+    """Totals and exposure; open ones were introduced 114, 62, 38 and 0 days ago, one of them in the future."""
     found = seen(lake)
     totals = dict(found.totals)
-    days = [round(totals.pop(name), 2) for name in ("days_open", "days_open_most", "days_fixed")]
-    assert days == [50.13, 114.13, 10]
+    days = [round(totals.pop(name), 2) for name in ("days_open", "days_open_most")]
+    assert days == [50.13, 114.13]
     assert totals == {
         "findings": 7, "open": 4, "high": 2, "medium": 1, "low": 1, "at_head": 1, "head_unknown": 1,
-        "accepted": 1, "fixed": 1, "false": 1, "places": 8, "dated": 7, "unreachable": 0,
+        "accepted": 1, "fixed": 1, "false": 1, "places": 8, "dated": 7, "unreachable": 0, "retired": 0, "targets": 2,
+        "on_branch": 0,
     }  # fmt: skip
-    assert [tuple(row.values()) for row in found.rules] == [
-        ("token", 2, 1, 0, 1),
-        (HOSTILE, 1, 1, 0, 0),
-        ("other", 1, 0, 1, 0),
-    ]
-    assert [tuple(row.values()) for row in found.targets] == [("repo", 3, 1, 1, 1), ("web", 1, 1, 0, 0)]
-    assert found.scanned == {"documents": 42, "bytes": 3_500_000, "last": START + timedelta(seconds=4)}
-    counts = [(row["open"], row["fixed"]) for row in found.exposure]
-    assert counts == [(1, 0), (0, 0), (0, 1), (2, 0), (1, 0), (0, 0), (0, 0)]
+    assert (found.scanned["documents"], found.scanned["bytes"]) == (42, 3_500_000)
 
 
-def test_over_time(lake: Path) -> None:
-    """Weeks in which something happened: (introduced, left the head, open at its end). Three verdicts close three."""
-    found = seen(lake)
-    rows = [tuple(row.values()) for row in found.over_time]
-    assert (found.period, len(rows), rows[0], rows[-1]) == (
-        "week",
-        17,
-        ("2025-10-06", 1, 0, 1),
-        ("2026-01-26", 1, 0, 4),
-    )
-    moved = [row for row, before in zip(rows[1:-1], rows, strict=False) if row[1] or row[2] or row[3] != before[3]]
-    assert moved == [("2025-12-01", 2, 0, 3), ("2025-12-22", 3, 0, 6), ("2025-12-29", 0, 1, 3)]
+@pytest.mark.parametrize(
+    ("wanted", "secrets", "targets"),
+    [
+        (Wanted(labels=(("team", "pay*"),)), 6, ["billing", "checkout", "legacy"]),
+        (Wanted(labels=(("team", "payments"), ("tier", "1"))), 3, ["billing"]),
+        (Wanted(labels=(("team", ""),)), 1, ["tools"]),
+        (Wanted(labels=(("team", "data"),)), 0, ["new"]),
+        (Wanted(owners=("@ANN",)), 3, ["billing", "web"]),
+    ],
+)
+def test_labels_and_owners_select_secrets_and_targets(wanted: Wanted, secrets: int, targets: list[str]) -> None:
+    """A team's page has the targets without findings, too."""
+    found = teams.overview_of(wanted)
+    assert (found.totals["findings"], sorted(found.coverage["target"].to_pylist())) == (secrets, targets)
+
+
+def test_each_file_of_a_bucket_is_fetched_once() -> None:
+    """Secrets and targets come from their stored tables."""
+    with LakeStore() as store:
+        place = location(f"s3://{BUCKET}/lake", options_of(store.port))
+        writer = shard(place)
+        for number in range(3):
+            writer.add(unit(number, [finding(number)]))
+            writer.commit()
+        update(place)
+        store.requests.clear()
+        assert data_of(make_page(place, Wanted(), {}))["size"] == 3
+        fetched = Counter(key for _, key in store.requests if "/part-" in key)
+    assert {key.split("/")[1] for key in fetched} == {"secrets", "targets", "occurrences", "ledger"}
+    assert set(fetched.values()) == {1}
 
 
 def test_losses(lake: Path) -> None:
