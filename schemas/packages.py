@@ -31,11 +31,10 @@ EXTRAS: Final[Mapping[str, str]] = MappingProxyType(
         "paramiko": "sftp",
         "requests": "github",
         "s3fs": "s3",
-        "vl_convert": "report",
     }
 )
 """The extra that installs a module, by the module's name."""
-_PACKAGES: Final = MappingProxyType({"kafka": "kafka-python", "vl_convert": "vl-convert-python"})
+_PACKAGES: Final = MappingProxyType({"kafka": "kafka-python"})
 """The names of packages, where they differ from those of their modules."""
 
 

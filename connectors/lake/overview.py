@@ -38,7 +38,8 @@ greatest(least(introduced, {{now}}), TIMESTAMPTZ '{EARLIEST.isoformat()}') AS be
 # Where no commit removed a secret, as in a folder, the date is that of the scan which saw it go.
 _DATED = """
 CREATE TEMP VIEW dated AS
-SELECT wanted.*, coalesce(removed_date, removed_at) AS removal, if(status = 'retired', retired_at, decided_at) AS closed,
+SELECT wanted.*, coalesce(removed_date, removed_at) AS removal,
+       if(status = 'retired', retired_at, decided_at) AS closed,
        if(removal ISNULL, NULL, greatest(least(removal, {now}), began)) AS removed,
        if(status = 'open', NULL, greatest(least(closed, {now}), began)) AS ended,
        (epoch(coalesce(ended, {now})) - epoch(began)) / 86400 AS days

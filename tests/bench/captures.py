@@ -10,6 +10,7 @@ import io
 import re
 import subprocess
 import sys
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from random import Random
@@ -20,6 +21,12 @@ from rich.console import Console
 from rich.terminal_theme import DEFAULT_TERMINAL_THEME, SVG_EXPORT_THEME
 from rich.text import Text
 
+from gossip.connectors.lake.filters import Wanted
+from gossip.connectors.lake.location import location
+from gossip.connectors.lake.overview import VIEWS, overview
+from gossip.connectors.lake.views import connect
+from gossip.connectors.report.page.building import About, build_page
+from tests.bench.report import fill
 from tests.support import tokens
 from tests.support.browser import chromium, opened
 from tests.support.cli import ROOT
@@ -86,13 +93,22 @@ def main() -> None:
         capture("scan", "gossip scan .", folder / "shop")
         on_terminal("gossip scan . --state ../state", folder / "shop")
         capture("findings", "gossip findings --state ../state", folder / "shop")
-        on_terminal("gossip scan shop -o page.html", folder)
-        with chromium(1280, 960) as browser:
-            for shade in THEMES:
-                scheme = {"name": "prefers-color-scheme", "value": shade}
-                browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [scheme]})
-                opened(browser, (folder / "page.html").as_uri())
-                browser.save_screenshot(PICTURES / f"page-{shade}.png")
+        capture_page(folder)
+
+
+def capture_page(folder: Path) -> None:
+    """Pictures of the page of a small company, in both themes."""
+    fill(folder / "lake", findings=800, teams=6)
+    now = datetime.now(UTC)
+    with closing(connect(location(str(folder / "lake")), *VIEWS)) as connection:
+        page = build_page(overview(connection, Wanted(), now), About("s3://example/lake", now, ""), {})
+    (folder / "page.html").write_bytes(page)
+    with chromium(1280, 995) as browser:
+        for shade in THEMES:
+            scheme = {"name": "prefers-color-scheme", "value": shade}
+            browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [scheme]})
+            opened(browser, (folder / "page.html").as_uri())
+            browser.save_screenshot(PICTURES / f"page-{shade}.png")
 
 
 def compare(into: Path, *repositories: Path) -> None:

@@ -2,7 +2,7 @@
 
 Makes bare repositories of 1,000, 10,000 and 100,000 commits (`--commits`), each in a fixed way from a seed, and scans
 them with Gossip and with the peers of `tests.bench.peers`. Needs `git`, for `fast-import` and `repack` (an ordinary pack
-with the deltas that Git itself chooses), and the extra `report` for the chart.
+with the deltas that Git itself chooses), and the extra `dev` for the chart.
 
 A repository has files of code in folders, some 5 KB each. A commit changes a few lines of one or two files, now and then
 adds a file, and every 20th is a merge. One in 100 plants a token of a public form, made here.

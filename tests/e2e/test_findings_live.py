@@ -215,7 +215,7 @@ def test_the_page_counts_marks_and_filters(page: Chrome) -> None:
 
 def test_the_page_says_what_to_do(page: Chrome) -> None:
     """What a provider and a rule file wrote is text."""
-    one(page, "tbody button").click()
+    one(page, "#rows button").click()
     assert texts(page, ".more aside p")[1:-2] == [
         "Live the provider accepts it",
         "Asked 2026-01-02 03:04 UTC",

@@ -96,8 +96,7 @@ def test_filters(page: Chrome) -> None:
     assert texts(page, "#status option") == ["Any status", "Open (1)", "Accepted (1)", "Fixed (1)", "No secret (1)"]
     one(page, "#q").send_keys("BOB old.py")
     assert shown(page) == [1]
-    page.refresh()
-    page.implicitly_wait(10)
+    opened(page, page.current_url)
     assert texts(page, "tbody .row .path") == ["src/\napp.py\n:2"]
     assert one(page, "#q").get_attribute("value") == "BOB old.py"
     one(page, "#clear").click()
@@ -190,6 +189,7 @@ def test_a_report_of_a_scan(browser: Chrome, tmp_path: Path) -> None:
     opened(browser, (tmp_path / "r.html").as_uri())
     assert (one(browser, "h1").text, texts(browser, "dt")) == ("1 secret", ["High", "Medium", "Low", "Places"])
     assert texts(browser, "tbody .row .path") == ["a.txt\n:1"]
+    assert list(filter(None, texts(browser, "h2"))) == ["By rule"]
     assert complaints(browser) == []
 
 

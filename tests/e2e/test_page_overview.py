@@ -84,8 +84,8 @@ def test_time_to_fix(page):
     """It uses the date of the commit and not of the scan, is never negative, and leaves out false findings."""
     assert lines(page, "#fixing :is(.figure, tbody tr)") == [
         "2 days|3 left the files", "30 days|2 marked as fixed",
-        "under 1 day|1|0", "under 1 week|1|0", "under 1 month|1|1", "under 3 months|0|1", "under 1 year|0|0",
-        "under 5 years|0|0", "longer|0|0",
+        "under a day|1|0", "1 to 6 days|1|0", "1 to 4 weeks|1|1", "1 to 3 months|0|1", "3 to 12 months|0|0",
+        "1 to 5 years|0|0", "longer|0|0",
     ]  # fmt: skip
     assert lines(page, "#exposure :is(b, td)") == ["40 days", "0", "1", "1", "2", "1", "0", "0"]
     choose(page, "span", "30")
@@ -123,7 +123,10 @@ def test_coverage(page):
     one(page, "[aria-label='Next targets']").send_keys(Keys.ENTER, Keys.ENTER)
     last = ["billing|Read|last read 2026-01-30, 1,200 commits", "legacy|Retired|last read 2026-01-30"]
     assert lines(page, "#coverage :is(li, :focus)") == [*last, "Next"]
+    one(page, "[aria-label='Long list of targets']").click()
+    assert lines(page, "#coverage li > :first-child") == ["checkout", "new", "tools", "web", "billing", "legacy"]
     choose(page, "health", "ok")
+    opened(page, page.current_url)
     assert lines(page, "#coverage li") == last[:1]
 
 
@@ -144,7 +147,7 @@ def test_a_team_narrows_the_page(page):
 
 def test_an_address_that_matches_nothing(page, url):
     """An old link must not show another team's findings."""
-    opened(page, f"{url}#label.gone=x&by=constructor&span=-1")
+    opened(page, f"{url}#label.gone=x&by=constructor&span=-1&order=x&health=x")
     assert lines(page, "#within, #coverage .hint, #count") == [
         "Showing 0 of 5 open secrets", "No target matches.", "No finding matches.",
     ]  # fmt: skip
@@ -161,6 +164,16 @@ def test_pages_without_findings_or_labels(page, tmp_path):
     opened(page, write_page(tmp_path / "b.html", Wanted(targets=("tools",))))
     assert lines(page, "#choices select, #groups td:first-child") == ["tools"]
     assert lines(page, "#groups .hint")[0].startswith("To compare teams, give the targets a label")
+
+
+def test_over_100_000_findings(page, tmp_path):
+    """The numbers stay right, and the document stays small."""
+    opened(page, write_page(tmp_path / "a.html", Wanted(), copies=12_000))
+    choose(page, "choices", "payments")
+    assert lines(page, "#within, #groups tbody tr:first-child") == [
+        "Showing 36,000 of 60,000 open secrets", "payments|36,000|24,000|0|6 days|30 days|1 of 2",
+    ]  # fmt: skip
+    assert page.execute_script("return document.querySelectorAll('*').length") < 1000
 
 
 def test_on_a_phone(page):

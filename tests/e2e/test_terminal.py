@@ -144,18 +144,6 @@ def test_long_paths_fit_the_terminal(demo: Path) -> None:
     assert max(map(len, seen.lines)) == 80
 
 
-def test_a_page_without_the_extra(demo: Path) -> None:
-    """It has the findings, and says how to get charts."""
-    code = "import sys; sys.modules['vl_convert'] = None; from gossip.flows.cli.main import main; main()"
-    assert on_terminal('python -c "$CODE" scan . -o ../a.html', demo, CODE=code).code == 1
-    page = (demo.parent / "a.html").read_text()
-    assert ("<title>3 secrets" in page, "pip install vl-convert-python" in page, "<figure" in page) == (
-        True,
-        True,
-        False,
-    )
-
-
 def test_commands_name_a_gossip_that_is_not_on_the_path(demo: Path) -> None:
     """As that of an environment which nobody has activated."""
     seen = on_terminal('PATH=/nowhere "$G" scan .', demo, G=str(Path(sys.executable).with_name("gossip")))

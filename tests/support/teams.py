@@ -1,6 +1,7 @@
 """The report of a small company. Its rows of `secrets` and `targets` are written by hand, with dates in days ago."""
 
 from contextlib import closing
+from dataclasses import replace
 from datetime import timedelta
 from functools import cache
 
@@ -70,7 +71,10 @@ def overview_of(wanted):
         return overview(connection, wanted, NOW)
 
 
-def write_page(file, wanted):
-    """Write the report, and return its URL."""
-    file.write_bytes(build_page(overview_of(wanted), About("the lake", NOW, "0"), {}))
+def write_page(file, wanted, copies=1):
+    """Write the report with so many copies of each finding, and return its URL."""
+    found = overview_of(wanted)
+    rows = pa.array(list(range(len(found.findings))) * copies, pa.int32())
+    found = replace(found, findings=found.findings.take(rows), places=found.places.take(rows))
+    file.write_bytes(build_page(found, About("the lake", NOW, "0"), {}))
     return file.as_uri()

@@ -66,8 +66,8 @@ const bar = (counts, colours, most) => el("span", { class: "bar" },
 function durationChart(...series) {
   const counts = series.map(({ days }) => histogram(days)), most = Math.max(...counts.flat());
   const heads = ["Duration", ...series.map(({ name }) => name)].map((name) => el("th", { scope: "col" }, name));
-  const rows = DURATIONS.map(([, bound], at) => el("tr", {},
-    el("th", { scope: "row" }, bound ? `under ${bound}` : "longer"),
+  const rows = DURATIONS.map(([, label], at) => el("tr", {},
+    el("th", { scope: "row" }, label),
     ...series.map(({ colour }, n) =>
       el("td", {}, el("span", { class: "amount" }, number(counts[n][at]), bar([counts[n][at]], [colour], most))))));
   return el("table", { class: "durations" },

@@ -1,7 +1,9 @@
 // Builds elements. Text from scanned content, labels, rules and providers only ever becomes text nodes.
 
+const LONG_LIST = 100;
+
 const $ = (id) => document.getElementById(id);
-const number = (n) => n.toLocaleString("en");
+const number = new Intl.NumberFormat("en").format;
 const counted = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 const joined = (parts, by = ", ") => parts.filter(Boolean).join(by);
 
@@ -41,19 +43,26 @@ function styled(element, styles) {
 /** Shows a long list a few items at a time, with buttons to turn the pages. */
 class Pager {
   constructor(list, name, size) {
-    Object.assign(this, { list, size, first: 0 });
+    Object.assign(this, { list, size, short: size, first: 0 });
     const button = (label, step) => el("button",
       { type: "button", "aria-label": `${label} ${name}`, onclick: () => this.turn(step) }, label);
-    this.controls = el("p", { class: "pager" }, el("output"), button("Previous", -1), button("Next", 1));
+    const resize = () => {
+      this.size = this.size === size ? LONG_LIST : size;
+      long.ariaPressed = this.size !== size;
+      this.show(this.items, this.drawItem, this.first);
+    };
+    const long = el("button",
+      { type: "button", "aria-label": `Long list of ${name}`, "aria-pressed": "false", onclick: resize }, "Long list");
+    this.controls = el("p", { class: "pager" }, el("output"), long, button("Previous", -1), button("Next", 1));
     (list.closest(".wide") || list).after(this.controls);
   }
 
   /** Show the page that has the item with index `at`. */
   show(items, drawItem, at = 0) {
     Object.assign(this, { items, drawItem, first: at - (at % this.size) });
-    const [count, before, after] = this.controls.children, end = Math.min(this.first + this.size, items.length);
+    const [count, , before, after] = this.controls.children, end = Math.min(this.first + this.size, items.length);
     this.list.replaceChildren(...items.slice(this.first, end).map(drawItem));
-    this.controls.hidden = items.length <= this.size;
+    this.controls.hidden = items.length <= this.short;
     count.textContent = `${number(this.first + 1)} to ${number(end)} of ${number(items.length)}`;
     // A button that is really disabled would lose the focus.
     before.ariaDisabled = this.first === 0;

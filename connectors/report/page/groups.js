@@ -9,13 +9,13 @@ const GROUP_HEADS = {
 class GroupTable {
   constructor(statistics) {
     const { labels, owners, data, targets } = statistics;
-    Object.assign(this, { statistics, order: "open", sign: -1 });
+    this.statistics = statistics;
     this.keys = [...labels, ...(owners.size ? ["owner"] : []), "target", "rule"];
     this.short = new Map([...Object.entries(data.targets), ...targets.map((one) => [one.target, one.short])]);
     this.pager = new Pager($("groups").querySelector("tbody"), "groups", GROUPS_SHOWN);
     $("groups").hidden = !data.size || !(data.kept || several() || owners.size);
     $("by").append(...this.keys.map((key) => new Option(nameOf(key), key)));
-    $("by").addEventListener("change", () => show({ by: $("by").value }));
+    $("by").addEventListener("change", () => showPanels({ by: $("by").value }));
   }
 
   get key() {
@@ -51,14 +51,16 @@ class GroupTable {
   }
 
   sortBy(name) {
-    this.sign = this.order === name ? -this.sign : name === "value" ? 1 : -1;
-    this.order = name;
+    const [once, again] = name === "value" ? [name, `-${name}`] : [`-${name}`, name];
+    showPanels({ order: state.order === once ? again : once });
     this.drawRows();
+    $("groups").querySelector("[aria-sort] button").focus();
   }
 
   /** Show the page that has the group of this value, or else the first. */
   drawRows(value) {
-    const { order, sign } = this, most = this.groups.reduce((max, { open }) => Math.max(max, open), 0);
+    const order = state.order.replace("-", ""), sign = order === state.order ? 1 : -1;
+    const most = this.groups.reduce((max, { open }) => Math.max(max, open), 0);
     const sorted = [...this.groups]
       .sort((a, b) => (a[order] === null) - (b[order] === null) || sign * compare(a[order], b[order]));
     for (const head of $("groups").querySelectorAll("thead th")) {

@@ -26,8 +26,8 @@ class Overview {
     };
     for (const [id, wanted] of Object.entries(shown)) $(id).hidden = !wanted;
     $("span").append(...[...SPANS].map(([days, label]) => new Option(label, days)));
-    $("span").addEventListener("change", () => show({ span: $("span").value }));
-    $("health").addEventListener("change", () => this.drawTargets());
+    $("span").addEventListener("change", () => showPanels({ span: $("span").value }));
+    $("health").addEventListener("change", () => showPanels({ health: $("health").value }));
     $("widen").addEventListener("click", () => {
       scope.clear();
       show({});
@@ -39,13 +39,14 @@ class Overview {
   draw() {
     const { statistics } = this;
     if (scope.has("owner")) scope.set("owner", statistics.owner(scope.get("owner")));
-    const view = addressOf({ by: state.by, span: state.span }, scope);
+    const view = addressOf(panelChoices(), scope);
     if (view === this.view) return;
     Object.assign(this, { view }, statistics.within(scope));
     const open = statistics.open(this.rows), period = statistics.period(Number(state.span));
     this.drawScope(open);
-    const change = `${signed(statistics.change(this.rows))} in the last ${RECENT_DAYS} days`;
-    fill("trend", keyFigure(`${number(open.length)} open`, change),
+    const change = statistics.change(this.rows);
+    fill("trend",
+      keyFigure(`${number(open.length)} open`, `${change ? signed(change) : "±0"} in the last ${RECENT_DAYS} days`),
       trendChart(statistics.trend(this.rows, period), period, statistics.data.kept));
     this.drawFixing(period);
     this.drawExposure(open);
@@ -121,7 +122,7 @@ class Overview {
   }
 
   drawCoverage() {
-    const { statistics, targets } = this, active = statistics.active(targets), chosen = $("health").value;
+    const { statistics, targets } = this, active = statistics.active(targets), chosen = state.health;
     this.byHealth = grouped(targets, ({ health }) => [health]);
     const kinds = Object.keys(HEALTH).filter((kind) => this.byHealth.has(kind));
     const count = (kind) => this.byHealth.get(kind).length;

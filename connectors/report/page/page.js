@@ -1,6 +1,6 @@
 // The table of findings, the address of the page, and its start.
 
-const PAGE = 50, PLACES = 100;
+const PAGE = 50, PLACES = 100, OPTIONS = 300;
 const LOOK = 3000, QUIET = 5000;
 const STATUS = { open: "Open", accepted: "Accepted", fixed: "Fixed", false: "No secret", retired: "Retired" };
 const STATE = { present: "In files", reappeared: "In files again", branch: "On a branch", removed: "In history" };
@@ -21,7 +21,7 @@ let scope;
 
 const mark = (verdict) => verdict !== "unasked" && el("span", { class: `mark is-${verdict}` }, VERDICT[verdict]);
 
-const several = () => Object.keys(findings.data.targets).length > 1 || findings.data.covered.length > 1;
+const several = () => findings.data.covered.length > 1 || Object.keys(findings.data.targets).length > 1;
 const columns = () => Object.keys(HEADS).filter((name) =>
   (name !== "target" || several()) && (name !== "state" || findings.data.stated)
   && (name !== "verdict" || findings.data.live));
@@ -30,9 +30,12 @@ function readAddress() {
   const given = new URLSearchParams(location.hash.slice(1));
   state = Object.fromEntries(Object.entries(DEFAULTS).map(([name, value]) => [name, given.get(name) ?? value]));
   if (!(state.sort.replace("-", "") in HEADS)) state.sort = DEFAULTS.sort;
+  if (!Object.hasOwn(GROUP_HEADS, state.order.replace("-", ""))) state.order = DEFAULTS.order;
   if (!SPANS.has(state.span)) state.span = DEFAULTS.span;
   scope = new Map([...given].filter(([key]) => isScope(key)));
 }
+
+const panelChoices = () => ({ by: state.by, span: state.span, order: state.order, health: state.health });
 
 function addressOf(view, within) {
   const changed = Object.entries(view).filter(([name, value]) => value !== DEFAULTS[name]);
@@ -41,7 +44,7 @@ function addressOf(view, within) {
 
 /** A link to the open findings in a scope that pass some filters. */
 function findingsLink(filters, within, ...children) {
-  const href = addressOf({ by: state.by, span: state.span, ...filters }, within);
+  const href = addressOf({ ...panelChoices(), ...filters }, within);
   return el("a", { href, onclick: () => location.hash === href && goTo("findings") }, ...children);
 }
 
@@ -67,6 +70,13 @@ function show(changes) {
   Object.assign(state, { page: "1", id: "" }, changes);
   writeAddress();
   draw();
+}
+
+/** Change a choice of the overview. The table of findings stays as it is. */
+function showPanels(changes) {
+  Object.assign(state, changes);
+  writeAddress();
+  overview.draw();
 }
 
 function draw() {
@@ -141,10 +151,12 @@ function drawChoice(name, counts, all, labels, none = "") {
   const count = (value) => counts[name].get(value) || 0;
   const values = labels ? Object.keys(labels) : [...counts[name].keys()];
   if (!labels) values.sort((a, b) => count(b) - count(a) || (a < b ? -1 : 1));
+  const others = values.splice(OPTIONS).length;
   if (state[name] !== none && !values.includes(state[name])) values.unshift(state[name]);
   const shown = labels || findings.data.targets;
   const options = values.map((value) => new Option(`${shown[value] || value} (${number(count(value))})`, value));
   $(name).replaceChildren(new Option(all, none), ...options);
+  if (others) $(name).add(el("option", { disabled: "disabled" }, `Use the search for ${number(others)} more`));
   $(name).value = state[name];
 }
 
@@ -226,6 +238,9 @@ function drawSteps(row, say) {
     say(url === page ? "Revoke it at " : "Reference: ", link(url));
   }
   if (data.kept) say("Then: ", el("code", {}, `gossip findings fix ${of.id(row)} ${data.lake}`.trim()));
+  if (data.kept && of.shared(row)) {
+    say("Or in all targets: ", el("code", {}, `gossip findings fix --secret ${of.id(row)} ${data.lake}`.trim()));
+  }
 }
 
 function drawAdvice(row) {
@@ -295,7 +310,7 @@ function prepareTable() {
   }
   $("filters").addEventListener("submit", (event) => event.preventDefault());
   $("clear").addEventListener("click", () => {
-    show({ ...DEFAULTS, sort: state.sort, by: state.by, span: state.span });
+    show({ ...DEFAULTS, sort: state.sort, ...panelChoices() });
     $("q").focus();
   });
   for (const [name, step] of [["before", -1], ["after", 1]]) {

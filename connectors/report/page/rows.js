@@ -5,7 +5,7 @@ const LEVELS = ["high", "medium", "low"];
 const URGENCY = { live: 3, limited: 2, unclear: 1, unasked: 1, revoked: 0 };
 const DEFAULTS = {
   q: "", level: "", status: "open", now: "", rule: "", target: "", verdict: "", role: "", sort: "", page: "1",
-  id: "", shared: "", by: "", span: "",
+  id: "", shared: "", by: "", span: "", order: "-open", health: "",
 };
 const FILTERS = ["level", "status", "now", "rule", "target", "verdict", "role"];
 const FOLDED_MIN = 4;
@@ -156,7 +156,7 @@ class Rows {
     return found;
   }
 
-  /** Those of the rows `among` that pass all filters, sorted; and how many rows each value of each filter would give. */
+  /** The rows of `among` that pass all filters, sorted; and how many rows each value of each filter would give. */
   filter(state, among) {
     const found = this.search(state.q), levels = state.level.split(",").filter(Boolean), rows = [];
     const computed = { now: (row) => this.now(row), role: (row) => this.roles(row) };

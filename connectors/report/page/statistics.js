@@ -4,7 +4,8 @@ const LABEL = "label.";
 const STALE_DAYS = 7, RECENT_DAYS = 30;
 /** Classes of durations: the exclusive upper bound in days, and the label. */
 const DURATIONS = [
-  [1, "1 day"], [7, "1 week"], [30, "1 month"], [91, "3 months"], [365, "1 year"], [1826, "5 years"], [Infinity, ""],
+  [1, "under a day"], [7, "1 to 6 days"], [30, "1 to 4 weeks"], [91, "1 to 3 months"], [365, "3 to 12 months"],
+  [1826, "1 to 5 years"], [Infinity, "longer"],
 ];
 /** The steps of a trend, each with the longest span in days that it is used for. */
 const STEPS = [

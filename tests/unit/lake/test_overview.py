@@ -92,6 +92,15 @@ def test_losses(lake: Path) -> None:
     ]
 
 
+def test_losses_of_renamed_and_retired_targets(lake: Path) -> None:
+    """A run knows a target by its old name. The losses of a retired target are left out."""
+    with connect(location(str(lake)), *VIEWS) as connection:
+        changed = "'new ' || target AS target, if(target = 'web', now(), NULL) AS retired_at"
+        connection.register("targets", connection.sql(f"SELECT * REPLACE ({changed}) FROM targets").to_arrow_table())
+        losses = overview(connection, Wanted(targets=("new *",)), NOW).losses
+    assert [(loss["kind"], loss["count"]) for loss in losses] == [("missing-object", 1), ("unreadable", 1)]
+
+
 def test_one_target(lake: Path) -> None:
     """Nothing of another target is told."""
     found = seen(lake, "w*")
