@@ -22,9 +22,10 @@ def query(
     """Run one SELECT over the findings that scans with --state have saved.
 
     The views are secrets (one row per value in a target), findings (one per secret and rule), occurrences (each place),
-    ledger (what was scanned), runs and triage.
+    targets (one per repository), ledger (what was scanned), runs and triage.
 
     The dialect is DuckDB's, with no access to files, network or settings. `DESCRIBE findings` lists the columns.
+    docs/use/analytics.md has queries for open secrets by team, time to fix and coverage.
     """
     from gossip.flows.findings.query import run_query
 
