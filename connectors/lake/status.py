@@ -6,14 +6,16 @@ import contextlib
 import json
 from collections import defaultdict
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
+from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.location import Location, Tables
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.connectors.lake.views import query
+from gossip.connectors.lake.views import connect, query
+from gossip.schemas.credentials import without_credentials
 from gossip.schemas.health import Health
 from gossip.schemas.ledger import ATTEMPTS_MAX, KIND_COVERED, STATUS_OF_LABEL, UNITS_WITHOUT_CONTENT, RunRecord
-from gossip.schemas.rows import run_columns
+from gossip.schemas.rows import encodable, run_columns
 from gossip.schemas.summary import Summary
 from gossip.schemas.tables import LEDGER, RUNS
 
@@ -21,17 +23,13 @@ _POLICY = """(target_id, policy_hash) IN (SELECT target_id, arg_max(policy_hash,
 WHERE kind NOT IN ('change', 'access') GROUP BY target_id, lane)"""
 """Restricts each target to the policy of its last scan."""
 _CONTENT = f"kind NOT IN {UNITS_WITHOUT_CONTENT}"
-_OUTAGE = "kind = 'access' AND status = 'failed_retryable'"
-TARGETS = f"""
-SELECT target_id, arg_max(target, (seq, ordinal)) AS target, any_value(lane) AS lane,
+TARGETS = "FROM targets ORDER BY target, target_id"
+UNITS = f"""
+SELECT target_id, any_value(lane) AS lane,
        count(DISTINCT unit_id) FILTER (status IN ('scanned_clean', 'scanned_with_findings') AND {_CONTENT}) AS done,
        count(DISTINCT unit_id) FILTER (status = 'failed_permanent' AND {_CONTENT}) AS failed_permanent,
-       count(*) FILTER (kind = '{KIND_COVERED}') > 0 AS covered,
-       coalesce(sum(documents), 0)::BIGINT AS documents, coalesce(sum(bytes), 0)::BIGINT AS bytes,
-       max(recorded_at) AS recorded_at,
-       epoch(max(recorded_at) FILTER (kind = 'head')) AS completed_at,
-       epoch(max(recorded_at) FILTER ({_OUTAGE})) AS outage_at, arg_max(detail, seq) FILTER ({_OUTAGE}) AS outage
-FROM ledger GROUP BY target_id ORDER BY target
+       count(*) FILTER (kind = '{KIND_COVERED}') > 0 AS covered, max(recorded_at) AS recorded_at
+FROM ledger_rows GROUP BY target_id
 """
 FAILED = f"""
 SELECT target_id, unit_id, max(attempts)::BIGINT AS attempts, any_value(code) AS code
@@ -43,23 +41,56 @@ SELECT run_id, status, started_at, finished_at, documents, bytes, findings, loss
 FROM runs ORDER BY started_at DESC LIMIT 1
 """
 OPEN = "SELECT target_id, count(*) AS open FROM secrets WHERE status = 'open' AND state <> 'retracted' GROUP BY ALL"
+_PROGRESS = (
+    "target_id", "target", "lane", "done", "failed_permanent", "covered", "documents", "bytes", "recorded_at", "failed",
+    "parked", "commits", "losses", "labels",
+)  # fmt: skip
+_TIMES = ("last_read", "last_error_at", "failing_since")
 
 Row = dict[str, Any]
 
 
-def target_rows(lake: Location, unparked: Mapping[str, int]) -> list[Row]:
-    """A row for each target, with its failed and parked units, and its `health` by the ledger. Raises GossipError."""
+class LakeStatus(NamedTuple):
+    """What `gossip status` needs of a lake."""
+
+    targets: list[Row]
+    """The rows of the view `targets`."""
+    progress: list[Row]
+    """For each target in the ledger, its totals and its done, failed and parked units."""
+    last_run: Row | None
+
+
+def lake_status(lake: Location, unparked: Mapping[str, int]) -> LakeStatus:
+    """Read the status, and each file at most once. Raises GossipError."""
+    with contextlib.closing(connect(lake, "targets", "ledger_rows", "runs")) as connection, Explained():
+        tables = [connection.sql(text).to_arrow_table() for text in (TARGETS, UNITS, FAILED, LAST_RUN)]
+    targets, units, failures, runs = (table.to_pylist(maps_as_pydicts="lossy") for table in tables)
     failed: defaultdict[str, list[Row]] = defaultdict(list)
-    for row in _rows(lake, FAILED):
+    for row in failures:
         failed[row["target_id"]].append(row)
-    targets = _rows(lake, TARGETS)
+    units_of, progress = {row["target_id"]: row for row in units}, []
     for target in targets:
-        own = failed[target["target_id"]]
-        parked = list(_parked(own, unparked))
-        target |= {"failed": len(own) - len(parked), "parked": parked}
-        health, error = Health(target["target_id"], target.pop("completed_at") or 0), target.pop("outage") or ""
-        target["health"] = health.failed(since, error) if (since := target.pop("outage_at")) else health
-    return targets
+        if (key := target["target_id"]) in units_of:
+            parked = list(_parked(failed[key], unparked))
+            row = target | units_of[key] | {"failed": len(failed[key]) - len(parked), "parked": parked}
+            progress.append({name: row[name] for name in _PROGRESS})
+    return LakeStatus(targets, progress, next(iter(runs), None))
+
+
+def targets_of(lake: Location) -> list[Row]:
+    """Return the rows of the view `targets`. Raises GossipError."""
+    return _rows(lake, TARGETS)
+
+
+def health_of(row: Row) -> Health:
+    """Return the health in a row of `targets`."""
+    read, failed, since = (row[name].timestamp() if row[name] else 0 for name in _TIMES)
+    return Health(row["target_id"], read, row["last_error"] or "", failed, since, left=row["retired_at"] is not None)
+
+
+def stored_name(name: str) -> str:
+    """Return the name of a target as the lake stores it."""
+    return str(encodable(without_credentials(name)))
 
 
 def parked_units(lake: Location, unparked: Mapping[str, int]) -> dict[str, int]:
@@ -70,11 +101,6 @@ def parked_units(lake: Location, unparked: Mapping[str, int]) -> dict[str, int]:
 def open_findings(lake: Location) -> dict[str, int]:
     """Return the number of secrets that `gossip findings` lists, by target id. Raises the lake's errors."""
     return {row["target_id"]: row["open"] for row in _rows(lake, OPEN)}
-
-
-def last_run(lake: Location) -> Row | None:
-    """The row of the run that started last; None if none has ended. Raises the lake's errors."""
-    return next(iter(_rows(lake, LAST_RUN)), None)
 
 
 def _parked(failed: list[Row], unparked: Mapping[str, int]) -> dict[str, int]:

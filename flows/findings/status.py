@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from gossip.connectors.lake.status import last_run, target_rows
+from gossip.connectors.lake.status import lake_status
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.report.live import time_told
@@ -14,7 +14,7 @@ from gossip.connectors.state.folder import is_state, lake_of, may_be_in_use, unp
 from gossip.connectors.state.health import read_health
 from gossip.flows.findings.query import plain
 from gossip.flows.run.lake_names import storage_options
-from gossip.flows.service.health_report import ALL_IN_JSON, Row, health_lines, health_report
+from gossip.flows.service.health_report import ALL_IN_JSON, Row, health_lines, health_report, with_lake
 from gossip.flows.service.metrics import label_of
 from gossip.schemas.health import ELSEWHERE, LEFT, WATCH_LIST, Health
 from gossip.schemas.ledger import ATTEMPTS_MAX
@@ -30,29 +30,25 @@ def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
     lake = lake_of(state, storage_options(options))
     known = read_health(state)
     try:
-        rows, run = target_rows(lake, unparked_of(state)), last_run(lake)
+        stored, rows, run = lake_status(lake, unparked_of(state))
     except LakeMissingError:
         if not is_state(state):
             raise
-        rows, run = [], None
+        stored, rows, run = [], [], None
     watched = any(one.listed_in == WATCH_LIST for one in known.values())
-    known = _without_former_names(_with_ledger(known, rows, watched=watched))
+    known, others = with_lake(known, stored)
+    known = _without_former_names(
+        {name: one._replace(left=one.left or watched) for name, one in others.items()} | known
+    )
     health = health_report(known, time.time(), watch_running=may_be_in_use(state) if watched else None)
-    targets = [row | {"label": label_of(row["target"])} for row in rows]
+    targets = [_with_label(row) for row in rows]
     return {"health": health, **plain({"lake": lake.shown, "targets": targets, "last_run": run})}
 
 
-def _with_ledger(known: dict[str, Health], rows: list[Row], *, watched: bool) -> dict[str, Health]:
-    """Move the health out of the ledger's rows. It adds what a killed run or an earlier release has not stored."""
-    names, found = {encodable(name): name for name in known}, dict(known)
-    for row in rows:
-        recorded: Health = row.pop("health")
-        if (name := names.get(row["target"])) is not None:
-            if max(recorded.read_at, recorded.error_at) > max(found[name].read_at, found[name].error_at):
-                found[name] = found[name].merged(recorded)
-        elif recorded.read_at or recorded.failing_since or not row["done"]:  # a stream is never read to its end
-            found[row["target"]] = recorded._replace(left=watched)
-    return found
+def _with_label(row: Row) -> Row:
+    """Add the label in metrics, at the position that it has always had."""
+    first = {name: value for name, value in row.items() if name not in ("commits", "losses", "labels")}
+    return first | {"label": label_of(row["target"])} | row
 
 
 def _without_former_names(known: dict[str, Health]) -> dict[str, Health]:

@@ -1,4 +1,4 @@
-"""Derives the health of targets from the results of a run, and keeps it in the state folder."""
+"""Derives the health of targets from the results of a run, and keeps it in the state folder and in the lake."""
 
 from __future__ import annotations
 
@@ -6,17 +6,27 @@ import math
 import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING
 
+from gossip.connectors.git.remote.urls import is_remote
 from gossip.connectors.report.display import visible
 from gossip.connectors.state.health import read_health, write_health
+from gossip.engine.findings import item_of
 from gossip.engine.incremental.records import TRANSIENT_LOSSES, is_whole_target
 from gossip.flows.process.stdio import say
+from gossip.flows.targets.sources import opened
+from gossip.operators.shared import shared_counters
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError
 from gossip.schemas.health import WATCH_LIST, Health
 from gossip.schemas.results import PlanResult, Result, TargetEnd
 from gossip.schemas.summary import PARKED, Loss
 from gossip.schemas.units import Target
+
+if TYPE_CHECKING:
+    from gossip.connectors.lake.location import Location
 
 ERROR_CHARS_MAX = 500
 TARGETS_SAVED_PER_SECOND = 1000
@@ -34,8 +44,15 @@ class HealthRecorder:
         self._folder, self._wall = folder, wall
         self._failed: set[int] = set()
         """The targets whose current round has had an error."""
+        self._erred: set[str] = set()
+        """The names of the targets that have had an error in this run."""
         self._unsaved = self._warned = False
         self._saved_at = -math.inf
+        self._changes = 0
+        self._changed: dict[str, int] = {}
+        """By name, the number of each target's last change that the ledger does not show."""
+        self._published = shared_counters(1)
+        """The number of the last change that the lake has. A child process may have written it."""
 
     @classmethod
     def of_scan(cls, folder: str, targets: Sequence[Target], lists: Iterable[str] = ()) -> HealthRecorder:
@@ -58,6 +75,8 @@ class HealthRecorder:
             if one.left or listed_in == WATCH_LIST or (listed_in and one.listed_in != WATCH_LIST):
                 one = one._replace(listed_in=listed_in, interval=interval, left=False)
             self._put(name, one)
+            if name not in self._changed:
+                self._note_change(name)
 
     def take(self, result: Result) -> bool:
         """Note a result that has been committed, with all its losses. Returns whether its target has recovered."""
@@ -72,6 +91,8 @@ class HealthRecorder:
             one = one if index in self._failed else one.read(self._wall())
             self._failed.discard(index)
         self._put(name, one)
+        if isinstance(result, TargetEnd) and result.in_ledger and not (before.failing_since or one.failing_since):
+            self._note_read_in_ledger(name)
         self.save_if_due()
         return bool(before.failing_since) and not one.failing_since
 
@@ -81,8 +102,42 @@ class HealthRecorder:
         return [loss for loss in result.losses if not (name in self.retired and is_whole_target(loss, name))]
 
     def _put(self, name: str, health: Health) -> None:
+        before = self.known.get(name, Health())
+        if (before.read_at, before.error_at) != (health.read_at, health.error_at):
+            self._note_change(name)
+        if before.error_at != health.error_at:
+            self._erred.add(name)
+        self._keep(name, health)
+
+    def _keep(self, name: str, health: Health) -> None:
         if self.known.get(name) != health:
             self.known[name], self._unsaved = health, True
+
+    def _note_change(self, name: str) -> None:
+        self._changed[name] = self._changes = self._changes + 1
+
+    def _note_read_in_ledger(self, name: str) -> None:
+        """Spare the usual scan a commit. An error of this run may still have to be published."""
+        if name not in self._erred:
+            self._changed[name] = 0
+
+    def _unpublished(self) -> dict[str, Health]:
+        return {name: self.known[name] for name, number in self._changed.items() if number > self._published[0]}
+
+    def publish(self, lake: Location, tenant: str) -> None:
+        """Write to the lake what it lacks. This process must not fork afterwards. A failure is only a warning."""
+        if not (changed := self._unpublished()):
+            return
+        from gossip.connectors.lake.health import record_health
+
+        for target in self.targets:
+            if target.name in changed and not changed[target.name].target_id:
+                changed[target.name] = changed[target.name]._replace(target_id=_id_of(target))
+        try:
+            record_health(lake, tenant, changed)
+            self._published[0] = self._changes
+        except GossipError as err:
+            self._warn(f"the health of the targets could not be written to the lake: {err}")
 
     def save_if_due(self) -> None:
         """Write the changes, unless the file was written a moment ago."""
@@ -104,6 +159,16 @@ class HealthRecorder:
 
     def _warn(self, text: str) -> None:
         say(f"gossip: {visible(text)}\n")
+
+
+def _id_of(target: Target) -> str:
+    """Return the id of a target that has not been planned, if it can be known without asking a server."""
+    if target.kind == "git" and is_remote(target.name):
+        target = replace(target, kind="lost", location=target.name)  # its mirror may not exist
+    if target.kind in ("files", "git", "lost"):
+        with suppress(GossipError, OSError), opened(target) as source:
+            return item_of(source.connector, source.instance).hex()
+    return ""
 
 
 def _is_error(loss: Loss, name: str) -> bool:

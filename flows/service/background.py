@@ -13,7 +13,7 @@ from gossip.flows.process.child import end_child, start_child
 from gossip.flows.run.tables import UPDATE_SECONDS
 from gossip.flows.service.log import log_failure
 from gossip.flows.service.metrics import LakeGauges
-from gossip.schemas.tables import DERIVED_TABLES
+from gossip.schemas.tables import DERIVED_TABLES, TARGET_HEALTH
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -70,7 +70,7 @@ class TableUpdates:
         """Start an update if the lake may have changed, and now and then for expired acceptances and failed updates."""
         if now < self._due or self._task.running:
             return
-        version, self._due = lake_version(state), now + FIRST_UPDATE_SECONDS
+        version, self._due = lake_version(state, health=True), now + FIRST_UPDATE_SECONDS
         if version != self._updated or now >= self._forced:
             self._task.start("update the tables for analysts", lambda: _update_tables(state))
             self._updated, self._due, self._forced = version, now + UPDATE_SECONDS, now + FORCED_UPDATE_SECONDS
@@ -86,12 +86,16 @@ def _update_tables(state: State) -> None:
     update(state.lake)
 
 
-def lake_version(state: State) -> object:
-    """A value that changes with each event in a local lake. That of any other lake is equal to no earlier one."""
+def lake_version(state: State, *, health: bool = False) -> object:
+    """A value that changes with each event in a local lake. That of any other lake is equal to no earlier one.
+
+    The `health` of targets counts only on request, because it changes even in an idle watch.
+    """
+    ignored = {*DERIVED_TABLES} if health else {*DERIVED_TABLES, TARGET_HEALTH}
     with suppress(OSError):
         if state.lake.local is not None:
             logs = Path(state.lake.local).glob("*/_delta_log")
-            return {log: log.stat().st_mtime_ns for log in logs if log.parent.name not in DERIVED_TABLES}
+            return {log: log.stat().st_mtime_ns for log in logs if log.parent.name not in ignored}
     return object()
 
 

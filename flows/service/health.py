@@ -5,13 +5,21 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
+from typing import TYPE_CHECKING
 
 from gossip.flows.run.health import TARGETS_SAVED_PER_SECOND, HealthRecorder
+from gossip.flows.service.background import Background
 from gossip.flows.service.log import log
 from gossip.operators.rounds import INTERVAL_SECONDS, Assigned, Assignment, Assignments, Polled, Rounds
 from gossip.operators.target_list import TargetList
 from gossip.schemas.health import FAILING, WATCH_LIST, Health
 
+if TYPE_CHECKING:
+    from gossip.flows.run.session import Session
+
+PUBLISH_SECONDS, PUBLISH_SOON_SECONDS = 180.0, 20.0
+"""The time between two writes to the lake: usually, and after a failure, a recovery or a change of the list."""
 REFRESH_SECONDS_MIN, REFRESH_SECONDS_MAX = 5.0, 60.0
 """Bounds of the time between two collections of the polls. Within them, it is half the shortest interval."""
 ABSENT = "not there: the path cannot be found"
@@ -33,6 +41,12 @@ class TargetHealth(HealthRecorder):
         self._polled: dict[int, int] = {}
         self._failing: dict[str, tuple[float, str]] = {}
         self._refreshed_at, self._period = -math.inf, REFRESH_SECONDS_MIN
+        self._publish: Callable[[], None] | None = None
+        self._publishing, self._published_at, self._publish_soon = Background(), time.monotonic(), False
+
+    def attach(self, session: Session) -> None:
+        """Write to the lake of a session, regularly and at its end."""
+        session.health, self._publish = self, partial(self.publish, session.state.lake, session.context.tenant)
 
     def begin(self, targets: TargetList, schedule: Polled, absent: Iterable[str] = ()) -> None:
         """Follow a cluster that is about to start."""
@@ -55,18 +69,26 @@ class TargetHealth(HealthRecorder):
         for name in self.absent:
             self._put(name, self.known[name].failed(self._wall(), ABSENT))
         self._note_assignments(self.indexes.values())
+        self._publish_soon = True
         self.save()
 
     def tick(self, now: float) -> None:
-        """Collect the polls and write the file, each when it is due. `now` is monotonic."""
+        """Collect the polls and write the file and the lake, each when it is due. `now` is monotonic."""
         self._follow_assignments()
         if now >= self._refreshed_at + self._period:
             self._refreshed_at = now
             self.refresh()
         self.save_if_due()
+        pause = PUBLISH_SOON_SECONDS if self._publish_soon else PUBLISH_SECONDS
+        if self._publish is not None and now >= self._published_at + pause and not self._publishing.running:
+            self.refresh()
+            self._published_at, self._publish_soon = now, False
+            if self._unpublished():
+                self._publishing.start("write the health of the targets to the lake", self._publish)
 
     def end(self) -> None:
         """Store what a cluster has done, after it has ended."""
+        self._publishing.wait(0)  # the end of the session writes the rest
         self._follow_assignments()
         self.refresh()
         self.save()
@@ -102,7 +124,11 @@ class TargetHealth(HealthRecorder):
                 self._put(name, self.known[name]._replace(elsewhere=self._assignments.of(index) is Assignment.NONE))
 
     def _put(self, name: str, health: Health) -> None:
+        self._publish_soon |= self.known.get(name, health).failing_since != health.failing_since
         super()._put(name, health)
+
+    def _keep(self, name: str, health: Health) -> None:
+        super()._keep(name, health)
         if health.state(0) == FAILING:
             self._failing[name] = health.failing_since, health.error
         else:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
+from gossip.connectors.lake.status import health_of, stored_name
 from gossip.connectors.report.display import counted, visible
 from gossip.connectors.report.live import time_told
 from gossip.flows.service.metrics import label_of
@@ -16,8 +17,36 @@ NAMED_MAX = 10
 """The most errors that the text names, and the most targets for each."""
 ALL_IN_JSON = "`-f json` lists all"
 _HEADINGS = {FAILING: "Failing (cannot be read in full)", NEVER_READ: "Never read", OVERDUE: "Overdue"}
+_COMMIT_SECONDS = 10.0
+"""A run notes a read after its commit, so up to this much later than the ledger does."""
 
 Row = dict[str, Any]
+
+
+def with_lake(known: Mapping[str, Health], rows: list[Row]) -> tuple[dict[str, Health], dict[str, Health]]:
+    """Combine the record of a state or a share with the rows of `targets`. Also return the targets that it lacks.
+
+    The record is ahead while a watch runs. The lake has what killed runs, other machines and users have added.
+    """
+    by_id = {row["target_id"]: health_of(row) for row in rows}
+    oldest_first = sorted(rows, key=lambda row: by_id[row["target_id"]].read_at)
+    by_name = {row["target"]: by_id[row["target_id"]] for row in oldest_first}
+    clones = Counter(one.target_id for one in known.values() if one.target_id and not one.left)
+    found = dict(known)
+    for name, one in known.items():
+        if stored := by_id.get(one.target_id) or by_name.get(stored_name(name)):
+            # The lake has one row for all clones of a repository, so it cannot say which of them fails.
+            combined = one if clones[one.target_id] > 1 else _combined(one, stored)
+            found[name] = combined._replace(left=one.left or stored.left)
+    ids = {one.target_id for one in found.values()}
+    return found, {name: one for name, one in by_name.items() if one.target_id not in ids}
+
+
+def _combined(own: Health, stored: Health) -> Health:
+    same_read = own.read_at <= stored.read_at + _COMMIT_SECONDS and not own.interval
+    if same_read and not stored.read_at <= max(own.error_at, stored.error_at) <= own.read_at:
+        own = own._replace(read_at=stored.read_at)
+    return own.merged(stored)
 
 
 def health_row(name: str, health: Health, now: float) -> Row:

@@ -69,4 +69,4 @@ class SharedHealth(TargetHealth):
         with suppress(GossipError):  # the child has logged what is wrong with the folder
             for name, one in read_health(self._folder, SHARED).items():
                 if name in self.indexes:
-                    super()._put(name, self.known[name].merged(one))
+                    self._keep(name, self.known[name].merged(one))

@@ -36,7 +36,7 @@ from gossip.flows.scan.settings import (
     use_stores,
 )
 from gossip.flows.scan.summary import say_summary
-from gossip.flows.service.background import UPKEEP_SECONDS, Background, tidy_lake
+from gossip.flows.service.background import UPKEEP_SECONDS, Background, TableUpdates, tidy_lake
 from gossip.flows.service.loop import Service
 from gossip.flows.share.health import SharedHealth
 from gossip.flows.share.machine import Machine, assigned
@@ -61,6 +61,8 @@ if TYPE_CHECKING:
     from gossip.schemas.summary import Loss
 
 PROGRESS_SECONDS = 30.0
+_LAST_UPDATE_SECONDS = 10.0
+"""How long a machine that was told to stop waits for its update of the tables."""
 
 
 def run_shared_scan(options: ScanOptions) -> int:
@@ -115,7 +117,7 @@ class SharedScan(Service):
         self._health = SharedHealth(state, settings.name)
         self._detector = build_detector(poller.config)
         self.recovery = self._recovery = Recovery(state.folder, "scan")
-        self._upkeep = Background()
+        self._upkeep, self._tables = Background(), TableUpdates()
         now = time.monotonic()
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
         self._ended: set[int] = set()
@@ -155,6 +157,7 @@ class SharedScan(Service):
         policy, targets = policy_of(config, detector.rule_set).hex(), digest_of(self._poller.named.targets)
         self._session = self._machine.join(self._to, SCAN, policy, targets)
         self._scan = Scan(config, self._session, detector=detector)
+        self._health.attach(self._session)
 
     def cluster(self) -> bool:
         """Run a cluster; another one follows only after a failure."""
@@ -169,6 +172,7 @@ class SharedScan(Service):
             with machine.leasing(schedule, flows.units, self._poller, self._session, last=lambda: rounds.stopping):
                 self.supervise(processes, rounds, flows, self._write)
         finally:
+            self._tables.end()
             self._health.end()
             if machine.status.completed:
                 self.failures = 0  # this cluster made progress, so the failures are not consecutive
@@ -182,6 +186,8 @@ class SharedScan(Service):
             self._progress_due, summary = now + PROGRESS_SECONDS, self._report.summary
             done = f"{counted(len(self._ended), 'target')}, {size_of(summary.bytes)}"
             self.say(f"this machine so far: {done}, {counted(summary.findings, 'finding')}")
+        if self._machine.status.leader:
+            self._tables.tick(now, self._state)
         if now >= self._upkeep_due and self._machine.status.leader:
             self._upkeep_due = now + UPKEEP_SECONDS
             self._upkeep.start("keep the lake tidy", lambda: tidy_lake(self._state, vacuum=False))
@@ -221,6 +227,10 @@ class SharedScan(Service):
             if parked is not None:
                 self._recovery.folder.discard()
                 run_in_child(lambda: self._session.end_scan(report.summary, len(parked)))
+            else:
+                self._upkeep.wait(0)
+                self._upkeep.start("update the tables for analysts", self._session.update_tables)
+                self._upkeep.wait(_LAST_UPDATE_SECONDS)
         return parked
 
     def _next_steps(self, parked: tuple[str, ...] | None) -> list[str]:

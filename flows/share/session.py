@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from gossip.connectors.lake.status import add_ledger_totals, has_run
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.flows.run.session import Session
-from gossip.flows.run.tables import update_tables
 from gossip.schemas.errors import FencedError, GossipError
 from gossip.schemas.summary import PARKED, Summary
 from gossip.schemas.tables import LEDGER, OCCURRENCES
@@ -65,7 +64,7 @@ class SharedSession(Session):
     def end_scan(self, own: Summary, parked: int) -> None:
         """Write the scan's run row after all shards have ended, unless another machine has. Raises storage errors."""
         if has_run(self.state.lake, self._run_id):
-            update_tables(self.state.lake)  # that machine may not have got so far
+            self.update_tables()  # that machine may not have got so far
             return
         whole = Summary(targets=own.targets, rules=own.rules, policy_hash=own.policy_hash, version=own.version)
         with suppress(FencedError):  # another machine is recovering too

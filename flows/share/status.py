@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from gossip.connectors.lake.status import parked_units, target_rows
+from gossip.connectors.lake.status import parked_units, targets_of
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.share import records
@@ -20,7 +20,7 @@ from gossip.connectors.share.health import read_shared_health
 from gossip.connectors.share.leases import read_unparked, unpark_targets, unpark_units
 from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of
 from gossip.flows.process.command_line import command
-from gossip.flows.service.health_report import ALL_IN_JSON, health_lines, health_report
+from gossip.flows.service.health_report import ALL_IN_JSON, health_lines, health_report, with_lake
 from gossip.flows.share.session import SCAN
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.health import Health
@@ -37,6 +37,7 @@ _REQUESTS_AT_ONCE = 16
 def read_share(lake: Location, name: str) -> dict[str, Any]:
     """The status of a share as a JSON-compatible dict. Raises MisuseError and the store's errors."""
     store, manifest = _opened(lake, name)
+    lake = lake.cached()
     shards, listed = _shards(store), store.listed(records.MACHINES)
     with ThreadPoolExecutor(_REQUESTS_AT_ONCE) as pool:
         found = dict(zip(listed, pool.map(partial(records.read_machine, store), listed), strict=True))
@@ -69,13 +70,10 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
 
 
 def _health(lake: Location, store: Store) -> dict[str, Health]:
-    """The health of the share's targets. The ledger adds the reads that a killed machine could not share any more."""
+    """The health of the share's targets. The lake adds the reads that a killed machine could not share any more."""
     known, _ = read_shared_health(store)
-    if unread := {name for name, one in known.items() if not one.left and (one.failing_since or not one.read_at)}:
-        with suppress(LakeMissingError):
-            for row in target_rows(lake, {}):
-                if row["target"] in unread:
-                    known[row["target"]] = known[row["target"]].merged(row["health"])
+    with suppress(LakeMissingError):
+        known, _ = with_lake(known, targets_of(lake))
     return known
 
 

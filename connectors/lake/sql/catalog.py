@@ -4,7 +4,7 @@ import re
 from types import MappingProxyType
 
 from gossip.connectors.lake.sql import coverage, decisions, findings, occurrences, owners, presence, target_changes
-from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TARGET_CHANGES, TRIAGE
+from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TARGET_CHANGES, TARGET_HEALTH, TRIAGE
 
 ROWS_OF = MappingProxyType(
     {
@@ -14,6 +14,7 @@ ROWS_OF = MappingProxyType(
         TRIAGE: "triage_rows",
         LIVENESS: "liveness_rows",
         TARGET_CHANGES: "target_change_rows",
+        TARGET_HEALTH: "target_health_rows",
     }
 )
 """The name of each event table in SQL."""
@@ -35,6 +36,8 @@ VIEWS = (
     ("secrets", findings.SECRETS_VIEW),
     ("ledger", coverage.LEDGER_VIEW),
     ("runs", "SELECT * FROM run_rows"),
+    ("target_reports", coverage.REPORTS_VIEW),
+    ("target_estimates", coverage.ESTIMATES_VIEW),
     ("targets", coverage.TARGETS_VIEW),
 )
 """Name and SQL of every view, each after those that it uses."""
