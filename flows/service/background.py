@@ -12,7 +12,6 @@ from gossip.connectors.state.folder import State
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.run.tables import UPDATE_SECONDS
 from gossip.flows.service.log import log_failure
-from gossip.flows.service.metrics import LakeGauges
 from gossip.schemas.tables import DERIVED_TABLES, TARGET_HEALTH
 
 if TYPE_CHECKING:
@@ -97,19 +96,6 @@ def lake_version(state: State, *, health: bool = False) -> object:
             logs = Path(state.lake.local).glob("*/_delta_log")
             return {log: log.stat().st_mtime_ns for log in logs if log.parent.name not in ignored}
     return object()
-
-
-def measure_lake(state: State, gauges: LakeGauges) -> None:
-    """Update the gauges from the lake. Call it in a background process. Raises the lake's errors."""
-    from gossip.connectors.lake.liveness import verdict_counts
-    from gossip.connectors.lake.maintain import sizes
-    from gossip.connectors.lake.status import parked_units
-    from gossip.connectors.lake.storage import LakeMissingError
-
-    with suppress(LakeMissingError):  # nothing was committed yet
-        files, size = sizes(state.lake)
-        gauges.put_verdicts(verdict_counts(state.lake))
-        gauges.put(parked=len(parked_units(state.lake, state.unparked)), files=files, size=size)
 
 
 def tidy_lake(state: State, *, vacuum: bool) -> None:

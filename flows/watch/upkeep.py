@@ -8,17 +8,11 @@ from __future__ import annotations
 import math
 import os
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.remote.mirror_folder import remove_unwanted, shrink
-from gossip.flows.service.background import (
-    UPKEEP_SECONDS,
-    Background,
-    TableUpdates,
-    lake_version,
-    measure_lake,
-    tidy_lake,
-)
+from gossip.flows.service.background import UPKEEP_SECONDS, Background, TableUpdates, lake_version, tidy_lake
 from gossip.operators.shared import shared_counters
 
 if TYPE_CHECKING:
@@ -92,6 +86,19 @@ class LakeUpkeep:
         self._tables.end()
         self._tidying.wait(END_SECONDS)
         self._measuring.wait(0)
+
+
+def measure_lake(state: State, gauges: LakeGauges) -> None:
+    """Update the gauges from the lake. Call it in a background process. Raises the lake's errors."""
+    from gossip.connectors.lake.liveness import verdict_counts
+    from gossip.connectors.lake.maintain import sizes
+    from gossip.connectors.lake.status import parked_units
+    from gossip.connectors.lake.storage import LakeMissingError
+
+    with suppress(LakeMissingError):  # nothing was committed yet
+        files, size = sizes(state.lake)
+        gauges.put_verdicts(verdict_counts(state.lake))
+        gauges.put(parked=len(parked_units(state.lake, state.unparked)), files=files, size=size)
 
 
 class MirrorUpkeep:
