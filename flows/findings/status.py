@@ -22,7 +22,7 @@ from gossip.schemas.rows import encodable
 
 DETAILED_MAX = 20
 """With more targets than this, the text has their totals, and details only of those with failed units."""
-_NOTES = {LEFT: "; no longer in the list of targets", ELSEWHERE: "; not assigned to this machine"}
+_NOTES = {LEFT: "; no longer in the list of targets, or retired", ELSEWHERE: "; not assigned to this machine"}
 
 
 def read_status(state: str, options: Iterable[str]) -> dict[str, Any]:
