@@ -141,6 +141,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             if isinstance(item, Mark):
                 if item.record.kind == KIND_HEAD:
                     self.compare_head(item)
+                    item.record.code = "incomplete" if progress.lost else ""
                 self._add(item.record, progress)
                 continue
             if isinstance(item, UnitResult) and item.record is not None:
@@ -148,16 +149,25 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
                 item.findings, item.record = news.findings, None
                 item.totals.notes += Counter(settled=news.settled)
                 self._news |= any(one.first_occurrence and not one.backfill for one in news.findings)
-            if isinstance(item, TargetEnd) and self._rounds is not None:
-                self._rounds.scanned(item.target)
+            if isinstance(item, TargetEnd):
+                self._add_end(item, progress)
             self._waiting.append(item)
+
+    def _add_end(self, end: TargetEnd, progress: TargetProgress) -> None:
+        end.in_ledger = progress.in_ledger
+        if totals := progress.counter.mark():
+            self._add(totals, progress)
+        if self._rounds is not None:
+            self._rounds.scanned(end.target)
 
     def _add(self, record: UnitRecord, progress: TargetProgress) -> News:
         progress.target_id = record.target_id
         news = self._shard_of(record.target_id).add(record)
         self._added = True
+        progress.counter.add(record, new=news is not None)
         if news is None:
             return News([])
+        progress.in_ledger |= record.kind == KIND_HEAD and not record.code
         progress.found += len(record.findings)
         return news
 

@@ -83,5 +83,5 @@ def ledger_digest(worker: Worker, target: int) -> str:
         state = ledger_state(worker, target)
     except (GossipError, OSError):
         return ""
-    marks = state.policy, str(state.opened), state.head_unit, *(unit for _, unit in state.outages)
+    marks = state.policy, str(state.opened), state.head_unit, state.totals.unit, *(unit for _, unit in state.outages)
     return blake3(" ".join((*marks, *sorted(state.covered), *sorted(state.done))).encode()).hexdigest(16)

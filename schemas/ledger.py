@@ -42,7 +42,11 @@ KIND_FINDINGS = "findings"
 """Unit kind for findings that a `LakeSink` was given without the units that they were found in."""
 KIND_ACCESS = "access"
 """Unit kind for an outage of a whole target: `failed_retryable` at its start, and `skipped` once it is over."""
-UNITS_WITHOUT_CONTENT = (KIND_ACCESS, KIND_FINDINGS, KIND_COVERED, KIND_WALK, KIND_RULES, KIND_CHANGE, KIND_HEAD)
+KIND_TOTALS = "totals"
+"""Unit kind that ends a round in which something has changed; its version holds what is covered of the target."""
+UNITS_WITHOUT_CONTENT = (
+    KIND_ACCESS, KIND_FINDINGS, KIND_COVERED, KIND_WALK, KIND_RULES, KIND_CHANGE, KIND_HEAD, KIND_TOTALS,
+)  # fmt: skip
 
 REMOVAL_KINDS = ("removed", "on_branch")
 """The kinds of event that say what became of a secret that is not in the head."""

@@ -6,6 +6,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol
 
+from gossip.schemas.coverage import Amount, StoredTotals
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.protocols import Head, Seen
@@ -50,6 +51,9 @@ class LedgerState:
     outages: tuple[tuple[str, str], ...] = ()
     """The policy and id of each `access` unit that still says that the target cannot be read."""
     past_outages: int = 0
+    amounts: Mapping[str, Amount] = field(default_factory=dict, compare=False)
+    """What the best attempt at each unit has covered."""
+    totals: StoredTotals = field(default_factory=StoredTotals, compare=False)
 
 
 class News(NamedTuple):

@@ -12,6 +12,7 @@ from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import PlanReport, RedactedMatch
 
 if TYPE_CHECKING:
+    from gossip.schemas.coverage import PlannedTotals
     from gossip.schemas.ledger import UnitRecord
 
 _BLOB = lazy.regex(r"(?:[0-9a-f]{64}|[0-9a-f]{40})(?=!|\Z)")
@@ -42,6 +43,7 @@ class PlanResult(Result):
     """See `ScanUnit.round`."""
     item: bytes = field(default=b"", compare=False)
     """See `ScanUnit.item`."""
+    coverage: PlannedTotals | None = field(default=None, compare=False)
 
     @classmethod
     def of(cls, plan: PlanReport) -> PlanResult:
@@ -50,7 +52,9 @@ class PlanResult(Result):
         for reason, where in plan.skipped_named:
             totals.name_skipped(reason, where)
         losses = [*plan.losses, *plan.known]
-        return cls(plan.target, [], losses, totals, planned_units=plan.units, round=plan.round, item=plan.item)
+        result = cls(plan.target, [], losses, totals, planned_units=plan.units, round=plan.round, item=plan.item)
+        result.coverage = plan.coverage
+        return result
 
 
 @dataclass(kw_only=True)
@@ -94,6 +98,8 @@ class TargetEnd(Result):
 
     content_records: int
     marks: int
+    in_ledger: bool = field(default=False, compare=False)
+    """Whether the round has written a `head` mark that shows a complete read."""
 
 
 class Mark(NamedTuple):

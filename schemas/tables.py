@@ -11,7 +11,7 @@ from types import MappingProxyType
 from typing import Any
 
 from gossip.schemas.columns import Column
-from gossip.schemas.coverage_tables import TARGETS_COLUMNS
+from gossip.schemas.coverage_tables import TARGET_HEALTH_COLUMNS, TARGETS_COLUMNS
 from gossip.schemas.finding_tables import FINDINGS_COLUMNS, SECRETS_COLUMNS
 from gossip.schemas.target_changes import TARGET_CHANGES_COLUMNS
 
@@ -21,6 +21,7 @@ RUNS = "runs"
 TRIAGE = "triage"
 LIVENESS = "liveness"
 TARGET_CHANGES = "target_changes"
+TARGET_HEALTH = "target_health"
 FINDINGS = "findings"
 SECRETS = "secrets"
 TARGETS = "targets"
@@ -202,10 +203,14 @@ TABLES = MappingProxyType(
         OCCURRENCES: OCCURRENCES_COLUMNS,
         RUNS: RUNS_COLUMNS,
         TARGET_CHANGES: TARGET_CHANGES_COLUMNS,
+        TARGET_HEALTH: TARGET_HEALTH_COLUMNS,
         TRIAGE: TRIAGE_COLUMNS,
     }
 )
-"""The columns of each event table, sorted by its name. These tables only grow, and hold all that the lake knows."""
+"""The columns of each event table, sorted by its name. They hold all that the lake knows.
+
+They only grow, except that the rows of `target_health` are merged.
+"""
 
 DERIVED_TABLES = MappingProxyType({FINDINGS: FINDINGS_COLUMNS, SECRETS: SECRETS_COLUMNS, TARGETS: TARGETS_COLUMNS})
 """The columns of the tables that store the views of the same names for other programs."""

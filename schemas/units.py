@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 if TYPE_CHECKING:
     import builtins
 
+    from gossip.schemas.coverage import PlannedTotals
     from gossip.schemas.finding import Part, Validation
     from gossip.schemas.ledger import UnitRecord
     from gossip.schemas.summary import Loss
@@ -130,6 +131,11 @@ class PlanReport:
     """See `ScanUnit.item`."""
     skipped_named: tuple[tuple[str, str], ...] = field(default=(), compare=False)
     """The reason and the path of files that `skipped` counts."""
+    commits: int | None = field(default=None, compare=False)
+    """The commits of the history, including the covered ones; None if the plan has not read them."""
+    partial: bool = field(default=False, compare=False)
+    """Whether the plan leaves out a history that is covered."""
+    coverage: PlannedTotals | None = field(default=None, compare=False)
 
 
 class Place(NamedTuple):

@@ -207,6 +207,10 @@ class GitSource:
         for item in plan:
             yield replace(item, reached=reached, reach=self.reach) if isinstance(item, PlanReport) else item
 
+    def count_commits(self) -> int:
+        """Return the number of commits that the refs lead to."""
+        return len(read_graph(self._store(), self._repository.tips(), self._repository.shallow()).commits)
+
     def fresh(self) -> GitSource:
         """This same source, since a plan leaves no state in it."""
         return self

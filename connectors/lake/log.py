@@ -27,6 +27,11 @@ if TYPE_CHECKING:
 
 CHECKPOINT_COMMITS = 20
 """Commits between two checkpoints of a new table. Opening a table reads every commit after the last checkpoint."""
+SHORT_HISTORY = (
+    ("delta.logRetentionDuration", "interval 2 days"),
+    ("delta.deletedFileRetentionDuration", "interval 2 days"),
+)
+"""Properties of the tables whose files even an idle watch replaces every few minutes."""
 _READS_AT_ONCE = 16
 SHARD_BYTES_MAX = 32 << 20
 """Most bytes of one shard's rows that are cached. A larger shard is read for each lookup, a few columns at a time."""

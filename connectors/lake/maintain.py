@@ -19,7 +19,7 @@ from gossip.connectors.lake.location import open_tables
 from gossip.connectors.lake.storage import LakeMissingError, guarded
 from gossip.connectors.lake.table import COMMIT_RETRIES_MAX, LakeTable
 from gossip.schemas.errors import MisuseError, RetryableError
-from gossip.schemas.tables import DERIVED_TABLES, LEDGER, OCCURRENCES, TABLES
+from gossip.schemas.tables import DERIVED_TABLES, LEDGER, OCCURRENCES, TABLES, TARGET_HEALTH
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -159,6 +159,8 @@ TEXT_COLUMNS: tuple[tuple[str, str, str], ...] = (
     ("ledger_rows", "version", "unit_id"),
     ("ledger_rows", "detail", "unit_id"),
     ("ledger_rows", "array_to_string(loss_names, ' ')", "unit_id"),
+    ("target_health_rows", "target", "target_id"),
+    ("target_health_rows", "error", "target_id"),
     ("triage_rows", "reason", "finding_id"),
     ("triage_rows", "author", "finding_id"),
     ("liveness_rows", "endpoint", "secret_hash"),
@@ -192,7 +194,7 @@ _T = TypeVar("_T")
 RETENTION_HOURS = 168
 """Hours that a file stays after no table refers to it. No reader or writer takes that long."""
 DERIVED_RETENTION_HOURS = 24
-"""The most for a derived table, whose files are replaced all the time."""
+"""The most for a derived table and for `target_health`, whose files are replaced all the time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -449,7 +451,8 @@ def vacuum(
         )
     removed: dict[str, int] = {}
     for table in (*tables(place), *derived_tables(place)):
-        hours = min(retention_hours, DERIVED_RETENTION_HOURS) if table.name in DERIVED_TABLES else retention_hours
+        replaced = table.name in (*DERIVED_TABLES, TARGET_HEALTH)
+        hours = min(retention_hours, DERIVED_RETENTION_HOURS) if replaced else retention_hours
         with guarded("vacuum it", table.shown):
             names = table.delta.vacuum(
                 retention_hours=hours, dry_run=dry_run, enforce_retention_duration=False, full=True

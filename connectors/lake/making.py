@@ -14,10 +14,18 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
-from gossip.connectors.lake.log import CHECKPOINT_COMMITS
+from gossip.connectors.lake.log import CHECKPOINT_COMMITS, SHORT_HISTORY
 from gossip.connectors.lake.storage import Storage, guarded
 from gossip.schemas.errors import GossipError, MisuseError
-from gossip.schemas.tables import META_SHARDS, META_TABLE, META_VERSION, TABLE_VERSION, TABLES, arrow_schema
+from gossip.schemas.tables import (
+    META_SHARDS,
+    META_TABLE,
+    META_VERSION,
+    TABLE_VERSION,
+    TABLES,
+    TARGET_HEALTH,
+    arrow_schema,
+)
 
 _FIRST_ENTRY = f"_delta_log/{0:020d}.json"
 """The only object of a table without rows."""
@@ -105,6 +113,7 @@ def make_table(location: Storage, name: str, shards: int | None = None) -> None:
         return DeltaTable.is_deltatable(location.table_uri(table), location.for_delta())
 
     settings = {META_TABLE: name, META_VERSION: str(TABLE_VERSION), "delta.checkpointInterval": str(CHECKPOINT_COMMITS)}
+    settings.update(SHORT_HISTORY if name == TARGET_HEALTH else ())
     # If another writer is first, opening the table later checks that it is Gossip's.
     with suppress(CommitFailedError), guarded("create it", f"{location.shown}/{name}"):
         if location.local is not None:

@@ -116,7 +116,7 @@ class LakeMemory:
 
     def _rows(self, target_id: str, shard: int) -> Iterator[LedgerRow]:
         named = ("policy_hash", "unit_id", "kind", "status", "attempts", "version", "loss_names", "findings")
-        columns = ("seq", "ordinal", *named)
+        columns = ("seq", "ordinal", *named, "documents", "bytes", "losses")
         with suppress(LakeMissingError):
             rows = ledger_rows(self.tables, columns, shard_name(shard), self._of_target(target_id))
             for seq, ordinal, *rest in rows:

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from gossip.engine.incremental.policies import LedgerRow, Standing
+from gossip.engine.incremental.totals import amount_of, stored_totals
+from gossip.schemas.coverage import Amount
 from gossip.schemas.ledger import (
     KIND_ACCESS,
     KIND_COVERED,
@@ -39,6 +41,7 @@ def ledger_state(rows: list[LedgerRow], stands: Standing, unparked: Mapping[str,
         unheaded=head is None or any(row.findings and row.moment > head.moment for row in rows),
         outages=tuple(sorted({(row.policy, row.unit) for row in access} - ended)),
         past_outages=len(ended),
+        totals=stored_totals(rows, set(stands.inherited(stands.policy))),
     )
 
 
@@ -62,6 +65,7 @@ def searched_tips(rows: list[LedgerRow], stands: Standing) -> set[str]:
 def _under(rows: list[LedgerRow], policies: Iterable[str], unparked: Mapping[str, int]) -> LedgerState:
     wanted = set(policies)
     best: dict[str, tuple[Status, int, list[str]]] = {}
+    amounts: dict[str, Amount] = {}
     coverage: list[tuple[tuple[int, int], str]] = []
     for row in rows:
         if row.policy in wanted:
@@ -70,6 +74,8 @@ def _under(rows: list[LedgerRow], policies: Iterable[str], unparked: Mapping[str
                 coverage.append((row.moment, row.version))
             found = (status, row.attempts, row.losses)
             best[row.unit] = max(best.get(row.unit, found), found)
+            if best[row.unit] == found:
+                amounts[row.unit] = amount_of(row)
     failed = {
         unit: Failure(attempts - unparked.get(unit, 0), status is Status.FAILED_PERMANENT, tuple(losses))
         for unit, (status, attempts, losses) in best.items()
@@ -81,4 +87,4 @@ def _under(rows: list[LedgerRow], policies: Iterable[str], unparked: Mapping[str
     for _, version in sorted(coverage):
         more, missing = read_coverage(version)
         tips.update(more)
-    return LedgerState(done, failed, frozenset(tips), missing)
+    return LedgerState(done, failed, frozenset(tips), missing, amounts=amounts)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from gossip.engine.incremental.records import TRANSIENT_LOSSES
+from gossip.engine.incremental.totals import RoundCounter
 from gossip.schemas.ledger import KIND_HEAD
 from gossip.schemas.results import Mark, PlanResult, Result, TargetEnd, UnitResult
 
@@ -18,6 +19,9 @@ class TargetProgress:
         """The number of occurrences that the shard accepted."""
         self.lost = False
         """Whether there was a transient loss, which another round may not have."""
+        self.in_ledger = False
+        """See `TargetEnd.in_ledger`."""
+        self.counter = RoundCounter()
         self._unfinished = False
         """Whether a unit has to be retried."""
         self._planned = False
@@ -44,7 +48,8 @@ class TargetProgress:
         if isinstance(item, Mark):
             self._marks += 1
             return
-        self._planned |= isinstance(item, PlanResult)
+        if isinstance(item, PlanResult):
+            self._planned, self.counter.planned = True, item.coverage
         self.lost |= any(loss.kind in TRANSIENT_LOSSES for loss in item.losses)
         if isinstance(item, UnitResult) and item.record is not None:
             self._content_records += 1

@@ -13,6 +13,7 @@ from gossip.engine.identity import unit_id
 from gossip.engine.incremental.decision import Decision, decide
 from gossip.engine.incremental.head import HeadVersion
 from gossip.engine.incremental.records import Records, is_whole_target
+from gossip.engine.incremental.totals import PlanCounter
 from gossip.schemas.ledger import KIND_HEAD, KIND_RULES
 from gossip.schemas.memory import LedgerState
 from gossip.schemas.protocols import IncrementalSource
@@ -27,9 +28,9 @@ def incremental_plan(
     """The source's plan, less the units that the ledger makes unnecessary. The source's errors propagate."""
     covered, known = _coverage(source, state)
     parked: list[Loss] = []
-    version = HeadVersion(source)
+    version, counter = HeadVersion(source), PlanCounter(source, records, state)
     units = size = 0
-    for item, scanned_before in _named(source, records.item, state, covered):
+    for item, scanned_before in _named(source, records.item, state, covered, counter.repeated):
         if isinstance(item, ScanUnit):
             version.add(item)
             decision, name, losses = decide(item.id, state, source.reach, records.item if scanned_before else None)
@@ -37,13 +38,15 @@ def incremental_plan(
                 units, size = units + 1, size + item.bytes
                 again = state.again if decision is Decision.SCAN_SOME_RULES else None
                 yield replace(item, id=name, policy=state.policy, again=again)
-            elif decision is Decision.PARKED:
+                continue
+            counter.add(name, item.kind)
+            if decision is Decision.PARKED:
                 parked += losses
             elif decision is Decision.LOST and not covered:  # otherwise `_coverage` has listed them
                 known += losses
         elif isinstance(item, PlanReport):
             report = replace(item, units=units, bytes=size, losses=(*item.losses, *parked), known=tuple(known))
-            yield _with_marks(report, records, state, version.text())
+            yield _with_marks(replace(report, coverage=counter.planned(item)), records, state, version.text())
         else:
             yield item
 
@@ -58,21 +61,27 @@ def _coverage(source: IncrementalSource, state: LedgerState) -> tuple[frozenset[
 
 
 def _named(
-    source: IncrementalSource, item_id: bytes, state: LedgerState, covered: frozenset[str]
+    source: IncrementalSource, item_id: bytes, state: LedgerState, covered: frozenset[str], repeated: set[str]
 ) -> Iterator[tuple[ScanUnit | HistoryUnit | PlanReport, bool]]:
-    """The source's plan with unit ids, each item with whether the earlier rules have scanned all its content."""
+    """The source's plan with unit ids, each item with whether the earlier rules have scanned all its content.
+
+    `repeated` receives the ids of the units whose content comes again in other units.
+    """
 
     def named(unit: ScanUnit) -> ScanUnit:
         return replace(unit, id=unit_id(item_id, unit.kind, source.content_key(unit)).hex())
 
     added = None if covered else _added(source, state.base)
     new = {unit.id: unit for unit in map(named, added or ())}
+    repeated.update(new)
     yield from ((unit, False) for unit in new.values())
     for item in source.plan_beyond(covered):
         if not isinstance(item, ScanUnit) or item.id:
             yield item, False
         elif (unit := named(item)).id not in new:  # else it was yielded above: the full plan lists it again
             yield unit, added is not None and unit.kind != "files"
+        else:
+            repeated.discard(unit.id)
 
 
 def _added(source: IncrementalSource, base: LedgerState | None) -> list[ScanUnit] | None:
@@ -86,9 +95,9 @@ def _added(source: IncrementalSource, base: LedgerState | None) -> list[ScanUnit
 def _with_marks(plan: PlanReport, records: Records, state: LedgerState, version: str) -> PlanReport:
     """The plan with its opening marks and, if it lost nothing but missing objects, its closing mark."""
     if lost := next((loss for loss in plan.losses if is_whole_target(loss, records.name)), None):
-        return replace(plan, policy=state.policy, opening=records.outage(state, lost))
+        return replace(plan, policy=state.policy, opening=records.outage(state, lost), coverage=None)
     opening = records.recovery(state) + (() if state.opened else (records.mark(KIND_RULES, state.policy, ""),))
     whole = all(loss.kind == "missing-object" for loss in plan.losses)
     closing = (records.mark(KIND_HEAD, state.policy, state.head_unit, version),) if whole else ()
-    news = version != state.head or state.unheaded
+    news = version != state.head or state.unheaded or bool(state.outages)
     return replace(plan, policy=state.policy, opening=opening, closing=closing, news=news)

@@ -165,6 +165,10 @@ class LedgerRow(NamedTuple):
     version: str
     losses: list[str]
     findings: int
+    documents: int = 0
+    bytes: int = 0
+    lost: int = 0
+    """The number of losses, of which `losses` names the first."""
 
 
 @dataclass(frozen=True, slots=True)

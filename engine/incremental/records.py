@@ -90,7 +90,7 @@ class Records(NamedTuple):
 
     def recovery(self, state: LedgerState) -> tuple[UnitRecord, ...]:
         """The marks that end the target's outages. Each needs the policy of its failure in order to supersede it."""
-        mark = replace(self.mark(KIND_ACCESS, "", ""), outcome="skipped", code="readable-again")
+        mark = replace(self.mark(KIND_ACCESS, "", ""), outcome="skipped", code="readable-again", detail="it was opened")
         return tuple(replace(mark, unit_id=unit, policy=policy) for policy, unit in state.outages)
 
     def _id(self, kind: str, content: str) -> str:

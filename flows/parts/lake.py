@@ -16,7 +16,7 @@ from gossip.flows.parts.settings import Scan, checked_scan
 from gossip.flows.parts.sinks import OneWriterSink, findings_in
 from gossip.flows.process.launcher import ending_on_error
 from gossip.flows.run.session import Session
-from gossip.flows.run.tables import UPDATE_SECONDS, update_tables
+from gossip.flows.run.tables import UPDATE_SECONDS
 from gossip.operators.commit import CommitLogic
 from gossip.operators.units import Once
 from gossip.schemas.errors import GossipError, MisuseError
@@ -98,7 +98,7 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         if self._report.health is not None:
             self._report.health.save()
         if time.monotonic() >= self._update_due:
-            update_tables(self._session.state.lake)
+            self._session.update_tables()
             self._update_due = time.monotonic() + UPDATE_SECONDS
 
     def _as_results(self, findings: list[Finding]) -> list[UnitResult]:
@@ -119,4 +119,4 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
                 self._report.close()
                 self._session.write_run(self._report.summary)
             else:
-                update_tables(self._session.state.lake)
+                self._session.update_tables()

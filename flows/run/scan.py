@@ -93,7 +93,8 @@ class Scan:
             return None
         from gossip.flows.run.health import HealthRecorder
 
-        return HealthRecorder.of_scan(self.session.state.folder, self.config.targets, lists)
+        self.session.health = HealthRecorder.of_scan(self.session.state.folder, self.config.targets, lists)
+        return self.session.health
 
     def run(self, reporter: Reporter, known: KnownSecrets | None = None) -> Summary:
         """Scan in the calling thread into one reporter, and return the totals."""

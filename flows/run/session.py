@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from gossip.connectors.lake.memory import LakeMemory
     from gossip.connectors.state.folder import State
     from gossip.engine.detect.detector import Detector
+    from gossip.flows.run.health import HealthRecorder
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.memory import Outbox
     from gossip.schemas.summary import Summary
@@ -43,6 +44,7 @@ class Session:
 
     context: ShardContext
     memory: LakeMemory
+    health: HealthRecorder | None = None
 
     def __init__(self, state: State, to: EventTopic | None = None) -> None:
         self.state = state
@@ -152,6 +154,12 @@ class Session:
             finished_at=datetime.now(UTC),
         )
         write_run(self.state.lake, run, summary)
+        self.update_tables()
+
+    def update_tables(self) -> None:
+        """Write the health of the targets, and update the derived tables. Failures are only warnings."""
+        if self.health is not None:
+            self.health.publish(self.state.lake, self.context.tenant)
         update_tables(self.state.lake)
 
 

@@ -137,6 +137,7 @@ class Watch(Service):
         rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
         flows = scan.cluster(self._processes, schedule, commits.add, self.prepare_recovery(self._processes))
         report = scan.report(self.reporters, settings.known)
+        self._health.attach(session)
         self._health.begin(poller.targets, schedule, settings.absent)
         self.metrics.begin(rounds, commits, rules=rules)
         report.endless = True

@@ -15,10 +15,12 @@ from gossip.connectors.lake import maintain
 from gossip.connectors.lake.derived import findings, rewriting
 from gossip.connectors.lake.derived.stored import StoredTable
 from gossip.connectors.lake.derived.updating import update
+from gossip.connectors.lake.health import record_health
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.shard import HOOK_POINTS
 from gossip.connectors.lake.target_changes import record_changes
 from gossip.connectors.lake.triage import record_verdicts
+from gossip.schemas.health import Health
 from gossip.schemas.ledger import Event
 from gossip.schemas.live import VerificationResult
 from gossip.schemas.target_changes import TargetChange
@@ -114,6 +116,12 @@ class _Lake:
         self._commit(old.target, [self._finding(old.target, SECRETS + next(self.numbers), former_id=old.finding_id)])
         update(self.place)
         record_verdicts(self.place, [Verdict(old.finding_id, "false", "Bob", START, "why")])
+
+    def health(self):
+        """One target is found unchanged, one fails, and one has never been opened."""
+        (read, failed), now = self.random.sample(TARGETS, 2), self.clock().timestamp()
+        known = {read: Health(digest(read)).read(now), failed: Health(digest(failed)).failed(now, "no answer")}
+        record_health(self.place, "default", known | {"mount": Health()})
 
     def killed_commit(self):
         def hook(point):

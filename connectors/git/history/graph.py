@@ -57,6 +57,8 @@ class Graph:
     tags: list[bytes] = field(default_factory=list)
     """The annotated tags that the tips name or lead through, possibly with duplicates."""
     losses: list[Loss] = field(default_factory=list)
+    hidden: int = 0
+    """The number of commits that were left out on request."""
 
     @property
     def empty(self) -> bool:
@@ -125,6 +127,7 @@ def reading(
     for name, where in tips:
         stack.extend([(name, where)] if cached.get(name) else peeled(store, name, where, graph))
     excluded = _ancestors(store, hidden, shallow, cached)
+    graph.hidden = len(excluded)
     while stack:
         name, where = stack.pop()
         if name in graph.commits or name in excluded:

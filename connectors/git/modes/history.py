@@ -7,6 +7,7 @@ are placed, by walking the commits. Findings in a blob that no ref leads to are 
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from functools import cached_property
 from itertools import chain, filterfalse, islice
 from typing import TYPE_CHECKING
@@ -46,6 +47,8 @@ class Plan:
         self.paths = PathTally(selection, repeats=True)
         self.excluded: set[bytes] = set()
         """The blobs that no unit gets, because all their paths are excluded."""
+        self.commits: int | None = None
+        self.partial = False
         self._target = target
         self._store = store
         self._workdir = workdir
@@ -112,7 +115,7 @@ class Plan:
         losses = (*self._store.losses, *self.losses)
         notes = (*([("shallow", 1)] if shallow else []), *((f"login:{path}", 1) for path in logins))
         report = PlanReport(self._target, self._units, self._histories, self._bytes, losses, notes=notes)
-        return self.paths.added_to(report)
+        return self.paths.added_to(replace(report, commits=self.commits, partial=self.partial))
 
     def _sized(self, paths: Iterable[bytes]) -> Iterator[tuple[bytes, int]]:
         for path in filter(self.paths.keeps, paths):
@@ -200,6 +203,7 @@ class WholeHistory:
 
             plan.excluded = excluded_blobs(self._repository, self._store(), graph, plan.paths)
         plan.losses += [*self._repository.refs.losses, *graph.losses]
+        plan.commits = len(graph.commits)
         yield from self._commits(plan, graph)
         yield from content
         yield from plan.messages(graph.with_messages())
@@ -230,6 +234,8 @@ class WholeHistory:
         tips = [(name, where) for name, where in self._repository.tips() if name not in covered]
         graph = read_graph(store, tips, self._repository.shallow(), commits_at(store, covered) if tips else ())
         plan.losses += [*self._repository.refs.losses, *graph.losses]
+        plan.commits = graph.hidden + len(graph.commits) if tips else None
+        plan.partial = not tips or graph.hidden > 0  # a rewritten history may have none of the covered tips
         if not graph.empty or self.checkout.replaced:
             trees, seen = TreeReader(store), set[bytes]()
             commits = planned_commits(store, graph)

@@ -15,7 +15,7 @@ from urllib.parse import unquote
 from zlib import crc32
 
 from gossip.connectors.lake.storage import LakeMissingError
-from gossip.schemas.tables import arrow_schema
+from gossip.schemas.tables import TARGET_HEALTH, arrow_schema
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -111,7 +111,8 @@ class Changes:
             raise RebuildNeededError
         files: dict[str, int] = {}
         for entry in self._entries(name, position.version + 1):
-            if any(action["dataChange"] for action in actions(entry, "remove")):
+            # Merged rows of `target_health` say what the removed ones said, and may be applied again.
+            if name != TARGET_HEALTH and any(action["dataChange"] for action in actions(entry, "remove")):
                 raise RebuildNeededError
             if actions(entry, "metaData") or actions(entry, "protocol"):
                 self._place.table(name)  # refuses a newer format

@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gossip.connectors.lake.derived.changes import Position, RebuildNeededError, actions, log_file
-from gossip.connectors.lake.log import DataFile, listed
+from gossip.connectors.lake.log import SHORT_HISTORY, DataFile, listed
 from gossip.connectors.lake.storage import LakeMissingError, NewerFormatError
 from gossip.schemas.tables import DERIVED_PREFIX, arrow_schema
 
@@ -154,7 +154,7 @@ class StoredTable:
                 Schema.from_arrow(arrow_schema(self.name)),
                 changes,
                 name=DERIVED_PREFIX + self.name,
-                configuration=dict(_PROPERTIES),
+                configuration=dict(SHORT_HISTORY, **_PROPERTIES),
                 storage_options=self.place.for_delta(),
                 **how,
             )
