@@ -47,5 +47,5 @@ def verified_secrets(lake: Location, tenant: str, verdicts: Collection[str]) -> 
     except LakeMissingError:
         return []
     values = {"tenant": tenant, "verdicts": [*verdicts, ""], "working": sorted(WORKING)}
-    with closing(connect(lake)) as connection, Explained():
+    with closing(connect(lake, "secrets", "found", "live_secrets", "triage_rows")) as connection, Explained():
         return connection.sql(_SECRETS, params=values).to_arrow_table().to_pylist()

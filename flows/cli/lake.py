@@ -105,7 +105,7 @@ def verify(place: str, rules: str | None, options: tuple[str, ...]) -> None:
 
     Exit codes: 0 all checks pass; 1 some fail, and are printed with the ids of the affected rows.
     """
-    from gossip.connectors.lake.maintain import verify as run
+    from gossip.connectors.lake.consistency import verify as run
 
     report = run(find_lake(place, options), _secret_test(rules))
     for violation in report.violations:

@@ -45,9 +45,10 @@ def lake_options(command: Function) -> Function:
     return click.option("--state", metavar="DIR", help=STATE_HELP)(command)
 
 
-def _label_pairs(
+def label_pairs(
     _context: click.Context, _parameter: click.Parameter, given: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
+    """Split the values of `--label` into names and globs."""
     for text in given:
         if text.find("=") < 1:
             raise click.BadParameter(f"{text!r} is not NAME=GLOB, such as team=payments")
@@ -59,7 +60,7 @@ def ownership_options(command: Function) -> Function:
     text = "Only findings with this owner in CODEOWNERS; '' selects those without one."
     command = click.option("--owner", "owners", multiple=True, metavar="GLOB", help=text)(command)
     text = "Only findings in targets with this label; NAME= selects those without it."
-    label = click.option("--label", "labels", multiple=True, metavar="NAME=GLOB", callback=_label_pairs, help=text)
+    label = click.option("--label", "labels", multiple=True, metavar="NAME=GLOB", callback=label_pairs, help=text)
     return label(command)
 
 

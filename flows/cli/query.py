@@ -25,7 +25,6 @@ def query(
     targets (one per repository), ledger (what was scanned), runs and triage.
 
     The dialect is DuckDB's, with no access to files, network or settings. `DESCRIBE findings` lists the columns.
-    docs/use/analytics.md has queries for open secrets by team, time to fix and coverage.
     """
     from gossip.flows.findings.query import run_query
 

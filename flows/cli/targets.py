@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from gossip.flows.cli.command import Group, typed_flags
-from gossip.flows.cli.options import lake_options, storage_option
+from gossip.flows.cli.options import label_pairs, lake_options, storage_option
 from gossip.schemas.errors import MisuseError
 
 FORMATS = ("table", "jsonl", "csv")
@@ -20,7 +20,12 @@ _LAKE = ("state", "uri", "options")
 @storage_option
 @click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only targets with this name.")
 @click.option(
-    "--label", "labels", multiple=True, metavar="NAME=GLOB", help="Only targets with this label; NAME= means without."
+    "--label",
+    "labels",
+    multiple=True,
+    metavar="NAME=GLOB",
+    callback=label_pairs,
+    help="Only targets with this label; NAME= means without.",
 )
 @click.option("--health", multiple=True, type=click.Choice(HEALTH), help="Only targets in this condition.")
 @click.option("-f", "--format", "fmt", type=click.Choice(FORMATS), help="Default: table on a terminal, else jsonl.")

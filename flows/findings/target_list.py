@@ -10,7 +10,6 @@ from gossip.connectors.lake.views import query
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.findings.query import default_format, write_answer
 from gossip.flows.run.lake_names import lake_named
-from gossip.schemas.errors import MisuseError
 
 _TABLE_COLUMNS = """
 target, health, array_to_string([one.key || '=' || one.value FOR one IN map_entries(labels)], ' ') AS labels,
@@ -23,10 +22,7 @@ _NOT_MERGED = "target_id NOT IN (SELECT target_id FROM target_change_rows WHERE 
 @interruptible_queries()
 def list_targets(values: Mapping[str, Any]) -> None:
     """Write the targets that match the options, those with problems first. Raises GossipError."""
-    if not all(all(text.partition("=")[:2]) for text in values["labels"]):
-        raise MisuseError("--label: give NAME=VALUE, such as team=payments, or team= for targets without that label")
-    labels = tuple(text.partition("=")[::2] for text in values["labels"])
-    conditions, parameters = conditions_of(Wanted(targets=values["targets"], labels=labels), "target_id")
+    conditions, parameters = conditions_of(Wanted(targets=values["targets"], labels=values["labels"]), "target_id")
     if values["health"]:
         conditions.append("list_contains(?, health)")
         parameters.append(list(values["health"]))

@@ -6,17 +6,15 @@ import math
 import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.remote.urls import is_remote
 from gossip.connectors.report.display import visible
 from gossip.connectors.state.health import read_health, write_health
-from gossip.engine.findings import item_of
 from gossip.engine.incremental.records import TRANSIENT_LOSSES, is_whole_target
 from gossip.flows.process.stdio import say
-from gossip.flows.targets.sources import opened
+from gossip.flows.targets.ids import item_if_readable
 from gossip.operators.shared import shared_counters
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError
@@ -165,10 +163,7 @@ def _id_of(target: Target) -> str:
     """Return the id of a target that has not been planned, if it can be known without asking a server."""
     if target.kind == "git" and is_remote(target.name):
         target = replace(target, kind="lost", location=target.name)  # its mirror may not exist
-    if target.kind in ("files", "git", "lost"):
-        with suppress(GossipError, OSError), opened(target) as source:
-            return item_of(source.connector, source.instance).hex()
-    return ""
+    return item_if_readable(target).hex() if target.kind in ("files", "git", "lost") else ""
 
 
 def _is_error(loss: Loss, name: str) -> bool:

@@ -9,8 +9,9 @@ import time
 from pathlib import Path
 from statistics import median, quantiles
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.maintain import compact
 from gossip.connectors.lake.views import query
 from tests.support.lake import finding, shard, unit
 

@@ -17,8 +17,8 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 from tests.support.lake import age, finding, shard, unit
 

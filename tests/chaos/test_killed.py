@@ -14,8 +14,8 @@ import psutil
 import pyarrow.parquet as pq
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.shard import HOOK_POINTS
 from tests.chaos.making import COMMITS, FILES_PER_COMMIT, TREE_FILES, all_files, ended, make_targets, run, start, tables
 from tests.support.cli import TOKEN_RULES

@@ -15,8 +15,8 @@ from random import Random
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.views import connect
 from gossip.connectors.state.folder import held
 from tests.chaos.making import all_files, make_targets

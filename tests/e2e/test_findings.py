@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.schemas.triage import Verdict
 from tests.support.cli import TOKEN_RULES, Ran, gossip

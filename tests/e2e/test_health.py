@@ -8,8 +8,8 @@ import time
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.share.health import read_shared_health
 from gossip.connectors.share.manifest import folder_of, store_of
 from gossip.connectors.state.health import read_health

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.maintain import compact
 from gossip.connectors.lake.shard import HOOK_POINTS
 from gossip.connectors.lake.views import query
 from tests.support.cli import ROOT, environment, gossip
@@ -46,7 +47,7 @@ writer.commit()
 ROUND = """
 import sys
 from pathlib import Path
-from gossip.connectors.lake.maintain import verify
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.views import query
 from tests.support.lake import shard, unit

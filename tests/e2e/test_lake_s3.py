@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.maintain import compact, vacuum, verify
+from gossip.connectors.lake.maintain import compact, vacuum
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import FencedError, RetryableError

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 LAKE = "s3://bucket/lake"
-TABLES = {"ledger", "occurrences", "runs"}
+TABLES = {"ledger", "occurrences", "runs", "findings", "secrets", "targets"}
 BUSY = Fault("status", 503, body=S3.busy.body)
 NO_ANSWERS = {
     "503": BUSY,

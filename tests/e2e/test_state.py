@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from tests.chaos.making import KEY, run, start, tables
 from tests.support.cli import TOKEN_RULES, Ran, gossip, scan
 from tests.support.repo_base import RepoWriter, body

@@ -11,8 +11,8 @@ from pathlib import Path
 import psutil
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from tests.chaos.making import tables
 from tests.support.cli import TIMEOUT_SECONDS, TOKEN_RULES, gossip
 from tests.support.repo_base import RepoWriter, body

@@ -11,8 +11,8 @@ import duckdb
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from gossip.connectors.lake.maintain import CHECKS
 from gossip.connectors.lake.sql.catalog import VIEWS
+from gossip.connectors.lake.sql.invariants import CHECKS
 from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TRIAGE, arrow_schema
 
 if TYPE_CHECKING:

@@ -180,7 +180,7 @@ class _Delta:
         return self.library.commits.batches(self.name, self.log, columns, filter)
 
     def metadata(self) -> Any:
-        return SimpleNamespace(configuration={META_TABLE: self.name, META_VERSION: str(TABLE_VERSION)})
+        return SimpleNamespace(name=None, configuration={META_TABLE: self.name, META_VERSION: str(TABLE_VERSION)})
 
     def schema(self) -> Any:
         return SimpleNamespace(fields=list(arrow_schema(self.name)))

@@ -39,10 +39,10 @@ RACE = Model((Scan("a"), Scan("a")), together=2)
 DAMAGE = Model((Scan("A", damaged=True), Scan("a")), together=2, overlap=False)
 MODELS = {
     "again": (AGAIN, 229),
-    "partly": (PARTLY, 273),
+    "partly": (PARTLY, 605),
     "rules": (RULES, 150),
     "back": (BACK, 360),
-    "damage": (DAMAGE, 563),
+    "damage": (DAMAGE, 647),
 }
 LARGE = {"race": (RACE, 12_305)}
 """Each with the number of its states: a search that sees fewer has lost some."""

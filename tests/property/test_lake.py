@@ -9,8 +9,9 @@ from pathlib import Path
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.maintain import compact
 from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import FencedError

@@ -15,8 +15,8 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.shard import BUFFER_ROWS_MAX, CommitShard
 from gossip.connectors.lake.views import query
 from gossip.flows.cli.group import cli

@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.table import LakeTable
 from gossip.schemas.tables import OCCURRENCES
 from tests.released.offers import offers

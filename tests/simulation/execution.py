@@ -150,6 +150,7 @@ class Execution:
         self.open_source = open_source
         self.config = replace(rules.config(self.rules), targets=targets)
         self.session = Session(state)
+        self.session.update_tables = lambda: None  # a lake in memory has no files to derive tables from
         detector = rules.detector(self.rules)
         self.session.begin(self.config, detector)
         if topic is not None:

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 import duckdb
 import pyarrow as pa
 
-from gossip.connectors.lake.maintain import CHECKS
 from gossip.connectors.lake.sql.catalog import ROWS_OF, VIEWS
+from gossip.connectors.lake.sql.invariants import CHECKS
 from gossip.schemas.tables import LEDGER, OCCURRENCES, arrow_schema
 from tests.simulation.lake import rows_of
 from tests.simulation.world import holding

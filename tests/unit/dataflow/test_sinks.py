@@ -12,8 +12,8 @@ from random import Random
 import pytest
 from bytewax import operators as op
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.views import connect
 from gossip.dataflow import LakeSink, ParquetSink, Scan, ScanOut, TopicSink
 from gossip.flows.parts import sinks

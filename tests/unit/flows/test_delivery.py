@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import find_location
-from gossip.connectors.lake.maintain import tables, verify
+from gossip.connectors.lake.maintain import tables
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import query
 from gossip.connectors.report.base import Output

@@ -8,11 +8,12 @@ import pytest
 from deltalake import DeltaTable, write_deltalake
 
 from gossip.connectors.lake import blocks
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.derived import rewriting
 from gossip.connectors.lake.derived import stored as storing
 from gossip.connectors.lake.derived.updating import update
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
+from gossip.connectors.lake.maintain import vacuum
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.flows.run.tables import update_tables
 from gossip.schemas.tables import DERIVED_TABLES
@@ -132,6 +133,8 @@ def test_a_table_of_somebody_else_is_left_alone(tmp_path, capfd):
     write_deltalake(tmp_path / "findings", place.table("ledger").dataset().to_table())
     update_tables(place)
     assert "it is a Delta table, but none of Gossip" in capfd.readouterr().err
+    assert "findings" not in vacuum(place)
+    assert [(one.check, one.ids) for one in verify(place).violations] == [("table-unusable", ("findings",))]
     assert DeltaTable(tmp_path / "findings").version() == 0
     assert answered(place, FINDINGS) == computed(place, FINDINGS)
 

@@ -8,10 +8,10 @@ from random import Random
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.derived.updating import update
 from gossip.connectors.lake.history import decided_again, decisions, undo
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.sql.decisions import triage_of
 from gossip.connectors.lake.triage import Verdicts, record_for_all, record_verdicts
 from gossip.connectors.lake.views import query

@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.filters import Wanted
 from gossip.connectors.lake.found import Findings
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import Compacted, compact, vacuum, verify
+from gossip.connectors.lake.maintain import Compacted, compact, vacuum
 from gossip.connectors.lake.views import query, state_of
 from gossip.schemas.live import VerificationResult, unclear
 from tests.support.lake import START, asking, digest, finding, record_askings, shard, unit

@@ -7,8 +7,9 @@ import pyarrow as pa
 import pytest
 
 from gossip.connectors.lake import maintain
+from gossip.connectors.lake.consistency import Verified, Violation, verify
 from gossip.connectors.lake.location import Location, find_location, location
-from gossip.connectors.lake.maintain import Compacted, Verified, Violation, compact, needs_compaction, vacuum, verify
+from gossip.connectors.lake.maintain import Compacted, compact, needs_compaction, vacuum
 from gossip.connectors.lake.status import write_run
 from gossip.connectors.lake.storage import LakeMissingError, NewerFormatError, classed
 from gossip.connectors.lake.table import LakeTable
@@ -17,7 +18,7 @@ from gossip.schemas.errors import GossipError, MisuseError, PermanentError, Retr
 from gossip.schemas.ledger import RunRecord, ShardContext, Status
 from gossip.schemas.rows import Accepted, Columns, Stamp, arrow_table, ledger_columns, occurrence_columns
 from gossip.schemas.summary import Summary
-from gossip.schemas.tables import LEDGER, OCCURRENCES, TABLE_VERSION, TABLES, arrow_schema
+from gossip.schemas.tables import ALL_TABLES, LEDGER, OCCURRENCES, TABLE_VERSION, TABLES, arrow_schema
 from tests.support.lake import START, context, digest, finding, shard, unit
 
 
@@ -296,10 +297,12 @@ def test_errors_are_classed(err: Exception, kind: type[GossipError]) -> None:
 
 
 def test_columns_are_documented() -> None:
-    """The page of the lake lists every column as the code has it."""
-    page = (Path(__file__).resolve().parents[3] / "docs/run/lake.md").read_text("utf-8")
-    for table in TABLES:
-        for column in TABLES[table]:
+    """The manual lists every column as the code has it."""
+    for table, columns in ALL_TABLES.items():
+        page = (Path(__file__).parents[3] / "docs/run" / ("lake.md" if table in TABLES else "tables.md")).read_text(
+            "utf-8"
+        )
+        for column in columns:
             null = "" if column.required else ", may be null"
             assert f"| `{column.name}` | {column.type}{null} | {column.doc} |" in page
 

@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 
 from gossip.connectors.lake import log, table
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import Location, OpenedTables, location
 from gossip.connectors.lake.log import CHECKPOINT_COMMITS, DataFile
-from gossip.connectors.lake.maintain import compact, vacuum, verify
+from gossip.connectors.lake.maintain import compact, vacuum
 from gossip.connectors.lake.memory import LakeMemory, shard_name
 from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, commit_together, half_committed
 from gossip.schemas.errors import FencedError

@@ -11,8 +11,9 @@ from deltalake import DeltaTable, TableFeatures
 from deltalake.exceptions import CommitFailedError
 
 from gossip.connectors.lake import maintain
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.maintain import merge_files, verify
+from gossip.connectors.lake.maintain import merge_files
 from gossip.schemas.tables import LEDGER
 from tests.support.lake import shard, unit
 

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.shard import HOOK_POINTS, CommitShard, half_committed, ledger_rows
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import FencedError, MisuseError

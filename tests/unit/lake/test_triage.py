@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.maintain import compact
 from gossip.connectors.lake.triage import record_verdicts
 from gossip.connectors.lake.views import query
 from gossip.schemas.errors import MisuseError

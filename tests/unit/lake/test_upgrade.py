@@ -11,8 +11,9 @@ import pyarrow as pa
 import pytest
 from deltalake import write_deltalake
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import Location, location
-from gossip.connectors.lake.maintain import compact, verify
+from gossip.connectors.lake.maintain import compact
 from gossip.connectors.lake.table import LakeTable
 from gossip.connectors.lake.views import query
 from gossip.engine.identity import finding_id, tenant_id

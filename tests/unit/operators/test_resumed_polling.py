@@ -172,7 +172,7 @@ def test_a_clock_that_was_set_back_does_not_lengthen_the_wait(watch: Watch) -> N
 
 
 def test_the_stored_form_of_a_schedule(tmp_path: Path, rules: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Format 1, with the digests of the target and of the ledger. A change needs another format number."""
+    """Other fields need another format number. Another digest makes an upgraded watch plan each target once."""
     monkeypatch.setattr("gossip.operators.polling.planned", lambda *_: iter([PlanReport(0, 0, 0, 0)]))
     watch = Watch(tmp_path, rules)
     worker = watch.worker()
@@ -181,8 +181,8 @@ def test_the_stored_form_of_a_schedule(tmp_path: Path, rules: Path, monkeypatch:
     assert stored(watch.recovery)["flow.lanes"]["planner"] == {
         "format": 1,
         "state": '{"units":{},"polls":{"5827e82e031d7f59":'
-        '{"fingerprint":"31","ledger":"32de91b242ec5e36c379c91630888d03","failures":0,"due":1000010.0}}}',
-        "checksum": "30c09b96520b1a13e3cd245acad97d8f",
+        '{"fingerprint":"31","ledger":"217e578e8d654d14066852da404c57e1","failures":0,"due":1000010.0}}}',
+        "checksum": "b6f04cc5b00524106e19f285079b23cf",
     }
 
 

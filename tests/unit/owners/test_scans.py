@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from gossip.connectors.lake.consistency import verify
 from gossip.connectors.lake.location import location
-from gossip.connectors.lake.maintain import verify
 from gossip.connectors.lake.views import query
 from gossip.connectors.report.notes import sentences
 from gossip.engine.owners import location as owners_location
