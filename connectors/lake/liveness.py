@@ -60,7 +60,7 @@ Those of a `low` finding have their confidence and role as stored, from which ve
 _NAMED = """
 SELECT DISTINCT secret_hash, finding_id FROM occurrence_rows WHERE kind = 'found' AND secret_hash IN (
   SELECT secret_hash FROM occurrence_rows WHERE secret_hash BETWEEN $1 AND $2 OR finding_id BETWEEN $1 AND $2
-) AND ("end" > start OR secret_hash BETWEEN $1 AND $2 OR finding_id BETWEEN $1 AND $2)
+) AND (preview <> '' OR secret_hash BETWEEN $1 AND $2 OR finding_id BETWEEN $1 AND $2)
 """
 """A finding without content, such as a key store, has the hash of its path. So its id names no other file."""
 _COUNTS = """

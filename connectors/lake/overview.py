@@ -95,6 +95,7 @@ SELECT target, {_LABELS}, health, {_DAY.format("last_read")} AS read, {_DAY.form
        if(health IN ('failing', 'never_read'), last_error, NULL) AS error, commits, documents, losses
 FROM chosen ORDER BY last_read NULLS FIRST, target, target_id
 """
+# A finding without a preview, such as a key store, has the hash of its path, so it is never `shared`.
 _FINDINGS = """
 SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, preview, target, places,
        CASE WHEN on_branch THEN 'branch' WHEN NOT at_head THEN 'removed' ELSE state END AS state,
@@ -109,7 +110,7 @@ SELECT left(finding_id, 12) AS id, rule_id AS rule, description, level, status, 
        floor(days)::INTEGER AS days, floor((epoch(removed) - epoch(began)) / 86400)::INTEGER AS days_in_files
 FROM dated LEFT JOIN (
   SELECT tenant, secret_hash, left(arg_min(finding_id, (first_seen, finding_id)), 12) AS shared
-  FROM wanted GROUP BY ALL HAVING count(*) > 1
+  FROM wanted WHERE preview <> '' GROUP BY ALL HAVING count(*) > 1
 ) USING (tenant, secret_hash) LEFT JOIN (
   SELECT tenant, secret_hash, rule_id AS said_by FROM live_secrets WHERE live <> 'unclear'
 ) USING (tenant, secret_hash) ORDER BY n

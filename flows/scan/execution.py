@@ -212,7 +212,7 @@ def _query_ledger(scan: Scan) -> bool:
 
 def _load_libraries() -> None:
     """Import the libraries that an incremental scan needs later. Importing them starts no threads."""
-    for name in ("gossip.flows.process.cluster", "gossip.flows.run.dataflow", "deltalake", "pyarrow"):
+    for name in ("gossip.flows.process.cluster", "gossip.flows.run.dataflow", "deltalake", "pyarrow.dataset"):
         import_module(name)
 
 

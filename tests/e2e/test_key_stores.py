@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 import json
+from contextlib import closing
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import pytest
 
+from gossip.connectors.lake.filters import Wanted
+from gossip.connectors.lake.location import location
+from gossip.connectors.lake.overview import VIEWS, overview
+from gossip.connectors.lake.views import connect
 from tests.support.archives import gz, zipped
 from tests.support.cli import Ran, gossip, scan
 from tests.support.documents import jks
@@ -118,3 +124,13 @@ def test_changes(tmp_path: Path) -> None:
         ]
     git(local, "mv", "conf", "moved")
     assert git(local, "commit", "-q", "-m", "b") == Did(0, "")
+
+
+def test_stores_of_one_name_are_not_one_secret(tmp_path: Path) -> None:
+    """Fixing one leaves the other open, and the page does not call them shared."""
+    state = ("--state", str(tmp_path / "state"))
+    first, second = scan(*(str(write(tmp_path / name, {b"a.jks": jks()})) for name in "ab"), *state).findings
+    with closing(connect(location(str(tmp_path / "state/lake")), *VIEWS)) as connection:
+        assert overview(connection, Wanted(), datetime.now(UTC)).findings["shared"].to_pylist() == [None, None]
+    assert gossip("findings", "fix", "--secret", first["finding_id"], "--yes", *state).code == 0
+    assert json.loads(gossip("findings", *state).out)["finding_id"] == second["finding_id"]
