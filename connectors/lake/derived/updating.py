@@ -75,6 +75,10 @@ def _write(tables: list[StoredTable], pending: Pending) -> None:
     for rows in pending.rows(list(rewrites)):
         for name, rewrite in rewrites.items():
             rewrite.add(rows[name])
+
+    def commit(table: StoredTable) -> None:
+        (table.commit if before else table.replace)(rewrites[table.name].finish(), pending.progress)
+
     if pending.progress != before:
-        for table in tables:
-            (table.commit if before else table.replace)(rewrites[table.name].finish(), pending.progress)
+        with ThreadPoolExecutor(len(tables)) as pool:
+            list(pool.map(commit, tables))
