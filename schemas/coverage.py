@@ -38,7 +38,7 @@ class TargetTotals(NamedTuple):
 
 
 class StoredTotals(NamedTuple):
-    """What the ledger knows about the totals of a target."""
+    """The totals of a target according to the ledger."""
 
     unit: str = ""
     text: str = ""

@@ -52,7 +52,7 @@ class LedgerState:
     """The policy and id of each `access` unit that still says that the target cannot be read."""
     past_outages: int = 0
     amounts: Mapping[str, Amount] = field(default_factory=dict, compare=False)
-    """What the best attempt at each unit has covered."""
+    """The content that the best attempt at each unit has covered."""
     totals: StoredTotals = field(default_factory=StoredTotals, compare=False)
 
 

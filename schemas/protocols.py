@@ -208,7 +208,7 @@ REFS_VERSION = "refs-"
 
 
 class Removal(NamedTuple):
-    """What became of a secret that is not in the current files. All fields are empty if no known commit removed it."""
+    """The commit that removed a secret, or a branch that still has it. All fields are empty if neither is known."""
 
     commit: str = ""
     date: str = ""

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class GoneSecret(NamedTuple):
-    """What the lake knows about a secret that is not in the current files."""
+    """The stored places and the last removal of a secret that is not in the current files."""
 
     files: frozenset[tuple[str, str]]
     """The blobs in which it was found, as (id, path). The path is empty unless a rule matched the path alone."""

@@ -1,4 +1,4 @@
-"""What users say about targets: labels, new names and retirement."""
+"""The changes that users make to targets: labels, new names and retirement."""
 
 from __future__ import annotations
 

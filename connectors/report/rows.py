@@ -46,7 +46,7 @@ class Row(NamedTuple):
     others: tuple[Row, ...] = ()
     """The similar secrets that are folded into this row."""
     notes: tuple[str, ...] = ()
-    """What only a lake knows: the date of removal, the owners and the labels."""
+    """Details from the lake: the date of removal, the owners and the labels."""
 
     @property
     def expired(self) -> bool:

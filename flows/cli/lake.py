@@ -34,7 +34,7 @@ def update(place: str, options: tuple[str, ...]) -> None:
     Scans, watches, decisions and verifications do this themselves. Run it if none of them has run since an acceptance
     expired, or since you upgraded Gossip.
     """
-    _update(place, options, anew=False)
+    _update(place, options, from_scratch=False)
 
 
 @lake.command()
@@ -45,17 +45,17 @@ def rebuild(place: str, options: tuple[str, ...]) -> None:
 
     Scans and queries may run meanwhile.
     """
-    _update(place, options, anew=True)
+    _update(place, options, from_scratch=True)
 
 
-def _update(place: str, options: tuple[str, ...], *, anew: bool) -> None:
+def _update(place: str, options: tuple[str, ...], *, from_scratch: bool) -> None:
     from gossip.connectors.lake.derived import updating
     from gossip.connectors.lake.maintain import derived_tables, tables
     from gossip.connectors.report.display import counted
 
     found = find_lake(place, options)
     tables(found)  # raises if there is no lake
-    updating.update(found, rebuild=anew)
+    updating.update(found, rebuild=from_scratch)
     for table in derived_tables(found):
         click.echo(f"{table.name}: {counted(sum(file.rows or 0 for file in table.data_files()), 'row')}")
 

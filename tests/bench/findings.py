@@ -25,7 +25,7 @@ from tests.support.lake import START, digest, finding, shard, unit
 from tests.support.lake_store import BUCKET, LakeStore, storage_options
 
 OWN = (sys.executable, "-m", "gossip")
-PER_TARGET, SHARDS, DECISIONS, ROUNDS = 1000, 16, 100, 7
+PER_TARGET, SHARDS, DECISIONS, ROUNDS = 1000, 16, 100, 15
 SLOW_SECONDS = 5
 """A command that takes longer is run only once."""
 LISTS = (("-f", "table"), ("-f", "table", "--path", "src/*7.py", "--author", "ann"), ("-f", "jsonl", "--limit", "100"))
@@ -41,20 +41,6 @@ def fill(folder: Path, occurrences: int, places: int) -> None:
         writer.commit()
     compact(location(str(folder)))
     vacuum(location(str(folder)), retention_hours=0, force=True)
-
-
-def timed(*arguments: str, code: int = 1) -> tuple[float, float]:
-    """Best wall time and best CPU time of a process of `gossip`, over ROUNDS."""
-    walls, cpus = [], []
-    for _ in range(ROUNDS):
-        before, begun = os.times(), time.perf_counter()
-        command = [sys.executable, "-m", "gossip", *arguments]
-        done = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
-        assert done.returncode == code, f"{arguments} ended with {done.returncode}"
-        walls.append(time.perf_counter() - begun)
-        after = os.times()
-        cpus.append(after.children_user + after.children_system - before.children_user - before.children_system)
-    return min(walls), min(cpus)
 
 
 def seconds(*command: str) -> float:

@@ -1,4 +1,4 @@
-"""What a derived table lacks. Writers store it, and readers lay it over the stored rows."""
+"""The pending changes of a derived table. Writers store them, and readers combine them with the stored rows."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from gossip.schemas.tables import LIVENESS, OCCURRENCES, TARGET_CHANGES, TARGETS
 
 
 class Pending:
-    """What a stored table lacks, or without its progress all its rows. Raises RebuildNeededError and storage errors."""
+    """The changes since `before`, or all rows if that is None. Raises RebuildNeededError and storage errors."""
 
     def __init__(self, stored: StoredTable, before: Progress | None) -> None:
         self._stored, self._now = stored, time.time()
@@ -27,7 +27,7 @@ class Pending:
 
     @property
     def progress(self) -> Progress:
-        """What the table reflects once it has all of `rows`."""
+        """The table's progress once it has all of `rows`."""
         return Progress(self.changes.positions, self._due)
 
     def rows(self, views: Sequence[str]) -> Iterator[dict[str, Any]]:

@@ -34,18 +34,18 @@ _GROUP_ROWS = 8192
 class Rewrite:
     """The files of one commit. `key` names the columns that identify the rows to replace; the first is `target_id`."""
 
-    def __init__(self, stored: StoredTable, key: Sequence[str], *, anew: bool) -> None:
-        """With `anew`, the stored rows are ignored."""
-        self._stored, self._key, self._anew = stored, key, anew
+    def __init__(self, stored: StoredTable, key: Sequence[str], *, from_scratch: bool) -> None:
+        """With `from_scratch`, the stored rows are ignored."""
+        self._stored, self._key, self._from_scratch = stored, key, from_scratch
         self._keys: list[Any] = []
-        self._files = [] if anew else list(stored.files)
+        self._files = [] if from_scratch else list(stored.files)
         self._total = sum(file.rows or 0 for file in self._files)
         self._waiting: list[Any] = []
 
     def add(self, rows: Any) -> None:
         """Add a `pyarrow.Table` of new rows."""
         if len(rows):
-            self._keys += [] if self._anew else [rows.select(self._key)]
+            self._keys += [] if self._from_scratch else [rows.select(self._key)]
             self._total += len(rows)
             self._buffer(rows)
 

@@ -32,7 +32,7 @@ _CHECKPOINT = re.compile(rb'"version": ?(\d+)')
 
 
 class Progress(NamedTuple):
-    """What a derived table reflects. It is stored in the log entry of the commit that wrote the rows."""
+    """The versions of the event tables that a derived table reflects. Each of its commits stores them."""
 
     positions: Mapping[str, Position]
     due: float | None = None

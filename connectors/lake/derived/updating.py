@@ -71,7 +71,7 @@ def _write_or_rebuild(tables: list[StoredTable], before: Progress | None) -> boo
 
 def _write(tables: list[StoredTable], pending: Pending) -> None:
     before = pending.before
-    rewrites = {table.name: Rewrite(table, pending.key, anew=before is None) for table in tables}
+    rewrites = {table.name: Rewrite(table, pending.key, from_scratch=before is None) for table in tables}
     for rows in pending.rows(list(rewrites)):
         for name, rewrite in rewrites.items():
             rewrite.add(rows[name])

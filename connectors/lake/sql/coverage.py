@@ -33,7 +33,7 @@ FROM target_health_rows ANTI JOIN (
   SELECT tenant, sha256('{PROVISIONAL}' || target) AS target_id FROM ledger_rows GROUP BY tenant, target
 ) USING (tenant, target_id)
 """
-"""What each event says about its target. The name and the totals with the highest `rank` apply."""
+"""The name, read, error and totals in each event. The name and the totals with the highest `rank` apply."""
 
 ESTIMATES_VIEW = f"""
 SELECT tenant, target_id, [sum(part[1]), sum(part[2]), sum(part[3])] AS estimate FROM (

@@ -31,7 +31,7 @@ _MAIN_PLACES_COLUMNS = """,
 list_unique(current_files)::BIGINT AS current_paths,
 to_json([one[6] FOR one, n IN best IF n = 1 OR NOT one[1]])::TEXT AS main_places
 """
-"""What a list needs of a secret's occurrences, so that it does not have to read them."""
+"""A summary of a secret's occurrences, so that a list does not have to read them."""
 
 
 # Lists take the place of DISTINCT aggregates, which DuckDB computes even for a query that does not use them.
