@@ -22,6 +22,8 @@ REASON_CHARS_MAX = 1000
 REOPENED = "reopened"
 """The fact of a `present` or `absent` event that says why a fixed secret is open again."""
 STILL_ACCEPTED = "the provider still accepts it"
+COPY_MARK = " (copy of decision {number})"
+"""Follows the `author` of a decision that a merge of targets has copied. It is a stored format."""
 UNDO_MARK = " (undid decision {number} at {time:%Y-%m-%dT%H:%M:%SZ})"
 """Follows the `author` in the rows that undo a decision. It is a stored format, which UNDO_PATTERN reads."""
 UNDO_PATTERN = r" \(undid decision ([0-9]+) at ([-0-9T:]+Z)\)$"

@@ -104,6 +104,15 @@ SELECT tenant, name, arg_min(finding_id, (name <> finding_id, seen_at)) FROM (
 """
 """Findings by a prefix of their current or former id."""
 
+_REMAINING = """
+SELECT c.finding_id FROM (FROM occurrence_rows WHERE kind = 'found' AND finding_id = $1 LIMIT 1) own
+SEMI JOIN target_change_rows d USING (tenant, target_id, secret_hash)
+JOIN target_change_rows m USING (tenant, target_id)
+JOIN occurrence_rows c ON c.tenant = own.tenant AND c.target_id = m.merged_into AND c.secret_hash = own.secret_hash
+ORDER BY m.seq DESC, c.rule_id <> own.rule_id, c.finding_id LIMIT 1
+"""
+"""The finding that has replaced a duplicate in a merged target."""
+
 _ALSO = f"""
 WITH forms AS ({FORMS.format(secrets="(FROM occurrence_rows WHERE finding_id = $1)")})
 SELECT finding_id, rule_id, status, state FROM findings
@@ -331,7 +340,7 @@ def _object(*fields: tuple[str, str]) -> str:
 
 def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
     """Return tenant and full id of each finding that is named by its id or a prefix. Raises MisuseError."""
-    connection = connect(place, "occurrence_rows")
+    connection = connect(place, "occurrence_rows", "target_change_rows")
     try:
         return [_resolved(connection, name, place) for name in names]
     finally:
@@ -370,7 +379,10 @@ def _resolved(connection: Any, name: str, place: Location) -> tuple[str, str]:
     if len(found) > 1:
         raise MisuseError(f"finding {name}: several begin like that; give more digits")
     tenant, _, finding_id = found[0]
-    return tenant, finding_id
+    with Explained():
+        merged = connection.execute("FROM target_change_rows SELECT 1 WHERE kind = 'moved' LIMIT 1").fetchall()
+        remaining = merged and connection.execute(_REMAINING, [finding_id]).fetchall()
+    return tenant, remaining[0][0] if remaining else finding_id
 
 
 def _iso(column: str) -> str:

@@ -16,6 +16,7 @@ from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.expressions import FACT_SQL
 from gossip.connectors.lake.filters import VERDICT, Wanted, conditions_of
 from gossip.connectors.lake.found import AT_HEAD, URGENT_FIRST, choose, places_of
+from gossip.connectors.lake.sql.target_changes import NOT_MERGED_SQL
 from gossip.schemas.triage import KNOWN_STATES
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 CurrentPath = Callable[[str, str, str], str]
 """Returns the current path of a file, given its target, its first path and its blob."""
 
-VIEWS = ("secrets", "targets", "occurrences", "live_secrets", "ledger", "runs")
+VIEWS = ("secrets", "targets", "occurrences", "live_secrets", "ledger", "runs", "target_change_rows")
 """The views that `overview` reads."""
 JSON_COLUMNS = frozenset({"labels", "owners"})
 """Columns that hold a list as JSON. A label is a pair of name and value."""
@@ -179,7 +180,7 @@ def _choose_targets(connection: duckdb.DuckDBPyConnection, wanted: Wanted) -> No
     conditions, values = conditions_of(Wanted(targets=wanted.targets, labels=wanted.labels), "target_id")
     conditions.append("target_id IN (SELECT target_id FROM wanted)" if wanted.owners else "true")
     condition = " AND ".join(conditions)
-    connection.execute(f"CREATE TEMP TABLE chosen AS FROM targets WHERE {condition}", values)
+    connection.execute(f"CREATE TEMP TABLE chosen AS FROM targets WHERE {condition} AND {NOT_MERGED_SQL}", values)
     connection.execute(_NAMES.format(condition=condition), values)
 
 

@@ -18,6 +18,7 @@ from gossip.flows.process.stdio import tell
 from gossip.flows.run.lake_names import lake_named
 from gossip.flows.run.tables import update_tables
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.triage import COPY_MARK
 
 _TEXT_ROWS = 20
 
@@ -56,12 +57,15 @@ def undo_decision(values: Mapping[str, Any]) -> None:
     place = lake_named(values["state"], values["uri"], values["options"])
     every = decisions(place)
     chosen = _chosen(every, values["number"])
-    later = 0 if chosen == _chosen(every, None) else decided_again(place, chosen.number)
+    copies = [one for one in every if one.undone_by is None and COPY_MARK.format(number=chosen.number) in one.author]
+    later = sum(decided_again(place, one.number) for one in (*copies, chosen) if one != _chosen(every, None))
+    later = min(later, chosen.findings)
     kept = f", and keeps the later decisions on {later:,}" if later else ""
     effect = f"Undoing it restores the earlier status of {counted(chosen.findings - later, 'finding')}{kept}."
     tell("".join(f"{line}\n" for line in (*_lines(chosen), effect)))
     if confirmed(f"Undo decision {chosen.number}?", values):
-        undo(place, chosen.number, author)
+        for one in (*copies, chosen):  # in this order, a killed undo can be repeated
+            undo(place, one.number, author)
         tell(f"gossip: undid decision {chosen.number}\n")
         update_tables(place)
 

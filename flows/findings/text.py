@@ -85,8 +85,6 @@ def _lines(row: Mapping[str, Any]) -> Iterable[str]:
         yield f"  found as   {other['rule_id']}  {other['finding_id'][:12]}  {other['status']}, {other['state']}"
     introduced, first, last = (_time(row[name]) for name in ("introduced", "first_seen", "last_seen"))
     yield f"  introduced {introduced}"
-    if row.get("removed_date"):
-        yield f"  removed    {_time(row['removed_date'])}"
     yield f"  seen       first {first}, last {last}"
     if row["validation"] in FORMS:
         yield f"  format     {FORMS[row['validation']]}"

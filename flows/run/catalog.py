@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.connectors.lake.sql.coverage import provisional_id
 from gossip.connectors.state.catalog import catalog_version, copied_catalog, copy_catalog
 from gossip.flows.process.child import run_in_child
 from gossip.flows.targets.ids import aliases_of
@@ -43,8 +44,8 @@ def catalogued(config: ScanConfig, state: State, listed: Iterable[Listed] = (), 
         return Catalogued(config, {}, frozenset(), [], catalog)
     # Other kinds of targets may need a client with threads to tell their ids.
     if catalog is not None and all(target.kind in {"git", "files"} for target in config.targets):
-        aliases = _aliases(config)
-        if not _new_labels(by_target_name(config.targets, listed), aliases, catalog):
+        aliases = _aliases(config, listed)
+        if not _new_labels(_entries(config, listed), aliases, catalog):
             return _looked_up(config, aliases, catalog)
     work = partial(_from_lake, config, state, listed)
     return run_in_child(work) if forks else work()
@@ -54,8 +55,13 @@ def _is_unused(catalog: Catalog, listed: Sequence[Listed]) -> bool:
     return not (catalog.changes or any(one.labels for one in listed))
 
 
-def _aliases(config: ScanConfig) -> dict[str, list[str]]:
-    return {target.name: aliases_of(target) for target in config.targets}
+def _aliases(config: ScanConfig, listed: Sequence[Listed]) -> dict[str, list[str]]:
+    absent = {one.name: [provisional_id(encodable(one.name))] for one in listed if one.absent}
+    return absent | {target.name: aliases_of(target) for target in config.targets}
+
+
+def _entries(config: ScanConfig, listed: Sequence[Listed]) -> dict[str, Listed]:
+    return {one.name: one for one in reversed(listed) if one.absent} | by_target_name(config.targets, listed)
 
 
 def _from_lake(config: ScanConfig, state: State, listed: Sequence[Listed]) -> Catalogued:
@@ -64,8 +70,8 @@ def _from_lake(config: ScanConfig, state: State, listed: Sequence[Listed]) -> Ca
     catalog = copy_catalog(state, config.tenant)
     if _is_unused(catalog, listed):
         return Catalogued(config, {}, frozenset(), [], catalog)
-    aliases = _aliases(config)
-    decide = partial(_new_labels, by_target_name(config.targets, listed), aliases)
+    aliases = _aliases(config, listed)
+    decide = partial(_new_labels, _entries(config, listed), aliases)
     if decide(catalog):
         record_changes(state.lake, decide, tenant=config.tenant)
         catalog = copy_catalog(state, config.tenant)

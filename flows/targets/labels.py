@@ -21,6 +21,8 @@ class Listed(NamedTuple):
     """An empty value means that the target does not have the label."""
     listed_in: str
     """The name of the list, which is the same on every machine."""
+    absent: bool = False
+    """Whether it is a path that does not exist."""
 
 
 def checked_labels(pairs: Iterable[tuple[object, object]]) -> dict[str, str]:

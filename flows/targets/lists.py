@@ -13,7 +13,7 @@ from gossip.schemas.errors import MisuseError
 
 LIST_BYTES_MAX = 64 << 20
 _TARGET = re.compile(rf'"([^"]+)"(?=\s|$)|.*?(?=\s{NAME}=|$)')
-_LABEL = re.compile(rf'\s+({NAME})=(?:"([^"]*)"|([^\s"]*))')
+_LABEL = re.compile(rf'\s+({NAME})=(?:"([^"]*)"|((?:(?![,;]{NAME}=)[^\s"])*))')
 
 
 def read_list(path: str, base: str = "") -> list[Listed]:
@@ -41,5 +41,5 @@ def _split(line: str) -> tuple[str, dict[str, str]]:
         pairs.append((label[1], label[2] or label[3] or ""))
         end = label.end()
     if end < len(line):
-        raise MisuseError('write labels after the target, as team=payments or team="Card payments"')
+        raise MisuseError('write labels after the target, as team=payments tier=1 or team="Card payments"')
     return target[1] or target[0].rstrip(), checked_labels(pairs)

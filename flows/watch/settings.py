@@ -184,7 +184,7 @@ class WatchSettings:
     notify: tuple[Route, ...] = ()
     unreadable_after: float = 0.0
     listed: tuple[Listed, ...] = field(default=(), repr=False)
-    """The entries of the targets that exist, with their labels."""
+    """The entries of the targets, with their labels."""
 
     def plan(self) -> tuple[object, ...]:
         """Return a value that changes whenever the running cluster must be restarted. Targets are not in it."""
@@ -223,6 +223,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
                 listed.append(pattern._replace(name=name))
             else:
                 absent.append(without_credentials(name, message=True))
+                listed.append(pattern._replace(name=absent[-1], absent=True))
     names = distinct(options)
     if not given_names:
         raise MisuseError(f"{path}: its lists are empty, and a watch needs at least one target")

@@ -2,10 +2,12 @@
 
 import json
 import shutil
+import time
 from contextlib import closing
 from datetime import UTC, datetime
 
 import pytest
+from pygit2 import Signature
 
 from gossip.connectors.lake.location import location
 from gossip.connectors.lake.target_changes import read_catalog
@@ -99,6 +101,42 @@ def test_both_names_were_scanned(site):
     (listed,) = site.targets("--label", "team=p*").records
     assert site.secrets("DISTINCT target_id", "status <> 'retired'") == [(listed["target_id"],)]
     assert stored(site.lake) == computed(site.lake)
+
+
+def test_ids_and_undo_follow_a_merge(site):
+    """A duplicate counts nowhere, its id stands for the remaining finding, and an undo includes the copies."""
+    site.scan(site.old)
+    site.move()
+    ran, lake, counted = site.scan(site.new), ("--lake", site.lake.local), "state <> 'retracted'"
+    site.decide(ran, false="1")
+    site.targets("rename", site.old, site.new, "--merge")
+    assert site.secrets(where=counted) == [("1", "false"), ("2", "open")]
+    gossip("findings", "fix", *(one["finding_id"] for one in ran.findings if one["path"] == "2"), *lake)
+    gossip("findings", "undo", "1", "--yes", *lake)
+    assert site.secrets(where=counted) == [("1", "open"), ("2", "fixed")]
+
+
+def test_secrets_are_reopened_after_a_retirement(site, monkeypatch):
+    """One is committed again although it was fixed, and a user reopens the other."""
+    site.decide(site.scan(site.old), fixed="1")
+    site.targets("retire", site.old)
+    monkeypatch.setattr("tests.support.fleet._AUTHOR", Signature("Ann", "ann@example.org", int(time.time()) + 2))
+    add_commit(site.path, {"3": plain_token(1) + b"\n\n"})
+    site.scan(site.old)
+    assert site.secrets() == [("1", "open"), ("2", "retired")]
+    gossip("findings", "reopen", "--status", "retired", "--yes", "--lake", site.lake.local)
+    assert site.secrets() == [("1", "open"), ("2", "open")]
+
+
+def test_a_missing_path_has_its_labels(site):
+    """Otherwise its team would not see that it is failing."""
+    config, entries = site.root / "watch.yaml", [site.old, {"path": "gone", "labels": {"team": "pay"}}]
+    config.write_text(json.dumps({"rules": site.rules, "lake": "lake", "targets": entries}))
+    with Watching(site.root / "watch", config, "-j1") as watch:
+        watch.until(lambda _: watch.paths == ["1", "2"])
+        watch.stop()
+    listed = site.targets("--label", "team=pay").records
+    assert [(one["target"], one["health"]) for one in listed] == [(str(site.root / "gone"), "failing")]
 
 
 def test_retirement(site):

@@ -6,7 +6,7 @@ from types import MappingProxyType
 
 from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, ROLE_SQL
 from gossip.connectors.lake.sql.presence import REMOVED_AT_SQL, REMOVED_COMMIT_SQL, REMOVED_DATE_SQL, STATE_SQL
-from gossip.connectors.lake.sql.target_changes import STATUS_SQL
+from gossip.connectors.lake.sql.target_changes import DUPLICATE_SQL, STATUS_SQL
 from gossip.schemas.finding import EXPIRES
 from gossip.schemas.roles import ROLE_RANKS
 
@@ -81,7 +81,7 @@ def _completed(merged: str, more: str = "", last: str = "") -> str:
     """Return SQL that joins all other facts to the rows of `merged`. `more` and `last` are further columns."""
     return f"""
 SELECT tenant, finding_id, g.rule_id, description, confidence, level,
-       {STATE_SQL} AS state,
+       if(duplicate, 'retracted', {STATE_SQL}) AS state,
        {STATUS_SQL} AS status,
        t.reason, t.until, t.author AS decided_by, t.decided_at,
        g.at_head, places, list_unique(files)::BIGINT AS paths, introduced, first_seen, last_seen,
@@ -93,7 +93,8 @@ SELECT tenant, finding_id, g.rule_id, description, confidence, level,
        v.live, v.live_at, v.live_reason, v.live_facts, {_ROLES}[coalesce(best_today, best_ever)] AS role, {more}
        t.reopened, t.reopened_at, {REMOVED_DATE_SQL} AS removed_date, coalesce(a.labels, MAP {{}}) AS labels,
        owners{last}
-FROM ({merged}) g LEFT JOIN heads h USING ({SECRET_KEY}) LEFT JOIN target_facts a USING (tenant, target_id)
+FROM (SELECT *, {DUPLICATE_SQL} AS duplicate FROM ({merged})) g
+LEFT JOIN heads h USING ({SECRET_KEY}) LEFT JOIN target_facts a USING (tenant, target_id)
 LEFT JOIN triage t USING (tenant, finding_id) LEFT JOIN live_secrets v USING (tenant, secret_hash)
 """
 

@@ -15,10 +15,16 @@ FROM target_change_rows GROUP BY ALL
 A merged target is no longer read, so it counts as retired. Only a user's retirement, at `closed_at`, closes findings.
 """
 
+NOT_MERGED_SQL = "target_id NOT IN (SELECT target_id FROM target_change_rows WHERE kind = 'merged')"
+DUPLICATE_SQL = """
+concat(tenant, target_id, secret_hash) IN (
+  SELECT concat(tenant, target_id, secret_hash) FROM target_change_rows WHERE kind = 'moved'
+)
+"""
+"""Whether a secret is in a merged target, and the continuing target has it too."""
 STATUS_SQL = """
-CASE WHEN concat(tenant, target_id, secret_hash) IN (
-       SELECT concat(tenant, target_id, secret_hash) FROM target_change_rows WHERE kind = 'moved'
-     ) THEN 'retired'
-     WHEN t.holds <> 'open' THEN t.holds WHEN first_seen <= a.closed_at THEN 'retired' ELSE 'open' END
+CASE WHEN duplicate THEN 'retired' WHEN t.holds <> 'open' THEN t.holds
+     WHEN greatest(first_seen, t.reopened_at, if(t.status = 'open', t.decided_at, NULL)) <= a.closed_at THEN 'retired'
+     ELSE 'open' END
 """
 """The status of a finding, given its row `t` in the view `triage` and its target's row `a` in `target_facts`."""
