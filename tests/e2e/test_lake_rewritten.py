@@ -138,7 +138,7 @@ def test_a_rewritten_lake_is_the_same(place: Place, made: tuple[Place, Ran], wri
     assert place.ask("query", ALL) == made[1]
     assert paths(place.scan(1, 2, 3)) == ["3"]
     place.ask("lake", "compact")
-    assert [len(table.file_uris()) for table in place.tables().values()] == [1] * 4
+    assert [len(table.file_uris()) for table in place.tables().values()] == [1] * 7
     place.ask("lake", "verify")
 
 
