@@ -90,13 +90,11 @@ def test_a_state_is_copied_while_it_is_used_and_goes_on(tmp_path: Path, rules: s
             copying.stdin.write(b"\n")
             copying.stdin.flush()
     assert copying.returncode == 0
-    assert len(files) == 5
+    assert len(files) == 8
     shutil.rmtree(state)
     shutil.copytree(copy, state)
-    assert scanned() == [
-        "f3",
-        "f4",
-    ]  # the copy of the ledger has f1, that of the occurrences has f2 and what it promises
+    # The copy of the ledger has f1, and that of the occurrences f3. Those of `secrets` and `targets` are further ahead.
+    assert sorted(scanned()) == ["f4", "f5", "f6", "f7"]
     assert gossip("lake", "verify", str(state)).code == 0
     listed = gossip("query", "SELECT path FROM occurrences ORDER BY ALL", "--state", str(state), "-f", "jsonl").records
     assert [row["path"] for row in listed] == [name.decode() for name in sorted(files)]
