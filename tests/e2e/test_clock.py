@@ -85,7 +85,9 @@ def test_a_worker_may_miss_a_step(tree: Path, rules: str, clock: SteppedClock) -
             clock.set(0)
             child.resume()
         add(tree, 1)
-        watching.until(lambda w: w.paths == ["0", "1"])
+        # The step may restart the cluster between a commit and its line of output, so the lake is asked.
+        asked = ("query", "--state", str(tree.parent / "w/state"), "SELECT path FROM occurrences ORDER BY 1")
+        watching.until(lambda _: gossip(*asked).records == [{"path": "0"}, {"path": "1"}])
         assert watching.stop() == 0
 
 

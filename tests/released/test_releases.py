@@ -153,7 +153,7 @@ from gossip.connectors.lake.derived.stored import StoredTable
 from gossip.connectors.lake.derived.updating import update
 from gossip.connectors.lake.location import location
 commit = StoredTable.commit
-StoredTable.commit = lambda table, *rest: os.kill(os.getpid(), 9) if table.name == sys.argv[2] else commit(table, *rest)
+StoredTable.commit = lambda table, *rest: os.kill(os.getpid(), 9) if table.name in sys.argv else commit(table, *rest)
 update(location(sys.argv[1]))
 """
 
@@ -166,7 +166,8 @@ def test_a_lake_gains_the_derived_tables(release: Path, tmp_path: Path) -> None:
     disk = Disk(release, tmp_path)
     place = location(str(disk.folder / "state" / "lake"))
     for name in ("findings", "secrets"):
-        assert subprocess.run([sys.executable, "-c", KILLED_UPDATE, place.uri, name], check=False).returncode == -9
+        killed = [sys.executable, "-c", KILLED_UPDATE, place.uri, name, "secrets"]  # the two commit side by side
+        assert subprocess.run(killed, check=False).returncode == -9
         assert not (disk.folder / "state" / "lake" / name / "_delta_log").exists()
         disk.same()
     assert gossip("findings", "fix", disk.old[0]["finding_id"], "--state", "state", cwd=disk.folder).code == 0
