@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any
 
 from gossip.connectors.lake.expressions import ROLE_SQL
-from gossip.connectors.lake.sql.findings import SECRET_KEY
+from gossip.connectors.lake.sql.findings import KEYS
 from gossip.schemas.rows import encodable
 
 VERDICT = "coalesce(live, 'unasked')"
@@ -62,14 +62,14 @@ class Wanted:
 
     @property
     def views(self) -> tuple[str, ...]:
-        """The views that `matching_secrets` reads."""
+        """The views that `matching_rows` reads for secrets."""
         return ("secrets", "found") if self.reads_occurrences else ("secrets",)
 
 
-def matching_secrets(wanted: Wanted) -> tuple[str, list[Any]]:
-    """Return the clauses FROM and WHERE for the secrets that match, and the values of their parameters."""
-    conditions, values = conditions_of(wanted, SECRET_KEY)
-    return f"FROM secrets WHERE {' AND '.join(conditions) or 'true'}", values
+def matching_rows(wanted: Wanted, view: str = "secrets") -> tuple[str, list[Any]]:
+    """Return the clauses FROM and WHERE for a view's rows that match, and the values of their parameters."""
+    conditions, values = conditions_of(wanted, KEYS[view])
+    return f"FROM {view} WHERE {' AND '.join(conditions) or 'true'}", values
 
 
 def conditions_of(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:

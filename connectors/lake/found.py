@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.expressions import FACT_SQL, HAS_FORMAT_SQL, rank_sql
-from gossip.connectors.lake.filters import Wanted, conditions_of, matching_secrets
+from gossip.connectors.lake.filters import Wanted, matching_rows
 from gossip.connectors.lake.sql.decisions import FORMS
-from gossip.connectors.lake.sql.findings import KEYS, SECRET_KEY
+from gossip.connectors.lake.sql.findings import SECRET_KEY
 from gossip.connectors.lake.views import ROWS_PER_BATCH, connect, query
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import SecretKey
@@ -140,7 +140,7 @@ class Findings:
         self._connection = self._reader.connection
         try:
             self._reader.provide(wanted.views)
-            matching, values = matching_secrets(wanted)
+            matching, values = matching_rows(wanted)
             with Explained():
                 self._counts = self._connection.execute(_COUNTS.format(matching), values).fetchall()
             order = URGENT_FIRST if urgent_first else _ORDER
@@ -279,7 +279,7 @@ class Selected(NamedTuple):
 
 def selected(place: Location, wanted: Wanted) -> list[Selected]:
     """Return all secrets that match, in the order of their ids. Raises as `views.query` does."""
-    matching, values = matching_secrets(wanted)
+    matching, values = matching_rows(wanted)
     with closing(connect(place, *wanted.views)) as connection, Explained():
         sql = f"SELECT {', '.join(Selected._fields)} {matching} ORDER BY finding_id"
         return list(map(Selected._make, connection.execute(sql, values).fetchall()))
@@ -293,21 +293,17 @@ def choose(
     It has `columns` of the view `secrets` or `findings`, `gone` (retracted), `mark` (the last rule's fingerprint) and
     `n` (row number).
     """
-    conditions, values = conditions_of(wanted, KEYS[view])
+    matching, values = matching_rows(wanted, view)
     first = "" if limit is None else f"ORDER BY {order} LIMIT {min(limit, _ROWS_MAX)}"
     with Explained():
         connection.execute(
             f"CREATE TEMP TABLE wanted AS SELECT {columns}, state = 'retracted' AS gone, rule_fingerprint AS mark, "
-            f"row_number() OVER (ORDER BY {order}) AS n FROM (FROM {view} WHERE {_all(conditions)} {first})",
+            f"row_number() OVER (ORDER BY {order}) AS n FROM ({matching} {first})",
             values,
         )
         # All rows are fetched, or DuckDB holds the connection for the rest.
         ((total,),) = connection.execute("SELECT count(*) FROM wanted").fetchall()
     return int(total)
-
-
-def _all(conditions: list[str]) -> str:
-    return " AND ".join(conditions) or "true"
 
 
 def places_of(connection: Any, columns: str, of: str = "", also: str = "", values: Iterable[str] = ()) -> Any:
@@ -340,11 +336,11 @@ def _object(*fields: tuple[str, str]) -> str:
 
 def resolve(place: Location, names: Iterable[str]) -> list[tuple[str, str]]:
     """Return tenant and full id of each finding that is named by its id or a prefix. Raises MisuseError."""
-    connection = connect(place, "occurrence_rows", "target_change_rows")
-    try:
-        return [_resolved(connection, name, place) for name in names]
-    finally:
-        connection.close()
+    with closing(connect(place, "occurrence_rows", "target_change_rows")) as connection, Explained():
+        named = [_resolved(connection, name, place) for name in names]
+        if not connection.execute("SELECT 1 FROM target_change_rows WHERE kind = 'moved' LIMIT 1").fetchall():
+            return named
+        return [(tenant, _remaining(connection, finding_id)) for tenant, finding_id in named]
 
 
 def secrets_in(place: Location, targets: Iterable[str]) -> list[tuple[str, str]]:
@@ -371,18 +367,19 @@ def _resolved(connection: Any, name: str, place: Location) -> tuple[str, str]:
     ids = id_range(name)
     if ids is None:
         raise MisuseError(f"finding {name!r}: give its id, or at least the first {ID_CHARS_MIN} hex digits of it")
-    with Explained():
-        found = connection.execute(_NAMED, ids).fetchall()
+    found = connection.execute(_NAMED, ids).fetchall()
     if not found:
         everything = f"gossip findings --status all --lake {shlex.quote(place.shown)}"
         raise MisuseError(f"finding {name}: not in the lake; `{everything}` lists them")
     if len(found) > 1:
         raise MisuseError(f"finding {name}: several begin like that; give more digits")
     tenant, _, finding_id = found[0]
-    with Explained():
-        merged = connection.execute("FROM target_change_rows SELECT 1 WHERE kind = 'moved' LIMIT 1").fetchall()
-        remaining = merged and connection.execute(_REMAINING, [finding_id]).fetchall()
-    return tenant, remaining[0][0] if remaining else finding_id
+    return tenant, finding_id
+
+
+def _remaining(connection: Any, finding_id: str) -> str:
+    found = connection.execute(_REMAINING, [finding_id]).fetchall()
+    return found[0][0] if found else finding_id
 
 
 def _iso(column: str) -> str:

@@ -8,7 +8,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.connection import Explained
-from gossip.connectors.lake.filters import VERDICT, Wanted, matching_secrets
+from gossip.connectors.lake.filters import VERDICT, Wanted, matching_rows
 from gossip.connectors.lake.views import Answer, connect
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.rows import encodable
@@ -42,7 +42,7 @@ count(DISTINCT target_id) AS targets, strftime(min(introduced), '%Y-%m-%d') AS o
 def grouped(place: Location, wanted: Wanted, keys: Sequence[str], limit: int | None = None) -> tuple[Answer, int]:
     """Return the largest groups, and the number of all groups. Raises MisuseError for a wrong key, and lake errors."""
     keys = list(dict.fromkeys(keys))
-    rows, values = matching_secrets(wanted)
+    rows, values = matching_rows(wanted)
     for number, key in enumerate(keys):
         if key.startswith(_LABEL) and key != _LABEL:
             values.insert(0, encodable(key.removeprefix(_LABEL)))
