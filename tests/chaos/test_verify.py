@@ -130,7 +130,7 @@ def test_a_server_that_repeats_the_secret(desk: Desk, provider: Provider, line: 
 
 
 def test_the_memory_of_a_watch_holds_no_secret(desk: Desk, provider: Provider) -> None:
-    """Neither of its first process nor of its workers, which have nothing to scan: the one beside reads and asks."""
+    """Only the process that sends the requests holds secrets. The supervisor and the idle workers hold none."""
     secrets = tokens(5, seed=9)
     desk.scan(a=lines_of(secrets))
     (desk.root / "watch.yaml").write_text("targets: [tree]")
@@ -139,6 +139,8 @@ def test_the_memory_of_a_watch_holds_no_secret(desk: Desk, provider: Provider) -
     running = desk.start("watch", "watch.yaml", "--state", desk.state, "-j", "1", "--verify", *provider.all)
     try:
         eventually(lambda: provider.heard)
+        # Reading the memory can take longer than the deadline of a request, after which its connection is closed.
+        os.killpg(running.pid, signal.SIGSTOP)
         first = psutil.Process(running.pid)
         holders = [process for process in (first, *first.children(recursive=True)) if _holds(process, secrets)]
         ports = {link.raddr.port for process in holders for link in process.net_connections() if link.raddr}
