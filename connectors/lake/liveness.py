@@ -19,7 +19,7 @@ from gossip.connectors.lake.views import connect
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.live import CheckRow, Facts, Known, Liveness, SecretPlace, VerificationResult, iso
 from gossip.schemas.rows import liveness_columns
-from gossip.schemas.tables import FINDINGS, LIVENESS, NAME_HASH
+from gossip.schemas.tables import FINDINGS, LIVENESS, NAME_HASH, TRIAGE
 from gossip.schemas.triage import KNOWN_STATES, OPEN_STATUSES
 
 if TYPE_CHECKING:
@@ -70,6 +70,10 @@ WHERE live IS NOT NULL AND status IN $statuses AND state IN $states GROUP BY ALL
 _WORKING = """
 SELECT DISTINCT finding_id, live, live_at FROM occurrence_rows JOIN live_secrets USING (tenant, secret_hash)
 WHERE finding_id IN (SELECT unnest($1)) AND live IN ('live', 'limited') ORDER BY ALL
+"""
+_REOPENED = """
+SELECT DISTINCT target_id, secret_hash FROM triage t JOIN liveness_rows l USING (tenant, secret_hash)
+WHERE l.run_id = $1 AND l.asked_at = t.reopened_at
 """
 _KNOWN = """
 SELECT r.*, live, live_at, live_reason, live_facts
@@ -142,6 +146,16 @@ def working_findings(place: Location, ids: Sequence[str]) -> list[dict[str, Any]
         return []
     with closing(connect(place, "occurrence_rows", "live_secrets")) as connection:
         return list(_rows(connection, _WORKING, [list(ids)]))
+
+
+def reopened_secrets(place: Location, run_id: str) -> set[tuple[str, str]]:
+    """Return the target id and hash of each fixed secret that an answer in this verification run has opened again."""
+    try:
+        place.table(TRIAGE)
+    except LakeMissingError:
+        return set()
+    with closing(connect(place, TRIAGE, "liveness_rows")) as connection:
+        return {(row["target_id"], row["secret_hash"]) for row in _rows(connection, _REOPENED, [run_id])}
 
 
 def verdict_counts(place: Location) -> dict[str, int]:

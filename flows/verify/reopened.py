@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gossip.connectors.lake.liveness import reopened_secrets
 from gossip.schemas.live import WORKING
 from gossip.schemas.rows import FINDING_ROW, stored_finding
 from gossip.schemas.tables import KIND_FOUND, OCCURRENCES
@@ -23,7 +24,10 @@ def reopened_by(run: Run, lake: Location, to: EventTopic | None) -> list[Kept]:
     Raises lake and Kafka errors.
     """
     working = (one.candidate for one in run.outcomes.values() if one.asked and one.said.status in WORKING)
-    places = {(one.target_id, one.secret_hash): one for each in working for one in each.places if one.fixed_at}
+    places = {(one.target_id, one.secret_hash): one for each in working for one in each.places}
+    # The lake decides, because somebody may have made a decision since the run selected its candidates.
+    reopened = reopened_secrets(lake, run.run_id) if places else set()
+    places = {key: place for key, place in places.items() if key in reopened}
     if not places:
         return []
     ids = [place.finding_id for place in places.values()]

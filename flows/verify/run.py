@@ -121,7 +121,7 @@ class Run:
     """Plans that would make the same request, such as those of a key and its id. Only the first is sent."""
     _claimed: set[str] = field(default_factory=set)
     """Secrets with an `asking` row. It needs a following row even if nothing was sent after all."""
-    _id: str = field(default_factory=new_run_id)
+    run_id: str = field(default_factory=new_run_id)
 
     @classmethod
     def on(
@@ -248,7 +248,7 @@ class Run:
         return CheckRow(
             tenant=self.verifier.tenant,
             secret_hash=candidate.secret_hash,
-            run_id=self._id,
+            run_id=self.run_id,
             check_key=self._check_key(candidate),
             with_key=plan.with_key,
             rule_id=candidate.rule.rule_id,

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import time
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from gossip.connectors.lake.location import location
+from gossip.connectors.lake.triage import record_verdicts
+from gossip.schemas.triage import Verdict
 from tests.support import realgit
 from tests.support.provider import LIVE, REVOKED, Desk, Provider, desk, lines_of, provider, tokens
 from tests.support.realgit import git
@@ -119,3 +123,24 @@ def test_fixed_but_live(desk: Desk, provider: Provider) -> None:
     decide(desk, "fix", found)
     assert [desk.verify("--again", *provider.all).code for _ in range(2)] == [0, 0]
     assert (list(provider.tokens.values()), desk.rows("SELECT status FROM secrets")) == ([4], [("fixed",)])
+
+
+@pytest.mark.parametrize(
+    ("before", "during", "after"), [("open", "fixed", "open"), ("fixed", "false", "false"), ("fixed", "fixed", "open")]
+)
+def test_a_decision_during_a_verification(desk, provider, before, during, after):
+    """The run reports a secret as open again exactly if the lake says so."""
+    name = desk.scan(a=A).findings[0]["finding_id"]
+
+    def record(status):
+        return record_verdicts(location(str(desk.state / "lake")), [Verdict(name, status, "Ann", datetime.now(UTC))])
+
+    def reported():
+        return [line for line in desk.verify("--again", *provider.all).error_lines if "open again" in line]
+
+    record(before)
+    provider.reply = lambda _heard: record(during) and LIVE
+    line = f"Finding {name[:12]} was marked as fixed and is open again: {ACCEPTED}."
+    assert (reported(), desk.rows("SELECT status FROM secrets")) == ([line] if after == "open" else [], [(after,)])
+    provider.reply = lambda _heard: LIVE
+    assert reported() == []

@@ -57,7 +57,7 @@ def test_a_fixed_secret_that_works_is_reported_again(desk: Desk, provider: Provi
     (desk.tree / "a").write_text(lines_of(tokens(1)))
     with _watching(desk, "--verify", "--verify-every", "1s", *provider.all, "--metrics", "127.0.0.1:0") as watch:
         url = address(watch)
-        # A round that began before the decision opens the secret again without reporting it.
+        # A round that ends while the decision is being committed cannot see it, and so cannot report it.
         watch.until(lambda w: w.findings and w.heard("Verification of 1 secret"))
         assert desk.run("findings", "fix", watch.findings[0]["finding_id"], "--state", desk.state).code == 0
         watch.until(lambda _: samples(url).get(("gossip_findings_total", "high")) == 2)
