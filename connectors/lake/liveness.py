@@ -13,7 +13,6 @@ from gossip.connectors.lake.expressions import FACT_SQL, ROLE_SQL
 from gossip.connectors.lake.filters import Wanted
 from gossip.connectors.lake.found import ID_CHARS_MIN, choose, id_range
 from gossip.connectors.lake.maintain import COMPACT_TARGET_BYTES, merge_files, needs_compaction
-from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.table import append_next
 from gossip.connectors.lake.views import connect
 from gossip.schemas.errors import MisuseError
@@ -140,9 +139,7 @@ def has_target(place: Location, globs: Sequence[str]) -> bool:
 
 def working_findings(place: Location, ids: Sequence[str]) -> list[dict[str, Any]]:
     """Return `finding_id`, `live` and `live_at` of those findings whose secrets worked when they were last verified."""
-    try:
-        place.table(LIVENESS)
-    except LakeMissingError:
+    if place.optional_table(LIVENESS) is None:
         return []
     with closing(connect(place, "occurrence_rows", "live_secrets")) as connection:
         return list(_rows(connection, _WORKING, [list(ids)]))
@@ -150,9 +147,7 @@ def working_findings(place: Location, ids: Sequence[str]) -> list[dict[str, Any]
 
 def reopened_secrets(place: Location, run_id: str) -> set[tuple[str, str]]:
     """Return the target id and hash of each fixed secret that an answer in this verification run has opened again."""
-    try:
-        place.table(TRIAGE)
-    except LakeMissingError:
+    if place.optional_table(TRIAGE) is None:
         return set()
     with closing(connect(place, TRIAGE, "liveness_rows")) as connection:
         return {(row["target_id"], row["secret_hash"]) for row in _rows(connection, _REOPENED, [run_id])}
@@ -160,9 +155,7 @@ def reopened_secrets(place: Location, run_id: str) -> set[tuple[str, str]]:
 
 def verdict_counts(place: Location) -> dict[str, int]:
     """Return the number of open or accepted secrets by liveness. Raises the errors of `views.query`."""
-    try:
-        place.table(LIVENESS)
-    except LakeMissingError:
+    if place.optional_table(LIVENESS) is None:
         return {}  # nothing was verified, so the expensive view is not needed
     with closing(connect(place, FINDINGS)) as connection:
         rows = _rows(connection, _COUNTS, {"statuses": list(OPEN_STATUSES), "states": list(KNOWN_STATES)})
@@ -175,11 +168,7 @@ class LivenessTable:
     def __init__(self, place: Location, tenant: str) -> None:
         self._place = place
         self._tenant = tenant
-        self._table: LakeTable | None
-        try:
-            self._table = place.table(LIVENESS)
-        except LakeMissingError:
-            self._table = None
+        self._table = place.optional_table(LIVENESS)
 
     def known(self) -> dict[str, Known]:
         """Return the results by secret hash, as of when the table was opened or last written."""

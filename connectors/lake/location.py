@@ -28,6 +28,13 @@ class Location(Storage):
         """Open one of the lake's tables; with `create`, create or upgrade it first."""
         return LakeTable.open_or_create(self, name) if create else LakeTable.open(self, name)
 
+    def optional_table(self, name: str) -> LakeTable | None:
+        """Open one of the lake's tables, or return None if nothing was written to it yet."""
+        try:
+            return self.table(name)
+        except LakeMissingError:
+            return None
+
 
 def location(place: str, options: Mapping[str, str] | None = None) -> Location:
     """Return the lake at a folder or URI. Raises MisuseError for a path that Delta cannot handle."""

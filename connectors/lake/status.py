@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 
 from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.location import Location, Tables
-from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import connect, query
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.health import Health
@@ -130,10 +129,8 @@ def write_run(location: Location, run: RunRecord, summary: Summary) -> bool:
 
 def has_run(location: Location, run_id: str) -> bool:
     """Whether the row of a run is there. Raises `GossipError`."""
-    try:
-        return bool(location.table(RUNS).shard_version(_app_id(run_id)))
-    except LakeMissingError:
-        return False
+    runs = location.optional_table(RUNS)
+    return runs is not None and bool(runs.shard_version(_app_id(run_id)))
 
 
 def add_ledger_totals(location: Tables, run_id: str, summary: Summary) -> None:

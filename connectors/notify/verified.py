@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.connection import Explained
 from gossip.connectors.lake.sql.decisions import IN_FORCE
-from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.views import connect
 from gossip.schemas.live import WORKING
 from gossip.schemas.tables import LIVENESS, TRIAGE
@@ -41,10 +40,8 @@ ORDER BY target, path, line
 
 def verified_secrets(lake: Location, tenant: str, verdicts: Collection[str]) -> list[dict[str, Any]]:
     """Return the open secrets with one of these verdicts, and those that work after a fix. Raises the lake's errors."""
-    try:
-        for name in (LIVENESS,) if verdicts else (LIVENESS, TRIAGE):
-            lake.table(name)
-    except LakeMissingError:
+    needed = (LIVENESS,) if verdicts else (LIVENESS, TRIAGE)
+    if any(lake.optional_table(name) is None for name in needed):
         return []
     values = {"tenant": tenant, "verdicts": [*verdicts, ""], "working": sorted(WORKING)}
     with closing(connect(lake, "secrets", "found", "live_secrets", "triage_rows")) as connection, Explained():

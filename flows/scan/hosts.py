@@ -134,12 +134,8 @@ def _run_id(session: Session, settings: Settings) -> str:
     All get the same one, because no process can end the run and add its row before all have read that version. A killed
     run leaves no row, so the run that completes it has the same id.
     """
-    from gossip.connectors.lake.storage import LakeMissingError
-
-    try:
-        runs = session.state.lake.table(RUNS).delta.version()
-    except LakeMissingError:
-        runs = None
+    table = session.state.lake.optional_table(RUNS)
+    runs = None if table is None else table.delta.version()
     return scan_policy(bytes.fromhex(session.context.policy_hash), ascii((runs, settings)).encode())[:16].hex()
 
 

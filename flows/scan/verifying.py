@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gossip.connectors.lake.liveness import MAY_WORK
-from gossip.connectors.lake.storage import LakeMissingError
 from gossip.flows.process.command_line import command
 from gossip.flows.run.lake_names import lake_words
 from gossip.flows.verify.reading import Targets
@@ -65,11 +64,7 @@ class Verifying:
 
     def _fixed(self) -> list[SecretPlace]:
         """The occurrences of the targets' fixed secrets that are not known to be revoked."""
-        if self._state is None:
-            return []
-        try:
-            self._state.lake.table(TRIAGE)
-        except LakeMissingError:
+        if self._state is None or self._state.lake.optional_table(TRIAGE) is None:
             return []
         fixed, _ = self._verifier.candidates_in(self._state.lake, replace(MAY_WORK, statuses=("fixed",)), self._targets)
         return [place for candidate in fixed for place in candidate.places]

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import unquote
 from zlib import crc32
 
-from gossip.connectors.lake.storage import LakeMissingError
 from gossip.schemas.tables import TARGET_HEALTH, arrow_schema
 
 if TYPE_CHECKING:
@@ -88,10 +87,7 @@ class Changes:
 
     def _table(self, name: str) -> LakeTable | None:
         if name not in self._tables:
-            try:
-                self._tables[name] = self._place.table(name)
-            except LakeMissingError:
-                self._tables[name] = None
+            self._tables[name] = self._place.optional_table(name)
         return self._tables[name]
 
     def _all_files(self, name: str) -> dict[str, int]:
