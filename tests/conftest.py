@@ -160,3 +160,18 @@ def sealed_environment(pytestconfig: pytest.Config, tmp_path_factory: pytest.Tem
             yield
         for level, path in before.items():
             pygit2.settings.search_path[level] = path
+
+
+@pytest.fixture(scope="session")
+def running_gitea(tmp_path_factory):
+    from tests.support.gitea import gitea_server
+
+    with gitea_server(tmp_path_factory.mktemp("gitea")) as server:
+        yield server
+
+
+@pytest.fixture
+def gitea(running_gitea, monkeypatch):
+    """A real Gitea, whose token is in the environment."""
+    monkeypatch.setenv("GOSSIP_GIT_TOKEN", running_gitea.token)
+    return running_gitea

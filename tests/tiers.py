@@ -83,8 +83,8 @@ A test of a quick folder belongs in the slow tier if it takes over two seconds o
 the built-in rules, or depends on how fast the machine is. List it here, or mark it with `@pytest.mark.slow`.
 """
 
-SLOW_FIXTURES = frozenset({"browser", "dist", "kafka"})
-"""A test that uses one of these fixtures is slow wherever it is: they start a browser, a build or a Kafka broker."""
+SLOW_FIXTURES = frozenset({"browser", "dist", "gitea", "kafka"})
+"""A test that uses one of these fixtures is slow wherever it is: they start a browser, a build or a server."""
 
 
 def enclosing(name: str) -> list[str]:

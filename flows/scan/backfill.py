@@ -30,7 +30,7 @@ class Backfill:
     def __init__(self, named: ScanConfig, options: ScanOptions, bytes_max: int | None, held: ExitStack) -> None:
         self._named, self._options, self._held = named.targets, options, held
         self._deletes = options.state is None or bytes_max is not None
-        folder, remotes = held.enter_context(mirror_folder(options.state)), remotes_of(named, options.targets)
+        folder, remotes = held.enter_context(mirror_folder(options.state)), remotes_of(named, options.names)
         self.fetches = Fetches(remotes, folder, bytes_max, temporary=options.state is None)
         paths = self.fetches.paths
         here = (as_mirrored(one, paths[one.index]) if one.index in paths else one for one in named.targets)

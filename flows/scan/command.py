@@ -25,6 +25,7 @@ from gossip.flows.scan.settings import (
     open_session,
     topic_of,
     use_stores,
+    with_organisations,
 )
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.sources import OpenedSources
@@ -51,6 +52,10 @@ def run_scan(options: ScanOptions) -> int:
     """Run a scan and return its exit code. Raises MisuseError before anything is scanned, and the errors of outputs."""
     _check_packages(options)
     mirrors_max(options)  # a mistake is reported before a state is made
+    return _run_scan(with_organisations(options))
+
+
+def _run_scan(options: ScanOptions) -> int:
     named = config_of_scan(options)
     if options.state is not None:
         from gossip.flows.scan.state_names import with_distinct_names
@@ -105,6 +110,7 @@ def run_scan(options: ScanOptions) -> int:
 
 def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
     """Run a scan whose findings go to `reporter`, and return its totals. Raises MisuseError and errors of the scan."""
+    options = with_organisations(options)
     named = config_of_scan(options)
     sources = _local_sources(named)
     with fetching(named, options, sources) as (config, backfill):
@@ -168,9 +174,9 @@ def _scan(
 
 
 def _say_repeated(config: ScanConfig, options: ScanOptions) -> None:
-    repeated = len(options.targets) - len(config.targets)
+    repeated = len(options.names) - len(config.targets)
     if repeated and not options.quiet:
-        say(f"gossip: {repeated} of {len(options.targets)} targets are named more than once; each is scanned once\n")
+        say(f"gossip: {repeated} of {len(options.names)} targets are named more than once; each is scanned once\n")
 
 
 def _run_and_close(

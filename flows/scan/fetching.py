@@ -39,7 +39,7 @@ def fetching(
             config, sources.resolve = backfill.config, backfill.arrived
         elif remote:
             shown = FetchProgress(lines=not options.quiet, moving=not options.no_progress and is_terminal(sys.stderr))
-            config = held.enter_context(fetched(config, options.targets, options.state, shown))
+            config = held.enter_context(fetched(config, options.names, options.state, shown))
             sources.add(config.targets)
         if remote and options.state is None and not options.quiet:
             tell("gossip: fetched into a temporary folder; with --state DIR the next scan takes only what is new\n")

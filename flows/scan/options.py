@@ -13,6 +13,7 @@ from gossip.schemas.roles import ROLES
 
 if TYPE_CHECKING:
     from gossip.flows.targets.labels import Listed
+    from gossip.flows.targets.organisations import Expansion
 
 
 @dataclass(frozen=True, repr=False, eq=False)
@@ -101,3 +102,10 @@ class ScanOptions(Permits, Configurable):
     """The files of `--targets`, whose lines are in `targets`."""
     listed: tuple[Listed, ...] = ()
     """The lines of those files, with their labels."""
+    expansion: Expansion | None = None
+    """The members of the organisations among the targets, once they have been listed."""
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The targets, with members in the place of organisations."""
+        return self.targets if self.expansion is None else self.expansion.names

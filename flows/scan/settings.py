@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.connectors.report.display import visible
@@ -13,7 +14,7 @@ from gossip.flows.process.stdio import say
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.naming import by_target_name
+from gossip.flows.targets.naming import by_target_name, is_organisation
 from gossip.flows.targets.urls import is_elsewhere, use_storage_options
 from gossip.schemas.errors import MisuseError
 
@@ -36,8 +37,8 @@ def config_of_scan(options: ScanOptions) -> ScanConfig:
         chosen.append("checkout")
     if len(chosen) > 1:
         raise MisuseError("--staged, --since and --no-history exclude each other")
-    return scan_config(
-        options.targets,
+    config = scan_config(
+        options.names,
         mode=chosen[0] if chosen else "history",
         since=options.since,
         refs=(*(f"refs/heads/{name}" for name in options.branches), *options.refs),
@@ -51,6 +52,20 @@ def config_of_scan(options: ScanOptions) -> ScanConfig:
         no_git=options.no_git,
         **options.detection(),
     )
+    if options.expansion is None:
+        return config
+    from gossip.flows.targets.organisations import with_member_options
+
+    return replace(config, targets=with_member_options(config.targets, options.listed))
+
+
+def with_organisations(options: ScanOptions) -> ScanOptions:
+    """List the organisations among the targets, if there are any. Raises GossipError."""
+    if not any(map(is_organisation, options.targets)):
+        return options
+    from gossip.flows.scan.organisations import listings_for, with_listings
+
+    return with_listings(options, listings_for(options))
 
 
 def use_stores(config: ScanConfig, options: ScanOptions) -> None:

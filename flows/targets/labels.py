@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.schemas.errors import MisuseError
+
+if TYPE_CHECKING:
+    from gossip.schemas.repositories import Repository
 
 LABELS_MAX, VALUE_CHARS_MAX = 32, 200
 NAME = r"[^\W\d][\w.-]{0,62}"
@@ -23,6 +26,10 @@ class Listed(NamedTuple):
     """The name of the list, which is the same on every machine."""
     absent: bool = False
     """Whether it is a path that does not exist."""
+    repository: Repository | None = None
+    """For the code of an organisation's repository: what the host says about it."""
+    options: Mapping[str, str] = {}
+    """Further options of the target."""
 
 
 def checked_labels(pairs: Iterable[tuple[object, object]]) -> dict[str, str]:

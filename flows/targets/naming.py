@@ -18,6 +18,11 @@ STDIN = "-"
 _MODE_OPTIONS = {"since": "--since", "staged": "--staged", "checkout": "--no-history"}
 
 
+def is_organisation(name: str) -> bool:
+    """Whether a name stands for the repositories of an organisation."""
+    return name.lower().startswith(("org://", "org+http://", "org+https://"))
+
+
 def distinct(paths: Iterable[str]) -> list[str]:
     """Return `paths` without those that repeat an earlier one, in another spelling or through a link.
 

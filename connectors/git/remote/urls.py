@@ -103,6 +103,7 @@ def _is_web(host: str, path: str) -> bool:
     if (
         plain.rstrip("/").endswith(".git")
         or not plain
+        or (path == plain and plain.rstrip("/").rpartition("/")[0].endswith("/_git"))  # Azure DevOps
         or (host.partition(":")[0] in FORGES and plain.strip("/").count("/") <= 1)
     ):
         return False

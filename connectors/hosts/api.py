@@ -1,0 +1,105 @@
+"""The description of a kind of Git host, and the API of one such host."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from importlib import import_module
+from typing import Any
+
+from gossip.connectors.git.remote.urls import Login
+from gossip.connectors.hosts.access import HostAccess, bearer
+from gossip.connectors.hosts.names import Name
+from gossip.connectors.rest.client import Client, Limit, usual_limit
+from gossip.connectors.rest.pages import Page, Pages, Row, pages_of, rows_of
+from gossip.schemas.repositories import Attached, Repository
+
+
+@dataclass(frozen=True)
+class Content(Pages):
+    """A list of things that belong to a repository and are not in Git, such as issues or the files of releases.
+
+    Templates are filled with the repository's `api`, `web`, `path` and `repository_id`, with `since` (a time in ISO
+    form), and with the fields of the item and of the items above it. These fields have a meaning:
+
+    - `title` and `text` are scanned, and `link`, `author` and `date` describe a finding.
+    - `updated` changes whenever a list below the item changes. Without it, those lists are read every time.
+    - `version`, `size` and `expired` describe a download.
+    - `skip`, if true, leaves out the item and the lists below it.
+    """
+
+    key: str = ""
+    """The template of the path of an item's findings. Without one, the item only leads to the lists below it."""
+    link: str = ""
+    """The template of an item's page, if it has no field `link`."""
+    download: str = ""
+    """The template of the URL of a file to scan."""
+    accept: str = "*/*"
+    each: tuple[Content, ...] = ()
+    """The lists below each item."""
+    newest_first: bool = False
+    """Whether the items are sorted by `date`, so that the rest is not read after one that is too old."""
+
+
+@dataclass(frozen=True)
+class Host:
+    """The API of one kind of host. The fields of a repository have the names of `Repository`, and times in ISO form."""
+
+    title: str
+    base: Callable[[Name], str]
+    """Gives the URL of the API."""
+    repositories: Callable[[Api], Iterable[Page]]
+    """Lists the repositories of a name. If it raises GossipError, the earlier pages are still used."""
+    by_id: Callable[[Api, Repository], Row]
+    """Requests a repository again, whatever its name is now, with its `parent_id`. Raises NotThereError."""
+    variable: str = "GOSSIP_GIT_TOKEN"
+    """The variable to recommend for a token."""
+    authorization: Callable[[Login], str] = bearer
+    limit: Limit = usual_limit
+    headers: Mapping[str, str] = field(default_factory=dict)
+    prefix: Callable[[Name], str] = lambda name: name.path
+    """Gives the start that the `path` of all repositories of a name has."""
+    lacks: tuple[str, ...] = ()
+    """The filters for which the listing has no field."""
+    pull_refs: tuple[str, ...] = ()
+    """The patterns of the refs of pull requests."""
+    attached: Mapping[str, Callable[[Api, Repository], Iterable[Attached]]] = field(default_factory=dict)
+    """For the parts `wiki` and `snippets`: gives those of a repository."""
+    owned: Mapping[str, Callable[[Api], Iterable[Attached]]] = field(default_factory=dict)
+    """For the same parts: gives those of the organisation itself."""
+    content: Mapping[str, tuple[Content, ...]] = field(default_factory=dict)
+    """The lists of the parts `issues`, `pulls`, `releases`, `logs` and `artefacts`."""
+
+    @property
+    def parts(self) -> set[str]:
+        """The values of `with` that this host has."""
+        return {"code", *self.attached, *self.owned, *self.content, *(["pull-refs"] if self.pull_refs else [])}
+
+
+def host_of(kind: str) -> Host:
+    """Return the description of a kind of host, which is `HOST` in the module of that name."""
+    host: Host = import_module(f"{__package__}.{kind.replace('-', '_')}").HOST
+    return host
+
+
+class Api:
+    """The API that a name refers to. Safe to use from several threads. Its methods raise GossipError."""
+
+    def __init__(self, name: Name) -> None:
+        """Sends no request."""
+        self.name, self.host = name, host_of(name.kind)
+        base = self.host.base(name)
+        self.access = HostAccess(name, base, self.host.authorization, self.host.variable)
+        self.client = Client(base, self.access, self.host.limit, self.host.headers)
+
+    def pages(self, pages: Pages, **names: Any) -> Iterator[Page]:
+        """Yield the pages of a list, whose path is filled with `names`."""
+        return pages_of(self.client, pages, names, self.name.shown)
+
+    def rows(self, pages: Pages, **names: Any) -> Iterator[Row]:
+        """Yield the items of a list."""
+        return rows_of(self.client, pages, names, self.name.shown)
+
+    def first(self, pages: Pages, **names: Any) -> Row:
+        """Return the first or only item. It is empty if there is none."""
+        return next(self.rows(pages, **names), {})

@@ -1,0 +1,63 @@
+"""What a Git host says about the repositories of an organisation. None of it holds a login."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gossip.schemas.summary import Loss
+
+
+class Repository(NamedTuple):
+    """One repository of a listing. A field that the host does not give has its default."""
+
+    id: str
+    """Its id at the host, which a rename or a transfer does not change."""
+    path: str
+    """Its full name at the host, such as `acme/platform/app`."""
+    url: str
+    """The URL to clone."""
+    web: str = ""
+    """The URL of its page."""
+    api: str = ""
+    """Its quoted path in the API, such as `/repos/acme/app`."""
+    fork: bool = False
+    parent_id: str = ""
+    visibility: str = ""
+    archived: bool = False
+    topics: tuple[str, ...] = ()
+    language: str = ""
+    size: int | None = None
+    """Bytes, as the host estimates them."""
+    created: float | None = None
+    pushed: float | None = None
+    """Unix time of the last push or other activity. Hosts update it late, so it is only a hint."""
+    empty: bool = False
+    unreadable: str = ""
+    """Why it cannot be fetched, if the listing says so."""
+
+
+class Attached(NamedTuple):
+    """A wiki or a snippet, which is a Git repository of its own."""
+
+    kind: str
+    url: str
+    web: str = ""
+    repository_id: str = ""
+    """Empty if it belongs to the organisation itself."""
+
+
+class Listing(NamedTuple):
+    """The repositories that one `org://` name stands for."""
+
+    name: str
+    """The name without a login."""
+    host: str
+    repositories: tuple[Repository, ...] = ()
+    """Those that pass the name's filters."""
+    filtered: tuple[Repository, ...] = ()
+    """The others."""
+    attached: tuple[Attached, ...] = ()
+    losses: tuple[Loss, ...] = ()
+    """What could not be listed. Without any, the listing is complete."""
+    anonymous: bool = False
+    """Whether it was made without a login, and so lacks the private repositories."""
