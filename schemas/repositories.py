@@ -6,6 +6,9 @@ from typing import NamedTuple
 
 from gossip.schemas.summary import Loss
 
+TOPICS = "topics"
+"""The label that has a repository's topics, separated by commas. A filter on it may match any one of them."""
+
 
 class Repository(NamedTuple):
     """One repository of a listing. A field that the host does not give has its default."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
 LOSSES_NAMED_MAX = 50
-"""Most losses of each kind that a summary names; the counters stay exact."""
+"""Most losses of each kind that a summary names, apart from whole targets; the counters stay exact."""
 
 SKIPPED_NAMED_MAX = 1000
 """Most files that a summary names for each reason for leaving them out; the counters stay exact."""
@@ -18,6 +18,8 @@ MEDIA = "image, font, sound or video"
 
 UNNAMED_COLUMNS = "unnamed-columns"
 """The reason in `skipped` for a database's log whose rows were read without the names of their columns."""
+
+ANONYMOUS = "there was no login, so private repositories were not seen"
 
 OWNERS_NOTE = "codeowners:"
 """The start of the note for a CODEOWNERS file that cannot be used. A sentence follows."""
@@ -58,6 +60,19 @@ class Skipped(NamedTuple):
     """Display form of the path or object id."""
     detail: str = ""
     """The kind of file, if that is known."""
+
+
+class Organisation(NamedTuple):
+    """What became of the repositories of one `org://` name. Those that the run did not reach count only as listed."""
+
+    name: str
+    listed: int
+    filtered: int
+    empty: int
+    scanned: int
+    lost: int
+    anonymous: bool
+    """Whether the listing was made without a login."""
 
 
 def _first_named(named: Iterable[Skipped]) -> list[Skipped]:
@@ -141,6 +156,7 @@ class Summary(Totals):
     """The hash and the preview of each secret that was found and not reported. Source lines mask these too."""
     unread: dict[str, str] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
     """The error of each target that could not be read at all, by its name."""
+    organisations: list[Organisation] = field(default_factory=list, kw_only=True)
     _lost: set[tuple[int, str, str]] = field(default_factory=set, repr=False)
 
     @property
@@ -153,7 +169,8 @@ class Summary(Totals):
         name = self.targets[target] if 0 <= target < len(self.targets) else None
         for loss in losses:
             if name and loss.kind in {"unreadable", PARKED} and loss.where in {name, "."}:
-                self.unread[name] = loss.detail
+                self.add_unread(name, loss)
+                continue
             if loss.kind in _OBJECT_LOSSES:
                 key = (target, loss.kind, loss.where)
                 if key in self._lost:
@@ -163,6 +180,13 @@ class Summary(Totals):
             self.losses[loss.kind] += 1
             if self.losses[loss.kind] <= LOSSES_NAMED_MAX:
                 self.losses_named.append(loss)
+
+    def add_unread(self, name: str, loss: Loss) -> None:
+        """Count a loss of a whole target or listing. Each of these is named, however many there are."""
+        self.losses[loss.kind] += 1
+        if name not in self.unread or self.losses[loss.kind] <= LOSSES_NAMED_MAX:
+            self.losses_named.append(loss)
+        self.unread[name] = loss.detail
 
     def exit_code(self, *, exit_zero: bool = False) -> int:
         """0 complete and clean, 1 complete with findings (0 with `exit_zero`), 3 incomplete or unverified."""
@@ -198,4 +222,5 @@ class Summary(Totals):
             "version": self.version,
             **({"unverified": self.unverified} if self.unverified else {}),
             **({"settings": self.settings} if self.settings else {}),
+            **({"organisations": [one._asdict() for one in self.organisations]} if self.organisations else {}),
         }

@@ -206,6 +206,10 @@ EXAMPLES = MappingProxyType(
             ("List the targets of a team.", "targets --state ~/.gossip --label team=payments"),
             ("Export those that cannot be read.", "targets --state ~/.gossip --health failing -o failing.csv"),
         ),
+        "targets expand": (
+            ("List the repositories of an organisation.", "targets expand org://github.com/acme"),
+            ("Export the fields of its forks.", "targets expand 'org://github.com/acme?forks=only' -o forks.csv"),
+        ),
         "targets rename": (
             ("Follow a repository that has moved.", "targets rename /srv/app.git /srv/shop.git --state ~/.gossip"),
             ("Do so after both names were scanned.", "targets rename /srv/app.git /srv/shop.git --merge"),

@@ -101,6 +101,7 @@ HEADINGS = MappingProxyType(
             _SERVICE,
         ),
         "targets": (("Filters", "--target --label --health"), ("Output", "--format --output"), _SAVED),
+        "targets expand": (("Output", "--format --output"),),
         "targets rename": (("The new name", "--merge"), _SAVED),
         "verify": (
             (_EVERYDAY, "--state --dry-run --again"),

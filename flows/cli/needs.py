@@ -21,7 +21,8 @@ def checked(name: str, command: click.Command) -> click.Command:
         assert command.callback is not None
         command.callback = partial(_run, name, command.callback)
         for inner in command.commands.values() if isinstance(command, click.Group) else ():
-            checked(name, inner)
+            if inner.name != "expand":  # it reads no lake
+                checked(name, inner)
     return command
 
 

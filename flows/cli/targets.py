@@ -1,7 +1,8 @@
-"""`gossip targets`: list, rename, retire and resume the targets of a lake."""
+"""`gossip targets`: list, rename, retire and resume the targets of a lake, and list an organisation."""
 
 from __future__ import annotations
 
+import sys
 from typing import Any
 
 import click
@@ -15,7 +16,17 @@ HEALTH = ("ok", "failing", "never_read", "retired")
 _LAKE = ("state", "uri", "options")
 
 
-@click.group(invoke_without_command=True, cls=Group)
+class _Targets(Group):
+    """Takes `gossip targets NAME` as `gossip targets expand NAME`."""
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        """Choose `expand` if the first word is a URL."""
+        return super().resolve_command(ctx, ["expand", *args] if "://" in args[0] else args)
+
+
+@click.group(invoke_without_command=True, cls=_Targets)
 @lake_options
 @storage_option
 @click.option("--target", "targets", multiple=True, metavar="GLOB", help="Only targets with this name.")
@@ -32,15 +43,33 @@ _LAKE = ("state", "uri", "options")
 @click.option("-o", "--output", metavar="FILE", help="Write to FILE, in the format of its extension.")
 @click.pass_context
 def targets(ctx: click.Context, /, **values: Any) -> None:
-    """List the targets of scans with --state, with their labels and health. Those with problems come first."""
+    """List the targets of scans with --state, with their labels and health. Those with problems come first.
+
+    `gossip targets org://HOST/NAME` is short for `gossip targets expand org://HOST/NAME`.
+    """
+    passed = ("fmt", "output") if ctx.invoked_subcommand == "expand" else _LAKE
     if ctx.invoked_subcommand is None:
         from gossip.flows.findings.target_list import list_targets
 
         list_targets(values)
-    elif flags := [flag.split()[-1] for name, flag in typed_flags(ctx).items() if name not in _LAKE]:
+    elif flags := [flag.split()[-1] for name, flag in typed_flags(ctx).items() if name not in passed]:
         raise MisuseError(f"{flags[0]} is for the list of targets, not for {ctx.invoked_subcommand}")
     else:
-        ctx.default_map = {ctx.invoked_subcommand: {name: values[name] for name in _LAKE if values[name]}}
+        ctx.default_map = {ctx.invoked_subcommand: {name: values[name] for name in passed if values[name]}}
+
+
+@targets.command()
+@click.argument("names", nargs=-1, required=True, metavar="NAME...")
+@click.option("-f", "--format", "fmt", type=click.Choice(FORMATS), help="Show the fields too. Default: one URL a line.")
+@click.option("-o", "--output", metavar="FILE", help="Write to FILE; .jsonl and .csv choose these formats.")
+def expand(names: tuple[str, ...], fmt: str | None, output: str | None) -> None:
+    """Print the repositories that each org:// NAME stands for, without scanning them.
+
+    The exit code is 3 if a listing is incomplete, or names a repository that cannot be fetched.
+    """
+    from gossip.flows.findings.member_list import list_members
+
+    sys.exit(list_members(names, fmt, output))
 
 
 @targets.command()

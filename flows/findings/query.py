@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from datetime import date, datetime, time
 from decimal import Decimal
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from gossip.flows.findings.interrupts import interruptible_queries
 from gossip.flows.run.lake_names import lake_named
@@ -21,6 +21,20 @@ if TYPE_CHECKING:
 _BY_EXTENSION = MappingProxyType(
     {".csv": "csv", ".json": "jsonl", ".jsonl": "jsonl", ".ndjson": "jsonl", ".parquet": "parquet", ".txt": "table"}
 )
+
+
+class Rows(Protocol):
+    """What the text formats need of an answer."""
+
+    @property
+    def columns(self) -> tuple[str, ...]:
+        """The names of the columns."""
+
+    def rows(self) -> Iterator[tuple[Any, ...]]:
+        """Yield the rows."""
+
+    def close(self) -> None:
+        """Free what the rows take."""
 
 
 @interruptible_queries()
@@ -37,7 +51,7 @@ def run_query(
     write_answer(query(place, sql), chosen, output)
 
 
-def write_answer(answer: Answer, fmt: str, output: str | None) -> None:
+def write_answer(answer: Rows, fmt: str, output: str | None) -> None:
     """Write the rows of an answer to stdout or a file, and close it. Raises lake and output errors."""
     from gossip.connectors.report.base import Output
 
@@ -67,7 +81,7 @@ def default_format(output: str | None) -> str:
     return _BY_EXTENSION[extension]
 
 
-def _write_jsonl(answer: Answer, out: Output) -> None:
+def _write_jsonl(answer: Rows, out: Output) -> None:
     from gossip.connectors.report.display import json_utf8
 
     for row in answer.rows():
@@ -75,7 +89,14 @@ def _write_jsonl(answer: Answer, out: Output) -> None:
         out.write(json_utf8(record) + b"\n")
 
 
-def _write_csv(answer: Answer, out: Output) -> None:
+def _write_lines(answer: Rows, out: Output) -> None:
+    from gossip.connectors.report.display import utf8, visible
+
+    for (text,) in answer.rows():
+        out.write(utf8(f"{visible(text)}\n"))
+
+
+def _write_csv(answer: Rows, out: Output) -> None:
     import csv
     import io
 
@@ -93,7 +114,7 @@ def _write_csv(answer: Answer, out: Output) -> None:
     out.write(utf8(text.getvalue()))
 
 
-def _write_table(answer: Answer, out: Output) -> None:
+def _write_table(answer: Rows, out: Output) -> None:
     import io
 
     from rich.cells import cell_len
@@ -144,6 +165,7 @@ def _write_parquet(answer: Answer, out: Output) -> None:
 _WRITERS: dict[str, Callable[[Any, Any], None]] = {
     "csv": _write_csv,
     "jsonl": _write_jsonl,
+    "lines": _write_lines,
     "parquet": _write_parquet,
     "table": _write_table,
 }

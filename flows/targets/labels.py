@@ -30,6 +30,8 @@ class Listed(NamedTuple):
     """For the code of an organisation's repository: what the host says about it."""
     options: Mapping[str, str] = {}
     """Further options of the target."""
+    member_of: str = ""
+    """The URL of the listed repository whose code, wiki or other content the target is."""
 
 
 def checked_labels(pairs: Iterable[tuple[object, object]]) -> dict[str, str]:

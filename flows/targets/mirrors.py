@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from gossip.connectors.git.refs.selection import RefSelection
-from gossip.connectors.git.remote.urls import Remote, is_remote, parse_remote
+from gossip.connectors.git.remote.urls import Remote, is_remote, organisation_advice, parse_remote
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.units import Target
 
@@ -100,6 +100,8 @@ def fetch(
 
     if stop.is_set():
         return "the scan was stopped"
+    if advice := organisation_advice(remote.url):
+        return advice
     mirror = Mirror(remote, folder, RefSelection.of(target), progress=partial(show, target.name), cancelled=stop.is_set)
     try:
         mirror.refresh()

@@ -87,11 +87,14 @@ def _keys(path: str) -> list[str]:
 def targets_of(paths: Iterable[str], mode: str, options: dict[str, str]) -> tuple[Target, ...]:
     """Return the distinct targets for `paths`. Outside history mode, folders of one repository are one target."""
     from gossip.connectors.git.refs.selection import OPTION, OPTION_STRICT
+    from gossip.connectors.git.remote.urls import organisation_advice
     from gossip.flows.targets.urls import alike
 
     found: dict[str, Target] = {}
     names = distinct(paths)
     exact = alike(names)
+    if len(names) == 1 and "://" in names[0] and (advice := organisation_advice(names[0])):
+        raise MisuseError(f"{names[0]}: {advice}")
     if len(names) == 1 and " " in options.get(OPTION, ""):
         options = {**options, OPTION_STRICT: "yes"}
     for name in names:

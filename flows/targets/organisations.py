@@ -8,12 +8,13 @@ from typing import NamedTuple
 from urllib.parse import quote
 
 from gossip.connectors.git.remote.urls import is_remote
-from gossip.connectors.hosts.listing import checked_name, listing_of
+from gossip.connectors.hosts.listing import NOT_FOUND, checked_name, listing_of
 from gossip.connectors.hosts.names import Name
 from gossip.flows.targets.labels import Listed
 from gossip.flows.targets.naming import by_target_name, is_organisation
-from gossip.schemas.repositories import Listing, Repository
-from gossip.schemas.summary import Loss
+from gossip.schemas.errors import MisuseError
+from gossip.schemas.repositories import TOPICS, Listing, Repository
+from gossip.schemas.summary import ANONYMOUS, Loss
 from gossip.schemas.units import Target
 
 
@@ -52,13 +53,39 @@ def expanded(names: Sequence[str], listed: Sequence[Listed], listings: Iterable[
     )
 
 
+def checked_expansion(names: Sequence[str], listed: Sequence[Listed], listings: Iterable[Listing]) -> Expansion:
+    """Expand the names of a bounded run, which must not pass because it has seen nothing.
+
+    An organisation without repositories is a loss. Raises MisuseError if the names select nothing at all.
+    """
+    expansion = expanded(names, listed, map(_lost_if_empty, listings))
+    losses, filtering = expansion.losses, [one for one in expansion.listings if one.filtered]
+    if expansion.names or any(one.repositories for one in expansion.listings):
+        return expansion
+    if losses and all(loss.kind == NOT_FOUND for loss in losses):
+        raise MisuseError(f"{losses[0].where}: {losses[0].detail}")
+    # A daily job with `pushed=1d` has made no mistake on a day without pushes.
+    if not (losses or any("pushed" in checked_name(name).filters.given for name in names)):
+        unseen = f"; {ANONYMOUS}" if filtering[0].anonymous else ""
+        count = len(filtering[0].filtered)
+        raise MisuseError(f"{filtering[0].name}: the filters leave none of its repositories ({count:,} listed){unseen}")
+    return expansion
+
+
+def _lost_if_empty(listing: Listing) -> Listing:
+    if listing.repositories or listing.filtered or listing.attached or listing.losses:
+        return listing
+    advice = ANONYMOUS if listing.anonymous else "check what the login may read"
+    return listing._replace(losses=(Loss(NOT_FOUND, listing.name, f"the server lists no repository; {advice}"),))
+
+
 def members_of(name: Name, listing: Listing, entry: Listed) -> Iterator[Listed]:
     """Yield the targets of one organisation, with the labels of its `entry`."""
     listed_in = f"org://{name.host}/{name.path}"
     for one in listing.repositories:
         labels = {**_labels(one), **entry.labels}
         if not name.parts.isdisjoint(("code", "pull-refs")) and not one.unreadable:
-            yield Listed(_git_name(name, one.url), labels, listed_in, repository=one)
+            yield Listed(_git_name(name, one.url), labels, listed_in, repository=one, member_of=one.url)
 
 
 def losses_of(listing: Listing) -> list[Loss]:
@@ -87,4 +114,4 @@ def _git_name(name: Name, url: str) -> str:
 
 def _labels(repository: Repository) -> dict[str, str]:
     topics = ",".join(sorted(filter(str.isprintable, repository.topics)))
-    return {"visibility": repository.visibility, "topics": topics}
+    return {"visibility": repository.visibility, TOPICS: topics}

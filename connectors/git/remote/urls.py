@@ -143,6 +143,19 @@ def parse_remote(text: str) -> Remote:
     return Remote(f"{scheme}://{host}{found[4]}", scheme, host, found[4], login=login)
 
 
+def organisation_advice(url: str) -> str:
+    """Say what to write instead of the URL of an organisation at a public host. Empty for any other URL.
+
+    >>> organisation_advice("https://github.com/acme/"), organisation_advice("https://github.com/acme/app")
+    ('not a repository; for all repositories of an organisation, write org://github.com/acme', '')
+    """
+    host, _, path = normal_url(url).removeprefix("www.").partition("/")
+    owner = path.removeprefix("orgs/") if host == "github.com" else path
+    if host not in {*FORGES, "dev.azure.com"} or not re.fullmatch(r"[\w.-]+", owner) or not is_remote(url):
+        return ""
+    return f"not a repository; for all repositories of an organisation, write org://{host}/{owner}"
+
+
 def _without_over(text: str) -> str:
     over = _GIT_OVER.match(text)
     return text[over.end() :] if over else text

@@ -29,6 +29,7 @@ from tests.support.hooks import secret
 from tests.support.packages import skip_if_refused
 from tests.support.pages import data_of
 from tests.support.provider import LIVE, Heard, Provider
+from tests.support.scripted import Scripted, as_json, repository
 from tests.support.warm import PARENT
 
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -119,6 +120,11 @@ class Runner:
     def unique(self) -> str:
         """A name that no other run has."""
         return uuid.uuid4().hex
+
+    @cached_property
+    def organisation(self) -> str:
+        """The name of an organisation that has one repository."""
+        return self._held.enter_context(Scripted(lambda request: as_json([repository(request, 1)]))).url()
 
     @cached_property
     def state(self) -> Path:
