@@ -53,16 +53,14 @@ def filters_of(options: Mapping[str, list[str]]) -> Filters:
     for glob in globs.get("visibility", ()):
         if not _matches(_VISIBILITIES, [glob]):
             raise MisuseError(f"visibility={glob}: write public, internal or private")
-    size, pushed = single(options, "max-size"), single(options, "pushed")
-    if pushed.isdecimal():
-        raise MisuseError(f"pushed={pushed}: give a unit, as in {pushed}d")
+    size = single(options, "max-size")
     return Filters(
         frozenset(FILTERS).intersection(options),
         globs,
         _choice(options, "forks"),
         _choice(options, "archived"),
         bytes_of(size, "max-size") if size else None,
-        option_seconds("pushed", pushed) if pushed else None,
+        age(options, "pushed"),
     )
 
 
@@ -71,6 +69,13 @@ def single(options: Mapping[str, list[str]], key: str) -> str:
     if len(set(options.get(key, ()))) > 1:
         raise MisuseError(f"{key} is given twice")
     return options.get(key, [""])[0]
+
+
+def age(options: Mapping[str, list[str]], key: str) -> float | None:
+    """Return the seconds of an option, or None. Raises MisuseError."""
+    if (text := single(options, key)).isdecimal():
+        raise MisuseError(f"{key}={text}: give a unit, as in {text}d")
+    return option_seconds(key, text) if text else None
 
 
 def _choice(options: Mapping[str, list[str]], key: str) -> bool | None:

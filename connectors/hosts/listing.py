@@ -74,7 +74,7 @@ def _list_all(api: Api, found: dict[str, Repository]) -> None:
                 ids.add(one.id)
             if len(found) > REPOSITORIES_MAX:
                 raise PermanentError(f"it has more than {REPOSITORIES_MAX:,} repositories; name its parts one by one")
-        if len(ids) >= max(totals, default=0):
+        if len(ids) >= max(totals, default=0) and totals == sorted(totals):
             for deleted in found.keys() - ids:
                 del found[deleted]
             return
@@ -123,7 +123,8 @@ def unix_time(value: object) -> float | None:
     """Return the Unix time of a time in ISO form, or None."""
     try:
         moment = datetime.fromisoformat(str(value))
-        return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
+        # Hosts write the first or the last year for a time that they do not know.
+        return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() if 1970 < moment.year < 9999 else None
     except (ValueError, OverflowError):
         return None
 

@@ -16,9 +16,8 @@ from urllib.parse import quote, unquote
 
 from gossip.connectors.git.remote.hosts import HOST, named_hosts
 from gossip.connectors.git.remote.urls import URL_CHARS_MAX, Login, parse_remote
-from gossip.connectors.hosts.filters import FILTERS, Filters, filters_of, single
+from gossip.connectors.hosts.filters import FILTERS, Filters, age, filters_of, single
 from gossip.connectors.objects.names import check_login
-from gossip.engine.durations import option_seconds
 from gossip.schemas.errors import MisuseError
 
 KINDS = ("github", "gitlab", "gitea", "bitbucket", "bitbucket-dc", "azure")
@@ -99,7 +98,7 @@ def parse_name(text: str) -> Name:
             filters=filters_of(options),
             parts=frozenset(PARTS) if "all" in chosen else chosen,
             all_parts="all" in chosen,
-            since=option_seconds("since", single(options, "since") or str(SINCE_SECONDS)),
+            since=SINCE_SECONDS if (since := age(options, "since")) is None else since,
             login=server.login,
         )
     except MisuseError as err:
@@ -111,7 +110,7 @@ def _path(quoted: str, root: str) -> str:
     if {".", ".."} & {*components}:
         raise MisuseError("its path must not have . or .. in it")
     if "*" in quoted:
-        raise MisuseError("choose repositories with an option, such as ?name=app-*")
+        raise MisuseError("choose repositories with the option name, as in name=app-*")
     return f"{'/'.join(components)}/".removeprefix(f"{root}/").rstrip("/").removesuffix(".git")
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from gossip.connectors.lake.expressions import ROLE_SQL
 from gossip.connectors.lake.sql.findings import KEYS
+from gossip.schemas.repositories import TOPICS
 from gossip.schemas.rows import encodable
 
 VERDICT = "coalesce(live, 'unasked')"
@@ -125,7 +126,8 @@ def _ownership(wanted: Wanted) -> tuple[list[str], list[Any]]:
     values: list[Any] = []
     for name in dict(wanted.labels):
         globs = [glob for label, glob in wanted.labels if label == name]
-        conditions.append(_ANY_MATCH.format("[coalesce(labels[?], '')]"))
+        parts = f" || string_split(coalesce(labels['{TOPICS}'], ''), ',')" if name == TOPICS else ""
+        conditions.append(_ANY_MATCH.format(f"[coalesce(labels[?], '')]{parts}"))
         values += [globs, name]
     if wanted.owners:
         conditions.append(_ANY_MATCH.format("if(owners = [], [''], [lower(owner) FOR owner IN owners])"))

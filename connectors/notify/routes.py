@@ -14,6 +14,7 @@ from gossip.connectors.notify.messages import listed
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.live import LIVE_STATUSES, WORKING
+from gossip.schemas.repositories import TOPICS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -53,7 +54,7 @@ class Route:
     def covers(self, kind: str, about: Message) -> bool:
         """Whether the route takes this type of message about a target. A pattern may match from any slash on."""
         target, wanted = about["target"], [text.partition("=")[::2] for text in self.labels]
-        matched = {name for name, glob in wanted if _matches(about["labels"].get(name, ""), glob)}
+        matched = {name for name, glob in wanted if _label_matches(name, about["labels"].get(name, ""), glob)}
         if matched != dict(wanted).keys():
             return False
         names = {target, target.rstrip("/").removesuffix(".git")}
@@ -71,6 +72,10 @@ class Route:
             and any(_matches(owner, glob) for glob in self.owners or ("*",) for owner in owners)
             and self.covers("digest" if notice.backfill and news else "secret", secret)
         )
+
+
+def _label_matches(name: str, value: str, glob: str) -> bool:
+    return _matches(value, glob) or (name == TOPICS and any(_matches(one, glob) for one in value.split(",")))
 
 
 def _matches(text: str, glob: str) -> bool:

@@ -12,10 +12,10 @@ from gossip.connectors.report.terminal import styled, wrapped
 from gossip.schemas import lazy
 from gossip.schemas.finding import LEVELS
 from gossip.schemas.selection import ALL_EXCLUDED, EXCLUDED, OVERSIZED
-from gossip.schemas.summary import LOSSES_NAMED_MAX, MEDIA, UNNAMED_COLUMNS
+from gossip.schemas.summary import ANONYMOUS, LOSSES_NAMED_MAX, MEDIA, UNNAMED_COLUMNS
 
 if TYPE_CHECKING:
-    from gossip.schemas.summary import Summary
+    from gossip.schemas.summary import Organisation, Summary
 
 _LOSSES_BRIEF: Final = 2
 """Losses of each kind that are named below a short list; more would push the list off the screen."""
@@ -77,6 +77,7 @@ def _found(summary: Summary, shown: Shown) -> str:
 def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
     if shown.still_open:
         yield shown.still_open
+    yield from map(_organisation, summary.organisations)
     gone = (("only in history", shown.presence.get("history")), ("unreachable", shown.presence.get("no ref")))
     if past := "".join(f"; {words}: {count:,}" for words, count in gone if count):
         yield f"Still in the files: {shown.presence.get('files', 0):,}{past}"
@@ -98,6 +99,13 @@ def _remarks(summary: Summary, shown: Shown) -> Iterator[str]:
     if shown.debug and summary.whole:
         yield f"Blobs scanned whole: {_counters(summary.whole)}"
     yield from (sentence for _, sentence in sentences(summary.notes))
+
+
+def _organisation(one: Organisation) -> str:
+    counts = {"filtered out": one.filtered, "empty": one.empty, "scanned": one.scanned, "lost": one.lost}
+    parts = (f", {count:,} {word}" for word, count in counts.items() if count or word == "scanned")
+    unseen = f"; {ANONYMOUS}" if one.anonymous and one.listed else ""
+    return f"Repositories of {visible(one.name)}: {one.listed:,} listed{''.join(parts)}{unseen}"
 
 
 def _left_out(summary: Summary, shown: Shown) -> Iterator[str]:

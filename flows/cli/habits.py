@@ -30,7 +30,8 @@ _COMMAND_ADVICE = _per_word(
         "audit": "`gossip scan . --state ~/.gossip` keeps findings, and `gossip findings --state ~/.gossip` lists them",
         "docker": "scan the saved image: `docker save IMAGE | gossip scan -`",
         "gcs": "name the bucket: `gossip scan gs://BUCKET`",
-        "github gitlab": "name the repositories: `gossip scan https://HOST/ORG/REPO.git`",
+        "github": "name the organisation: `gossip scan org://github.com/NAME`",
+        "gitlab": "name the group: `gossip scan org://gitlab.com/NAME`",
         "s3": "name the bucket: `gossip scan s3://BUCKET`",
     }
 )

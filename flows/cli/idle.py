@@ -67,10 +67,11 @@ def _kinds(given: SimpleNamespace) -> set[str]:
     """Return how the targets are read: as `worktree`, `history` (bare or remote), `folder` or `other`."""
     from gossip.connectors.git.detect import is_git_folder, is_repository
     from gossip.connectors.git.remote.urls import is_remote
+    from gossip.flows.targets.naming import is_organisation
     from gossip.flows.targets.urls import is_url
 
     def kind(name: str) -> str:
-        if is_remote(name):
+        if is_remote(name) or is_organisation(name):
             return "history"
         if name == "-" or is_url(name):
             return "other"

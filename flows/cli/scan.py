@@ -21,6 +21,8 @@ def scan(**values: Any) -> None:
 
     Without TARGET, the current folder is scanned. Inside a repository, its .gossip.toml supplies default options.
 
+    org://github.com/NAME stands for all repositories of an organisation, and oci://REGISTRY/NAME:TAG for an image.
+
     For a Git worktree, the whole history (every blob reachable from any ref) and the uncommitted files are scanned. For
     a folder inside a worktree, its files are scanned, except those that Git ignores. With --staged, --since or
     --no-history, such a folder, or no TARGET at all, means the enclosing repository. Findings go to stdout, everything

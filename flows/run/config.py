@@ -34,6 +34,7 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
     all_refs: bool = False,
     whole_files: bool = False,
     no_git: bool = False,
+    may_be_empty: bool = False,
     **detection: Any,
 ) -> ScanConfig:
     """Return the settings of a scan, without opening a target. Raises MisuseError.
@@ -50,7 +51,7 @@ def scan_config(  # noqa: PLR0913 - one keyword for each option
     _check_mode(mode, options, chosen)
     options |= _ref_options(chosen, excluded_refs, mode)
     targets = targets_of(paths, mode, options)
-    if not targets:
+    if not (targets or may_be_empty):
         raise MisuseError("nothing to scan: name a path, a repository or - for standard input")
     detection |= {name: tuple(value) for name, value in detection.items() if DETECTION_OPTIONS[name].default == ()}
     folder = default_cache_folder() if cache_folder is None else cache_folder

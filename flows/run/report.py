@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from gossip.engine.rules.model import RuleSet
     from gossip.flows.run.health import HealthRecorder
+    from gossip.flows.run.members import MemberCounts
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import KnownSecrets, Reporter
@@ -86,6 +87,7 @@ class RunReport:
         self._reporters = list(reporters)
         self._watcher = watcher
         self.health: HealthRecorder | None = None
+        self.members: MemberCounts | None = None
         self._known = known
         self._new = new
         self._changes: dict[int, list[Finding]] = {
@@ -123,6 +125,8 @@ class RunReport:
         summary.add_losses(self.health.reported_losses(result) if self.health else result.losses, result.target)
         if isinstance(result, PlanResult):
             self._planned_units += result.planned_units
+            if self.members is not None:
+                self.members.planned(result)
         if self._watcher is not None:
             self._watcher.update(summary, self._planned_units)
         self.on_result(result)
@@ -254,6 +258,8 @@ class RunReport:
             return
         if self.health is not None:
             self.health.save()
+        if self.members is not None:
+            self.members.close()
         self._report_changes()
         held, self._held = self._held, None
         self._write_out(held or [])

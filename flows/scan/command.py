@@ -15,7 +15,7 @@ from gossip.flows.run.scan import Scan
 from gossip.flows.scan.execution import execute, has_bytewax
 from gossip.flows.scan.fetching import fetching, mirrors_max
 from gossip.flows.scan.options import ScanOptions
-from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of
+from gossip.flows.scan.outputs import check_outputs, open_outputs, report_of, with_members
 from gossip.flows.scan.settings import (
     baseline_of,
     catalog_of,
@@ -115,7 +115,7 @@ def scan_into(options: ScanOptions, reporter: Reporter) -> Summary:
     sources = _local_sources(named)
     with fetching(named, options, sources) as (config, backfill):
         scan = _scan(config, options, sources, None, UNOBSERVED)
-        report = scan.report([reporter])
+        report = with_members(scan.report([reporter]), scan, options)
         try:
             execute(scan, report, options.jobs, backfill=backfill)
             report.close()

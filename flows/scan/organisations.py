@@ -6,19 +6,22 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from gossip.flows.scan.options import ScanOptions
-from gossip.flows.targets.organisations import expanded, listings_of
+from gossip.flows.targets.organisations import checked_expansion, listings_of
 from gossip.flows.targets.waits import say_waits
+from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import Listing
 
 
 def listings_for(options: ScanOptions) -> tuple[Listing, ...]:
     """List the organisations among the targets. Raises MisuseError."""
+    if options.staged or not options.history or options.no_git:
+        raise MisuseError("an organisation has no checkout, which --staged, --no-history and --no-git need")
     if not options.quiet:
         say_waits()
     return listings_of(options.targets)
 
 
 def with_listings(options: ScanOptions, listings: Iterable[Listing]) -> ScanOptions:
-    """Return the options with the members of their organisations. Raises GossipError if there is nothing to scan."""
-    expansion = expanded(options.targets, options.listed, listings)
+    """Return the options with the members of their organisations. Raises MisuseError if the names select nothing."""
+    expansion = checked_expansion(options.targets, options.listed, listings)
     return replace(options, expansion=expansion, listed=expansion.listed)

@@ -66,6 +66,15 @@ def report_of(scan: Scan, options: ScanOptions, outputs: Outputs, known: KnownSe
     report.summary.settings = options.settings.name if options.settings else ""
     report.roles = options.roles
     report.threshold = Threshold(options.fail_on, scan.rules.rules, pass_low=options.pass_low)
+    return with_members(report, scan, options)
+
+
+def with_members(report: RunReport, scan: Scan, options: ScanOptions) -> RunReport:
+    """Make a report include the losses and counts of the scan's organisations."""
+    if options.expansion is not None:
+        from gossip.flows.run.members import MemberCounts
+
+        report.members = MemberCounts(options.expansion, scan.config.targets, report.summary)
     return report
 
 

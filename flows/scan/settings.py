@@ -50,6 +50,7 @@ def config_of_scan(options: ScanOptions) -> ScanConfig:
         verify_packs=options.verify_packs,
         tenant_key=tenant_key_of(options.tenant_key_file),
         no_git=options.no_git,
+        may_be_empty=options.expansion is not None,
         **options.detection(),
     )
     if options.expansion is None:

@@ -26,6 +26,7 @@ from gossip.flows.scan.options import ScanOptions
 from gossip.flows.settings import BASELINE_NAME
 from gossip.flows.settings.advice import settings_lines
 from gossip.flows.settings.options import Configurable
+from gossip.flows.targets.naming import is_organisation
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.options import options_of
 from gossip.schemas.packages import is_installed
@@ -153,8 +154,10 @@ class Advice:
 
     def _lacks_hook(self) -> bool:
         """Return whether the only target is a plain clone with no pre-commit hook and no core.hooksPath."""
+        if len(self._targets) != 1:
+            return False
         folder = os.path.join(self._targets[0].name, ".git")
-        if len(self._targets) > 1 or not os.path.isdir(folder) or os.path.lexists(f"{folder}/hooks/pre-commit"):
+        if not os.path.isdir(folder) or os.path.lexists(f"{folder}/hooks/pre-commit"):
             return False
         return "hookspath" not in small_text(f"{folder}/config").lower()
 
@@ -177,7 +180,7 @@ def _free_name() -> str:
 def can_be_repeated(options: ScanOptions) -> bool:
     """Return whether a printed command can repeat the scan: pipes are consumed, and credentials are never shown."""
     urls = (target for target in options.targets if "://" in target)
-    logins = any("?" in url or without_credentials(url) != url for url in urls)
+    logins = any(("?" in url and not is_organisation(url)) or without_credentials(url) != url for url in urls)
     spent = any(map(is_pipe, options.targets))
     return not (logins or spent or options.storage_options or options.kafka_options)
 
