@@ -58,6 +58,13 @@ def test_routes_by_labels_and_owners() -> None:
     assert routed(_notice(), parse_routes({"url": URL, "owners": ""}, ""))
 
 
+def test_a_route_matches_one_of_the_topics() -> None:
+    """No other label is split at its commas."""
+    notice = _notice(labels={"topics": "java,payments", "team": "java,payments"})
+    wanted = [{"topics": "payments"}, {"topics": "pay"}, {"team": "payments"}]
+    assert [one for one in wanted if routed(notice, parse_routes({"url": URL, "labels": one}, ""))] == wanted[:1]
+
+
 def test_a_team_gets_its_own_digest_and_outages(tmp_path: Path) -> None:
     """The digest counts by owner and label, mentions nobody, and includes a notice of an earlier version."""
     queue, old = Queue(str(tmp_path)), _notice("d", backfill=True, target="pay")
