@@ -135,8 +135,9 @@ class PollingPlanner(Planner):
             followed = self._targets.get(index)
             if followed is None or followed.due != due or self._is_busy(followed):
                 continue
-            if self._may_begin(index):
-                self._request(followed, fetch=followed.fingerprint is None and not followed.failures)
+            fetch = followed.fingerprint is None and not followed.failures
+            if self._may_begin(index) and not (fetch and self._requests.waits(self._worker.config.targets[index])):
+                self._request(followed, fetch=fetch)
             else:
                 self._schedule(followed, now + _HELD_BACK_SECONDS)
 

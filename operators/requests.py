@@ -6,8 +6,8 @@ import math
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
-from functools import partial
-from typing import NamedTuple
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, NamedTuple
 
 from gossip.operators.rounds import Polled
 from gossip.operators.server_pool import SERVER_LIMIT, Priority, ServerPool
@@ -15,6 +15,9 @@ from gossip.operators.units import unreadable
 from gossip.schemas.errors import GossipError, is_permanent
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import Target
+
+if TYPE_CHECKING:
+    from gossip.operators.fork_order import ForkOrder
 
 ROUNDS_MAX = 24
 """Most rounds that a machine scans at once, since each holds open files. First scans get half of the places."""
@@ -48,8 +51,20 @@ class Requests:
         self._polls, self._fetches = (pool(max(min(_SHARE_MIN, limit), limit // processes)) for _ in range(2))
         self._rounds_max = max(_SHARE_MIN, ROUNDS_MAX // processes)
         self._fetched, self._scanning = set[int](), list[int]()
+        self._schedule = schedule
         self.interval_min = math.inf
         """The shortest interval of any target of this process."""
+
+    def waits(self, target: Target) -> bool:
+        """Whether the first fetch of a fork should wait, because a relative that it can borrow from is under way."""
+        return self._mirrors is not None and bool(target.option("ancestry")) and self._forks.waits(target.index)
+
+    @cached_property
+    def _forks(self) -> ForkOrder:
+        from gossip.operators.fork_order import ForkOrder
+
+        assert self._mirrors is not None
+        return ForkOrder(self._schedule, self._mirrors)
 
     def submit(self, target: Target, priority: Priority, *, fetch: bool) -> Future[Answer]:
         """Poll a target on another thread. With `fetch`, a target that has a mirror is fetched instead."""

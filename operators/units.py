@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 
 from gossip.operators.content import scan_unit
 from gossip.operators.selection import WITHOUT_PATHS
-from gossip.operators.worker import Tools, Worker
+from gossip.operators.worker import Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
 from gossip.schemas.observer import CONTENT
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 Planned = ScanUnit | HistoryUnit | PlanReport
 _MESSAGE_KINDS = (MESSAGES, UNREACHABLE_MESSAGES)
+_PATHLESS_KINDS = ("pack", "objects")
 
 
 class Once:
@@ -57,6 +58,11 @@ class Once:
 def has_history(target: Target) -> bool:
     """Whether matches in the target need a walk over its commits before they become findings."""
     return target.option("mode") == "history"
+
+
+def _has_family(target: Target) -> bool:
+    """Whether the target shares results with its forks. To verify its objects, it has to read all of them."""
+    return bool(target.option("ancestry")) and has_history(target) and target.option("verify") != "yes"
 
 
 def planned(worker: Worker, target: int, answer: LedgerAnswer | None = None) -> Iterator[Planned]:
@@ -97,6 +103,10 @@ def _prepared(worker: Worker, target: int, plan: Iterator[Planned]) -> Iterator[
     notes = [(NO_PATHS, 1)] if config.filters_paths and config.targets[target].kind in WITHOUT_PATHS else []
     if worker.owners_wanted.is_set() and worker.memory is None:  # with a state, the commit step warns
         notes += worker.tools.owners(target).notes.items()
+    if _has_family(config.targets[target]):
+        from gossip.operators.forks import reduced_plan
+
+        plan = reduced_plan(worker, plan, _PATHLESS_KINDS)
     units = size = 0
     for one in plan:
         if isinstance(one, PlanReport):
@@ -145,10 +155,16 @@ def unreadable(name: str, err: Exception) -> Loss:
     return Loss("unreadable", name, reason.removeprefix(f"{name}: "))
 
 
-def _scan_messages(tools: Tools, unit: ScanUnit) -> UnitResult:
-    from gossip.operators.git_messages import scan_messages  # only a scan of commits needs it
+def _scan(worker: Worker, unit: ScanUnit) -> UnitResult:
+    if unit.kind in _MESSAGE_KINDS:
+        from gossip.operators.git_messages import scan_messages  # only a scan of commits needs it
 
-    return scan_messages(tools, unit)
+        return scan_messages(worker.tools, unit)
+    if unit.kind in _PATHLESS_KINDS and _has_family(worker.config.targets[unit.target]):
+        from gossip.operators.forks import scan_for_family
+
+        return scan_for_family(worker, unit)
+    return scan_unit(worker.tools, unit)
 
 
 def scanned(worker: Worker, unit: ScanUnit, known: UnitResult | None = None) -> UnitResult:
@@ -156,9 +172,8 @@ def scanned(worker: Worker, unit: ScanUnit, known: UnitResult | None = None) -> 
     started = worker.clock() if worker.incremental else None
     worker.tools.follow(unit.target, unit.round, unit.item)
     with worker.observer.phase(CONTENT):
-        scan = _scan_messages if unit.kind in _MESSAGE_KINDS else scan_unit
-        result = known or scan(worker.tools, unit)
-        result.pathless = unit.kind in ("pack", "objects") and has_history(worker.config.targets[unit.target])
+        result = known or _scan(worker, unit)
+        result.pathless = unit.kind in _PATHLESS_KINDS and has_history(worker.config.targets[unit.target])
         if started is not None:
             result.record = worker.tools.records(unit.target).unit(unit, result, started)
         return result

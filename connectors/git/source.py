@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from gossip.connectors.git.packs.plan import PackUnit
     from gossip.connectors.git.remote.links import Links
     from gossip.schemas.finding import Finding
+    from gossip.schemas.forks import ScannedBlobs
 
 
 class _OwnedRepository(Repository):
@@ -260,6 +261,14 @@ class GitSource:
         root = self._repository.workdir or b""
         return b"\0\0".join(weak_version(os.path.join(root, path), path) for path in unit.payload)
 
+    def scanned_blobs(self, scope: str) -> ScannedBlobs:
+        """The blobs in which the repository's family of forks has found nothing under the policy `scope`."""
+        from gossip.connectors.git.forks.family import Family
+        from gossip.connectors.git.forks.scanned import FamilyBlobs
+        from gossip.schemas.forks import ancestry_of
+
+        return FamilyBlobs(Family(self._target.location, ancestry_of(self._target)), self._store(), scope)
+
     def _tracked(self) -> tuple[list[bytes], list[Loss]]:
         """The paths of the index, or its loss."""
         try:
@@ -322,11 +331,11 @@ class GitSource:
 
     def places_beyond(self, wanted: frozenset[bytes]) -> list[BlobPlace]:
         """Places of blobs that no ref leads to, in commits to which none leads either; else without a path."""
-        from gossip.connectors.git.modes.unreachable import places_beyond
+        from gossip.connectors.git.modes.unreachable import has_borrowed, places_beyond
 
         if not self._selection.everything:
             return []  # the user selected refs, so nothing else is of interest
-        own = frozenset(filter(self._store().own, wanted))
+        own = wanted if has_borrowed(self._store()) else frozenset(filter(self._store().own, wanted))
         if self._repository.workdir is not None:
             with suppress(PermanentError):  # an index that cannot be read is a loss already
                 # Staged blobs were scanned as files on disk, or are placed by the last history unit.

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import shutil
 import threading
+from collections import defaultdict
 from concurrent.futures import Future, wait
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from gossip.connectors.git.remote.urls import Remote
+    from gossip.flows.targets.fetch_order import FetchOrder
     from gossip.flows.targets.mirrors import Show
     from gossip.schemas.units import Target
 
@@ -31,8 +34,12 @@ class Fetches:
     """The fetches into one folder. Create it before forking, and start it afterwards.
 
     A `temporary` mirror counts towards its server's limit until it has been scanned and deleted. Others are kept, and
-    no fetch begins while they take more than `bytes_max` and a scan that is under way can make room.
+    no fetch begins while they take more than `bytes_max` and a scan that is under way can make room. A mirror that
+    forks borrow from stays until they have been fetched.
     """
+
+    _targets: Sequence[Target]
+    _show: Show
 
     def __init__(self, remotes: Mapping[int, Remote], folder: str, bytes_max: int | None, *, temporary: bool) -> None:
         self.arrivals = Arrivals(remotes)
@@ -43,6 +50,11 @@ class Fetches:
         self._needed: set[str] = set()
         """The mirrors that must not be removed."""
         self._scanning: set[int] = set()
+        self._released: set[int] = set()
+        self._pool = ServerPool(FETCHES_AT_ONCE)
+        self._ready: defaultdict[str, list[int]] = defaultdict(list)
+        """By server: the targets that can be fetched, the next one last."""
+        self._order: FetchOrder | None = None
         self._bytes = 0
         self._may_shrink = True
 
@@ -50,21 +62,28 @@ class Fetches:
         """Begin to fetch, unless that has been done."""
         if self._tasks:
             return
-        pool = ServerPool(FETCHES_AT_ONCE)
+        self._targets, self._show = targets, show
         if self._bytes_max is not None:
             self._bytes = shrink(self._folder, self._bytes_max, lambda _mirror: False)
+        if any(targets[index].option("ancestry") for index in self._remotes):
+            from gossip.flows.targets.fetch_order import FetchOrder
+
+            self._order = FetchOrder(targets[index] for index in self._remotes)
+        ready = [index for index in self._remotes if not (self._order and self._order.waits(index))]
         # Targets that have a mirror go first, so that it is not removed before its turn.
-        for index in sorted(self._remotes, key=lambda index: not os.path.isdir(self.paths[index])):
-            self._tasks.append(pool.submit(self._remotes[index].host, partial(self._run, targets[index], show)))
+        ready.sort(key=lambda index: (not os.path.isdir(self.paths[index]), not self._lends(index)))
+        with self._changed:
+            self._queue(ready)
 
     def release(self, target: int, *, keep: bool) -> None:
         """Note that a target has been scanned. With `keep`, its mirror is needed until the end of the run."""
         with self._changed:
+            if self._order is not None and target in self._scanning:
+                self._queue(self._order.ready_after(target, failed=bool(self.arrivals.failure(target))))
             self._scanning.discard(target)
             if not keep:
-                self._needed.discard(self.paths[target])
-                self._may_shrink = True
-            self._changed.notify_all()
+                self._released.add(target)
+            self._update_need(target)
 
     def stop(self) -> None:
         """Cancel the fetches. The mirrors that have not been released stay."""
@@ -74,14 +93,35 @@ class Fetches:
             self._changed.notify_all()
         wait(running, _STOP_SECONDS)
 
-    def _run(self, target: Target, show: Show) -> None:
-        index, path, growth = target.index, self.paths[target.index], 0
+    def _queue(self, targets: list[int]) -> None:
+        """Put targets ahead of those that wait, so that a lender's mirror is not kept for long."""
+        for index in reversed(targets):
+            self._ready[self._remotes[index].host].append(index)
+        for host in (self._remotes[index].host for index in targets):
+            self._tasks.append(self._pool.submit(host, partial(self._run_next, host)))
+
+    def _lends(self, target: int) -> bool:
+        return self._order is not None and self._order.lends(target)
+
+    def _update_need(self, target: int) -> None:
+        if target in self._released and not self._lends(target):
+            self._needed.discard(self.paths[target])
+            self._may_shrink = True
+        self._changed.notify_all()
+
+    def _run_next(self, host: str) -> None:
+        with self._changed:
+            index = self._ready[host].pop()
+        target, path, growth = self._targets[index], self.paths[index], 0
+        if self._temporary and self._order is not None and not self._order.has_relatives(index):
+            # Nothing is recorded for later forks.
+            target = replace(target, options=tuple(pair for pair in target.options if pair[0] != "ancestry"))
         try:
             self._await_room(path)
             if self._stop.is_set():
                 return
             before = self._size(path)
-            failure = fetch(target, self._remotes[index], self._folder, show, self._stop)
+            failure = fetch(target, self._remotes[index], self._folder, self._show, self._stop)
             growth = self._size(path) - before
         except Exception as err:  # the planner waits for this target, so it must arrive in any case
             failure = f"it could not be fetched: {getattr(err, 'strerror', None) or type(err).__name__}"
@@ -89,7 +129,15 @@ class Fetches:
             self._bytes += growth
             self._scanning.add(index)
             self.arrivals.announce(index, failure)
+            if (lender := self._order.fetched(index) if self._order else None) is not None:
+                self._update_need(lender)
+        if lender is not None:
+            self._delete_if_unneeded(self.paths[lender])
+        with self._changed:
             self._changed.wait_for(lambda: not self._temporary or index not in self._scanning or self._stop.is_set())
+        self._delete_if_unneeded(path)
+
+    def _delete_if_unneeded(self, path: str) -> None:
         if self._temporary and path not in self._needed:
             shutil.rmtree(path, ignore_errors=True)
             with suppress(OSError):

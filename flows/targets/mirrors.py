@@ -30,7 +30,9 @@ REMOTE = "remote"
 MIRRORS_FOLDER = "mirrors"
 """Name of the mirrors' folder within the state folder."""
 FETCHES_AT_ONCE = 8
-"""Most fetches from one server at once. Without a state, also the most mirrors of that server on disk."""
+"""Most fetches from one server at once. Without a state, also the most mirrors of that server on disk, apart from
+those that they borrow from.
+"""
 _TEMPORARY = "gossip-mirrors-"
 _LOCK = "lock"
 
@@ -79,14 +81,29 @@ def fetched(
         # Even a single fetch runs on a thread, so that a signal interrupts the caller at once.
         one = partial(fetch, folder=folder, show=show, stop=stop, alone=len(targets) == 1)
         try:
-            tasks = {i: pool.submit(remote.host, partial(one, targets[i], remote)) for i, remote in remotes.items()}
-            for index, task in tasks.items():
-                failure, path = task.result(), os.path.join(folder, mirror_name(remotes[index]))
-                targets[index] = as_lost(targets[index], failure) if failure else as_mirrored(targets[index], path)
+            for indexes in _generations(waiting):
+                tasks = {i: pool.submit(remotes[i].host, partial(one, targets[i], remotes[i])) for i in indexes}
+                for index, task in tasks.items():
+                    failure, path = task.result(), os.path.join(folder, mirror_name(remotes[index]))
+                    targets[index] = as_lost(targets[index], failure) if failure else as_mirrored(targets[index], path)
         finally:
             stop.set()
         pool.join()  # the caller may fork
         yield replace(config, targets=tuple(targets))
+
+
+def _generations(targets: list[Target]) -> Iterator[list[int]]:
+    """Yield the indexes of the targets in groups, each fork in a later one than its lender."""
+    if not any(target.option("ancestry") for target in targets):
+        yield [target.index for target in targets]
+        return
+    from gossip.flows.targets.fetch_order import FetchOrder
+
+    order = FetchOrder(targets)
+    ready = [target.index for target in targets if not order.waits(target.index)]
+    while ready:
+        yield ready
+        ready = [fork for index in ready for fork in order.ready_after(index, failed=False)]
 
 
 def fetch(
@@ -104,7 +121,7 @@ def fetch(
         return advice
     mirror = Mirror(remote, folder, RefSelection.of(target), progress=partial(show, target.name), cancelled=stop.is_set)
     try:
-        mirror.refresh()
+        mirror.refresh(borrowing_of(target))
     except GossipError as err:
         if alone and isinstance(err, MisuseError):
             raise
@@ -112,6 +129,16 @@ def fetch(
     finally:
         show(target.name, None)
     return ""
+
+
+def borrowing_of(target: Target) -> Callable[[str], list[bytes]] | None:
+    """The argument for `Mirror.refresh`. A scan with `--since` does not borrow: it would find a relative's commits."""
+    if not target.option("ancestry") or target.option("mode", "history") != "history":
+        return None
+    from gossip.connectors.git.forks.borrowing import borrow
+    from gossip.schemas.forks import ancestry_of
+
+    return partial(borrow, ancestry_of(target))
 
 
 def as_mirrored(target: Target, path: str) -> Target:

@@ -10,6 +10,7 @@ from urllib.parse import quote
 from gossip.connectors.git.remote.urls import is_remote
 from gossip.connectors.hosts.listing import NOT_FOUND, checked_name, listing_of
 from gossip.connectors.hosts.names import Name
+from gossip.flows.targets.forks import family_options
 from gossip.flows.targets.labels import Listed
 from gossip.flows.targets.naming import by_target_name, is_organisation
 from gossip.schemas.errors import MisuseError
@@ -82,10 +83,13 @@ def _lost_if_empty(listing: Listing) -> Listing:
 def members_of(name: Name, listing: Listing, entry: Listed) -> Iterator[Listed]:
     """Yield the targets of one organisation, with the labels of its `entry`."""
     listed_in = f"org://{name.host}/{name.path}"
+    families = family_options(listing)
     for one in listing.repositories:
         labels = {**_labels(one), **entry.labels}
         if not name.parts.isdisjoint(("code", "pull-refs")) and not one.unreadable:
-            yield Listed(_git_name(name, one.url), labels, listed_in, repository=one, member_of=one.url)
+            yield Listed(
+                _git_name(name, one.url), labels, listed_in, repository=one, options=families[one.id], member_of=one.url
+            )
 
 
 def losses_of(listing: Listing) -> list[Loss]:

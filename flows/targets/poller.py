@@ -17,8 +17,9 @@ from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.mirror_folder import mark_watched
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.git.remote.urls import Login, Remote
+from gossip.flows.targets.forks import KeptLenders
 from gossip.flows.targets.ids import item_if_readable
-from gossip.flows.targets.mirrors import MIRRORS_FOLDER, as_mirrored
+from gossip.flows.targets.mirrors import MIRRORS_FOLDER, as_mirrored, borrowing_of
 from gossip.flows.targets.sources import opened
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.rounds import Polled, Rounds
@@ -56,6 +57,7 @@ class Poller:
         self.config = replace(config, targets=tuple(map(self._localized, config.targets)))
         """The first settings with mirrors in the place of remote targets, whether or not the mirrors exist yet."""
         self.targets = TargetList(self.config.targets, spare)
+        self._lenders = KeptLenders(() if keep else config.targets)
 
     def schedule(self) -> Polled:
         """A schedule that polls all targets."""
@@ -118,7 +120,7 @@ class Poller:
         mirror = self._mirror(target)
         if self._changes:
             mark_watched(mirror.path)
-        mirror.refresh()
+        mirror.refresh(borrowing_of(target))
         return mirror.fingerprint, tuple(mirror.losses)
 
     def want(self, target: Target, commits: Iterable[tuple[str, str]]) -> None:
@@ -136,9 +138,10 @@ class Poller:
         return self.is_mirrored(target) and self._mirror(target).exists
 
     def discard(self, target: Target) -> None:
-        """Delete the temporary mirror of a target that this run will not poll again."""
+        """Delete the temporary mirror of a target that this run will not poll again, unless its forks need it."""
         if not self._keep and self.is_mirrored(target):
-            shutil.rmtree(self._mirror(target).path, ignore_errors=True)
+            for index in self._lenders.unneeded_after(target.index):
+                shutil.rmtree(self._mirror(self.as_named(index)).path, ignore_errors=True)
 
     def _localized(self, target: Target) -> Target:
         return as_mirrored(target, self._mirror(target).path) if self.is_mirrored(target) else target

@@ -47,6 +47,8 @@ class Plan:
         self.paths = PathTally(selection, repeats=True)
         self.excluded: set[bytes] = set()
         """The blobs that no unit gets, because all their paths are excluded."""
+        self.only: set[bytes] | None = None
+        """The blobs of the repository, if its packs also hold those of a relative."""
         self.commits: int | None = None
         self.partial = False
         self._target = target
@@ -57,20 +59,23 @@ class Plan:
 
     def pack(self, number: int) -> Iterator[ScanUnit]:
         """Units for the blobs of a pack that no earlier pack has. Deltas with a base elsewhere are read by id."""
-        from gossip.connectors.git.packs.plan import PackPlan, plan_pack
+        from gossip.connectors.git.packs.plan import PackPlan, plan_pack, with_wanted
 
         file, earlier = self._store.packs.files[number], self._store.packs.files[:number]
         found = PackPlan([], [])
 
         def known(name: bytes) -> bool:
-            return name in self.excluded or any(other.index.find(name) is not None for other in earlier)
+            return self._left_out(name) or any(other.index.find(name) is not None for other in earlier)
 
         if file.verify:
             self.losses.extend(Loss("damaged-object", str(file.path), why) for why in file.problems())
-        unwanted = known if earlier or self.excluded else None
+        unwanted = known if earlier or self.excluded or self.only is not None else None
         try:
             for unit, size in plan_pack(file.pack, file.index, unwanted, found, file.headers):
-                if not self.excluded or any(unit.wanted):
+                if self.only is not None:
+                    if any(unit.wanted):
+                        yield self._unit("pack", with_wanted(unit, unit.wanted), size)
+                elif not self.excluded or any(unit.wanted):
                     yield self._unit("pack", unit, size)
         except PermanentError as err:
             self.losses.append(Loss("damaged-object", str(file.path), str(err)))
@@ -79,7 +84,7 @@ class Plan:
 
     def objects(self, names: Iterator[bytes]) -> Iterator[ScanUnit]:
         """Units of objects by their ids."""
-        names = filterfalse(self.excluded.__contains__, names)
+        names = filterfalse(self._left_out, names)
         while batch := tuple(islice(names, OBJECTS_PER_UNIT)):
             yield self._unit("objects", b"".join(batch), OBJECT_BYTES_GUESS * len(batch))
 
@@ -116,6 +121,9 @@ class Plan:
         notes = (*([("shallow", 1)] if shallow else []), *((f"login:{path}", 1) for path in logins))
         report = PlanReport(self._target, self._units, self._histories, self._bytes, losses, notes=notes)
         return self.paths.added_to(replace(report, commits=self.commits, partial=self.partial))
+
+    def _left_out(self, name: bytes) -> bool:
+        return name in self.excluded or (self.only is not None and name not in self.only)
 
     def _sized(self, paths: Iterable[bytes]) -> Iterator[tuple[bytes, int]]:
         for path in filter(self.paths.keeps, paths):
@@ -188,16 +196,19 @@ class WholeHistory:
         return len(commits) < len(gone) or not read_graph(store, tips, shallow).commits.keys() >= set(commits)
 
     def _all(self, plan: Plan) -> Iterator[ScanUnit | HistoryUnit]:
-        from gossip.connectors.git.modes.unreachable import messages_beyond
+        from gossip.connectors.git.modes.unreachable import fetched_blobs, has_borrowed, messages_beyond
 
         loose: list[bytes] = []
         content, graph = self._content(plan, loose), Graph()
         # Reading the commit graph is slow, so it is interleaved with content units that keep the workers busy.
-        # With path options, content has to wait until it is known which blobs are excluded.
-        early = () if plan.paths.selection.by_path else content
+        # With path options or borrowed packs, content has to wait until it is known which blobs are left out.
+        borrowed = has_borrowed(self._store())
+        early = () if plan.paths.selection.by_path or borrowed else content
         yield from islice(early, UNITS_BEFORE_HISTORY)
         for _ in reading(self._store(), self._repository.tips(), self._repository.shallow(), (), graph):
             yield from islice(early, UNITS_BETWEEN)
+        if borrowed:
+            plan.only = fetched_blobs(self._store(), graph)
         if plan.paths.selection.by_path:
             from gossip.connectors.git.modes.excluded import excluded_blobs
 

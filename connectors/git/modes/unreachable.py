@@ -7,10 +7,12 @@ from functools import partial
 from itertools import chain, compress
 from typing import TYPE_CHECKING
 
-from gossip.connectors.git.history.graph import Graph, parse_commit
-from gossip.connectors.git.history.walk import History, planned_commits, walk_commits
+from gossip.connectors.git.history.graph import Graph, parse_commit, read_graph
+from gossip.connectors.git.history.walk import History, Walker, files_in, planned_commits, walk_commits
 from gossip.connectors.git.modes.documents import place_of
+from gossip.connectors.git.objects.alternates import FETCHED_TIPS
 from gossip.connectors.git.objects.loose import loose_kind
+from gossip.connectors.git.packs.formats import is_hex_id
 from gossip.connectors.git.packs.layout import UNKNOWN
 from gossip.connectors.git.packs.pack import COMMIT, TAG
 from gossip.schemas.errors import PermanentError
@@ -19,7 +21,6 @@ from gossip.schemas.units import BlobPlace, Place
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator
 
-    from gossip.connectors.git.history.walk import Walker
     from gossip.connectors.git.objects.store import ObjectStore
     from gossip.connectors.git.packs.file import PackFile
 
@@ -35,8 +36,32 @@ def places_beyond(walker: Walker, store: ObjectStore, reachable: Graph, wanted: 
     return [place._replace(place=place.place._replace(unreachable=True)) for place in found]
 
 
+def has_borrowed(store: ObjectStore) -> bool:
+    """Whether the store is that of a fork's mirror, whose packs also hold objects that the fork never had."""
+    return len(store.folders) > 1 and (store.folders[0] / FETCHED_TIPS).exists()
+
+
+def fetched_blobs(store: ObjectStore, reachable: Graph) -> set[bytes]:
+    """The blobs that a mirror which has borrowed would have without borrowing."""
+    walker, blobs = Walker(store), set[bytes]()
+    for graph in (reachable, _fetched_beyond(store, {*reachable.commits, *reachable.tags})):
+        blobs.update(graph.blobs, (blob for _, blob in files_in(walker, graph)))
+    return blobs
+
+
+def _fetched_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
+    """What the earlier refs of a mirror which has borrowed lead to, without the `reachable` commits."""
+    lines = (store.folders[0] / FETCHED_TIPS).read_text("latin-1").split()
+    tips = (bytes.fromhex(line) for line in dict.fromkeys(lines) if is_hex_id(line))
+    graph = read_graph(store, ((tip, "") for tip in tips if tip not in reachable), frozenset())
+    graph.commits = {name: commit for name, commit in graph.commits.items() if name not in reachable}
+    return graph
+
+
 def commits_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
     """Every readable commit of the store that is not in `reachable`."""
+    if has_borrowed(store):
+        return Graph(_fetched_beyond(store, reachable).commits)
     graph = Graph()
     for name in all_commits(store):
         if name in reachable or name in graph.commits:
@@ -65,6 +90,9 @@ def messages_beyond(store: ObjectStore, reachable: Graph, loose: Iterable[bytes]
     own, kinds, commits = store.folders[0], (COMMIT, TAG), reachable.commits
     # The walk has reported the commits and tags that it could not read.
     seen = {*reachable.tags, *(bytes.fromhex(loss.where) for loss in reachable.losses)}
+    if has_borrowed(store):
+        yield from (name for name in _fetched_beyond(store, {*commits, *seen}).with_messages() if name not in seen)
+        return
     packed = (_packed(store, file, kinds) for file in tuple(store.packs.files) if file.path.parent.parent == own)
     for name in chain(*packed, (name for name in loose if name not in commits and loose_kind(own, name) in kinds)):
         if name not in commits and name not in seen:

@@ -14,6 +14,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 ALTERNATES_DEPTH_MAX = 5
+FETCHED_TIPS = "info/gossip-tips"
+"""In the object folder of a mirror that has borrowed packs: every id that its refs have had, one a line. Only the
+objects that these lead to belong to the repository.
+"""
 
 
 def object_folders(own: Iterable[Path], losses: list[Loss]) -> list[Path]:

@@ -121,6 +121,24 @@ def _unit(pack: str, headers: Headers, nodes: Sequence[int], wanted: bytes) -> P
     )
 
 
+def with_wanted(unit: PackUnit, wanted: bytes) -> PackUnit:
+    """The part of a unit that has the `wanted` blobs and their bases, so that no other is rebuilt."""
+    needed = bytearray(wanted)
+    for node in reversed(range(len(needed))):
+        if needed[node] and unit.bases[node] >= 0:
+            needed[unit.bases[node]] = 1
+    nodes = [node for node, yes in enumerate(needed) if yes]
+    places = {node: place for place, node in enumerate(nodes)} | {-1: -1}
+    return PackUnit(
+        unit.pack,
+        array("I", [unit.entries[node] for node in nodes]),
+        array("Q", [unit.offsets[node] for node in nodes]),
+        array("Q", [unit.ends[node] for node in nodes]),
+        array("i", [places[unit.bases[node]] for node in nodes]),
+        bytes(wanted[node] for node in nodes),
+    )
+
+
 def _bases_of(node: int, bases: array[int]) -> list[int]:
     """The chain of bases of a node, from the root of its family down."""
     chain = []

@@ -23,6 +23,7 @@ import pygit2
 from blake3 import blake3
 from pygit2.enums import Option
 
+from gossip.connectors.git.objects.alternates import FETCHED_TIPS
 from gossip.connectors.git.packs.index import PackIndex
 from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import DETACHED, PUSHED, RefSelection
@@ -55,6 +56,7 @@ REFSPECS_MAX = 512
 SILENT_SECONDS = 10.0
 """A server that has kept a request waiting this long without any answer is not asked again at once."""
 X = TypeVar("X")
+_OFFER, _GRAFTS = "refs/gossip/offer", "info/grafts"
 _EMPTY = ".polls"
 _idle: defaultdict[str, list[Any]] = defaultdict(list)
 _NAME_CHARS_MAX = 60
@@ -160,17 +162,21 @@ class Mirror:
         """Whether there is a copy, however old."""
         return os.path.isdir(os.path.join(self.path, "objects"))
 
-    def refresh(self) -> bool:
+    def refresh(self, borrow: Callable[[str], list[bytes]] | None = None) -> bool:
         """Update the mirror's refs to the selected refs of the remote; return True if any of them changed.
+
+        `borrow` gets the mirror's path, and returns commits that it has put there from another mirror.
 
         Raises RetryableError (network, time-out, mirror in use), PermanentError (no repository there, login refused),
         MisuseError (a selected ref is not there). The mirror stays readable whatever happens.
         """
         with self._held() as lock, ExitStack() as then:
             then.callback(note_size, self.path, lock)
+            self._withdraw_offer()  # of a process that was killed
+            borrowed = borrow is not None and self._fetch_borrowing(borrow)
             repository = _opened(self.path, self.remote.url)
             then.callback(_free, repository)
-            changed = self._retried(partial(self._refresh, repository))
+            changed = borrowed or self._retried(partial(self._refresh, repository))
             self._fetch_pushed(repository)
             self.fingerprint = _fingerprint(*self._listed, self._pushed.kept())
             return changed
@@ -194,6 +200,42 @@ class Mirror:
         with suppress(OSError):
             head = os.fsdecode(Path(self.path, "HEAD").read_bytes()).removeprefix("ref: ").strip()
         return self._selection.mirrors(ref, head)
+
+    def _fetch_borrowing(self, borrow: Callable[[str], list[bytes]]) -> bool:
+        """Fetch what a relative's mirror lacks. Returns False if an ordinary fetch is needed."""
+        if not self.exists:
+            _create(self.path, self.remote.url)
+        if not (offer := [name.hex() for name in borrow(self.path)]):
+            return False
+        with ExitStack() as then:
+            then.callback(self._withdraw_offer)
+            # libgit2 offers the commits that refs lead to. Grafts make each of ours the only parent of the one before.
+            grafts = "".join(" ".join(offer[at : at + 2]) + "\n" for at in range(len(offer)))
+            try:
+                for path, text in ((Path(self.path, _GRAFTS), grafts), (Path(self.path, _OFFER), f"{offer[0]}\n")):
+                    path.parent.mkdir(exist_ok=True)
+                    path.write_text(text, "ascii")
+            except OSError:
+                return False
+            repository = _opened(self.path, self.remote.url)
+            then.callback(_free, repository)
+            try:
+                return self._retried(partial(self._refresh, repository))
+            except (PermanentError, RetryableError):
+                if not self._answered or self._cancelled():
+                    raise
+        return False
+
+    def _withdraw_offer(self) -> None:
+        for name in (_OFFER, _GRAFTS):
+            with suppress(FileNotFoundError, NotADirectoryError):
+                os.unlink(os.path.join(self.path, name))
+
+    def _note_tips(self, tips: Iterable[str]) -> None:
+        """If the mirror has borrowed, record ids before refs get them."""
+        if (path := Path(self.path, "objects", FETCHED_TIPS)).exists():
+            with path.open("a", encoding="ascii") as file:
+                file.writelines(f"\n{tip}" for tip in tips)
 
     def _retried(self, request: Callable[[], X]) -> X:
         for attempt in range(1, ATTEMPTS_MAX + 1):
@@ -225,6 +267,7 @@ class Mirror:
                     if commit not in repository:
                         fetch_one(self.remote, repository, commit, self._limits, callbacks)
                     if commit not in tips:
+                        self._note_tips([commit])
                         repository.references.create(f"{PUSHED}{commit}", pygit2.Oid(hex=commit), force=True)
             except (PermanentError, RetryableError) as err:
                 why = str(err).removeprefix(f"{self.remote.name}: ")
@@ -251,6 +294,7 @@ class Mirror:
                 repository.references.delete(name)
             moved = sorted(name for name, oid in wanted.items() if have.get(name) != oid)
             if moved:
+                self._note_tips(wanted[name] for name in moved)
                 origin.fetch(_refspecs(moved), callbacks=callbacks, proxy=True)
             for name in sorted(self._present().keys() - wanted.keys()):
                 repository.references.delete(name)  # a wide refspec brings more than is wanted
@@ -270,7 +314,7 @@ class Mirror:
         return names
 
     def _present(self) -> dict[str, str]:
-        """The mirror's refs and their object ids, without HEAD and the refs of pushed commits."""
+        """The mirror's refs and their object ids, without HEAD, the offer and the refs of pushed commits."""
         refs = read_refs(os.fsencode(self.path))
         if refs.losses:
             raise PermanentError(
@@ -278,7 +322,9 @@ class Mirror:
                 "remove the folder"
             )
         named = {os.fsdecode(name): oid.hex() for name, oid in refs.ids.items()}
-        return {name: oid for name, oid in named.items() if name != "HEAD" and not name.startswith(PUSHED)}
+        return {
+            name: oid for name, oid in named.items() if name not in ("HEAD", _OFFER) and not name.startswith(PUSHED)
+        }
 
     def _update_head(self, repository: Any, head: str, wanted: dict[str, str]) -> bool:
         """Point HEAD where the remote's HEAD points; return True if nothing had to change."""

@@ -16,6 +16,8 @@ from pathlib import Path
 
 from gossip.connectors.locks import locked
 
+FAMILIES, MEMBER = ".families", ".member"
+"""The folder with one subfolder for each family of forks, and the suffix of the files there that name a mirror."""
 _OF_MIRROR = re.compile(r"(.*-[0-9a-f]{16}\.git)(\.lock|\.making|\.pushed|\.watched)?")
 _BLOCK_BYTES = 512
 
@@ -39,11 +41,19 @@ def mark_watched(mirror: str) -> None:
 
 def remove_unwanted(folder: str, wanted: Callable[[str], bool]) -> None:
     """Remove a watch's mirrors whose paths are not `wanted`, and the files beside them."""
+    removed = set()
     for mirror in _mirrors(folder):
         if not wanted(mirror) and os.path.exists(f"{mirror}.watched") and _remove(mirror, wanted):
             shutil.rmtree(f"{mirror}.pushed", ignore_errors=True)
             for suffix in (".lock", ".watched"):
                 Path(mirror + suffix).unlink(missing_ok=True)
+            removed.add(os.fsencode(os.path.basename(mirror)))
+    for member in list(Path(folder, FAMILIES).glob(f"*/*{MEMBER}")) if removed else ():
+        with suppress(OSError):
+            if member.read_bytes() in removed:
+                member.unlink()
+                if not any(member.parent.glob(f"*{MEMBER}")):
+                    shutil.rmtree(member.parent)
 
 
 def shrink(folder: str, bytes_max: int | None, in_use: Callable[[str], bool]) -> int:
