@@ -17,7 +17,7 @@ class Arrivals:
     def __init__(self, awaited: Iterable[int]) -> None:
         self.awaited = frozenset(awaited)
         self._order, self._count = shared_counters(len(self.awaited)), shared_counters(1)
-        self._failed = shared_counters(max(self.awaited) + 1)
+        self._failed = shared_counters(max(self.awaited, default=0) + 1)
         self._reasons: dict[int, str] = {}
         self._log = SharedLog(self._reasons.update)
         self._changed = threading.Condition()

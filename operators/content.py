@@ -45,7 +45,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
             if isinstance(opened, Loss):
                 result.losses.append(opened)
             elif isinstance(opened, Skip):
-                result.totals.skipped[opened.reason] += 1
+                (result.totals.notes if opened.note else result.totals.skipped)[opened.reason] += 1
                 if opened.path is not None:
                     result.totals.name_skipped(opened.reason, display_path(opened.path))
                     _by_path(tools, unit.target, opened, result)

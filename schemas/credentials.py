@@ -34,6 +34,11 @@ _WEB = frozenset({"http", "https"})
 _BUCKETS = frozenset({"abfs", "abfss", "adl", "az", "gcs", "gs", "s3", "s3a", "s3n"})
 _NAMED = frozenset("abfs abfss adl az git+ssh hdfs oci sftp ssh wasb wasbs webhdfs".split())
 """Schemes in which a name before the `@` is not secret: it is an account on the server, or a container."""
+_ORGANISATION = lazy.regex(
+    r"org(?:\+https?)?://[^@?#&]*+(?:[?&](?:kind|root|with|since|(?:not-)?(?:name|topic)|language|visibility|forks"
+    r"|archived|max-size|pushed)=[\w.,/*%+~-]*+)+"
+)
+"""An `org://` name with only its own options. A stored one must stay whole, as it is parsed to read secrets again."""
 
 
 class Url(NamedTuple):
@@ -141,6 +146,8 @@ def _last(pattern: re.Pattern[str], text: str, otherwise: int) -> int:
 def _cleaned(word: str, *, message: bool) -> str:
     """Return a word that holds at most one URL without its login."""
     body = word.rstrip(_CLOSING)
+    if body.startswith("org") and _ORGANISATION.fullmatch(body):
+        return word
     closing = word[len(body) :]
     scheme = _SCHEME.search(body)
     if scheme is None:

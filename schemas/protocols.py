@@ -65,6 +65,8 @@ class Skip:
 
     reason: str
     path: bytes | None = None
+    note: bool = False
+    """Whether `reason` is counted among the notes of the summary instead."""
 
 
 Opened = Document | Skip | Loss

@@ -77,7 +77,7 @@ class GitSource:
         if self._mode == "staged":
             self._change = StagedChange(self._repository, self._store())
         elif self._mode == "since":
-            every_ref = bool(target.option("all_refs")) or not self._selection.everything
+            every_ref = bool(target.option("all_refs") or self._selection.pulls) or not self._selection.everything
             self._change = CommittedChange(self._repository, self._store(), target.option("since"), every_ref=every_ref)
         try:
             self._repository.check_selection()
@@ -130,9 +130,9 @@ class GitSource:
 
     @cached_property
     def _links(self) -> Links | None:
-        from gossip.connectors.git.remote.links import links_of
+        from gossip.connectors.git.remote.links import links_for
 
-        return links_of(self._repository.git.setting("remote.origin.url") or "")
+        return links_for(self._target, self._repository.git.setting("remote.origin.url") or "")
 
     def plan(self) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
         """Content, and the history that places it."""

@@ -26,6 +26,8 @@ class Content(Pages):
     - `updated` changes whenever a list below the item changes. Without it, those lists are read every time.
     - `version`, `size` and `expired` describe a download.
     - `skip`, if true, leaves out the item and the lists below it.
+
+    A complete listing leaves out a parameter whose whole value is `{since}`. Only logs and artefacts can be too old.
     """
 
     key: str = ""
@@ -39,6 +41,12 @@ class Content(Pages):
     """The lists below each item."""
     newest_first: bool = False
     """Whether the items are sorted by `date`, so that the rest is not read after one that is too old."""
+    within: str = ""
+    """The field of the item above that holds this list, which then has no path and costs no request."""
+    count: str = ""
+    """The field of the item above that has the length of this list, so that an empty one costs no request."""
+    derived: Callable[[Row], Row] = lambda _names: {}
+    """Gives further or other fields of an item from all the names that fill its templates."""
 
 
 @dataclass(frozen=True)
@@ -69,6 +77,10 @@ class Host:
     """For the same parts: gives those of the organisation itself."""
     content: Mapping[str, tuple[Content, ...]] = field(default_factory=dict)
     """The lists of the parts `issues`, `pulls`, `releases`, `logs` and `artefacts`."""
+    turned_off: Callable[[Api, str, str], bool] = lambda _api, _path, _part: False
+    """Tells whether the repository with an `api` path has turned off a part, so that a refusal is no loss."""
+    located: Callable[[Api, str], str] = lambda _api, url: url
+    """Gives a signed URL for a download, if the host names that in a response and not by a redirect."""
 
     @property
     def parts(self) -> set[str]:

@@ -31,6 +31,10 @@ _SENTENCES: Final = MappingProxyType(
             "1 file encrypted by git-crypt was not read; git-crypt unlock opens it",
             "{:,} files encrypted by git-crypt were not read; git-crypt unlock opens them",
         ),
+        "expired": (
+            "1 CI log or artefact has expired, and cannot be read any more",
+            "{:,} CI logs or artefacts have expired, and cannot be read any more",
+        ),
         "folder": (
             "1 folder of a repository was scanned without its history; scan its root",
             "{:,} folders of repositories were scanned without history; scan their roots",

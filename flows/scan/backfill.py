@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gossip.flows.scan.fetch_progress import FetchProgress
+from gossip.flows.targets.copies import copies_of
 from gossip.flows.targets.fetches import Fetches
 from gossip.flows.targets.mirrors import as_lost, as_mirrored, mirror_folder, remotes_of, temporary_folder
 from gossip.schemas.errors import GossipError
@@ -32,9 +33,10 @@ class Backfill:
         self._deletes = options.state is None or bytes_max is not None
         folder, remotes = held.enter_context(mirror_folder(options.state)), remotes_of(named, options.names)
         self.fetches = Fetches(remotes, folder, bytes_max, temporary=options.state is None)
+        self.fetches.add_copies(copies := copies_of(named.targets, folder))
         paths = self.fetches.paths
         here = (as_mirrored(one, paths[one.index]) if one.index in paths else one for one in named.targets)
-        self.config = replace(named, targets=tuple(here))
+        self.config = replace(named, targets=tuple(copies.get(one.index, one) for one in here))
         """The settings with mirrors in the place of remote targets, although they have not been fetched yet."""
         self.bar: ProgressBar | None = None
         self._extracts: Extracts | None = None

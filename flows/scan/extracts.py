@@ -19,6 +19,7 @@ from gossip.connectors.git.remote.extract import extract
 from gossip.connectors.report.today import by_secret
 from gossip.flows.run.detector import build_detector
 from gossip.flows.scan.today import Searched, search_files
+from gossip.flows.targets.copies import has_copy
 from gossip.schemas.errors import GossipError
 from gossip.schemas.finding import Finding
 
@@ -42,7 +43,7 @@ class Extracts:
         """By the target's name: the places of its secrets in today's files."""
 
     def _linked(self, target: Target) -> Target:
-        if target.index not in self._mirrors:
+        if target.index not in self._mirrors or has_copy(target):
             return target
         place = os.path.join(self._folder, str(target.index))
         os.symlink(os.path.abspath(self._mirrors[target.index]), place)
@@ -59,8 +60,8 @@ class Extracts:
         """Keep what is needed of a target that has ended, and return whether its mirror can be deleted."""
         target = self.config.targets[index]
         findings, made = sorted(self._findings.pop(target.name), key=Finding.sort_key), Path(f"{target.location}.new")
-        if not findings:
-            return True
+        if not findings or has_copy(target):
+            return not findings
         with suppress(GossipError, OSError):
             files = self.searched[target.name] = search_files(self.config, target, self._detector, by_secret(findings))
             objects = {one.object_id for one in chain(findings, *files.by_value.values()) if one.object_id}

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from gossip.flows.process.stdio import is_terminal, tell
 from gossip.flows.scan.fetch_progress import FetchProgress
+from gossip.flows.targets.copies import has_copy
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, fetched, is_waiting
 
 if TYPE_CHECKING:
@@ -28,7 +29,8 @@ def fetching(
 
     A single target is fetched now. Those of a list are fetched during the scan, by the backfill that is yielded too.
     """
-    remote, backfill, bytes_max = any(map(is_waiting, config.targets)), None, mirrors_max(options)
+    remote = any(is_waiting(target) or has_copy(target) for target in config.targets)
+    backfill, bytes_max = None, mirrors_max(options)
     with ExitStack() as held:
         if bytes_max is not None and options.state is not None:
             held.callback(_shrink, options.state, bytes_max)

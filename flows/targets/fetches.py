@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.remote.mirror import mirror_name
 from gossip.connectors.git.remote.mirror_folder import shrink, size_of
+from gossip.flows.targets.copies import update_copy
 from gossip.flows.targets.mirrors import FETCHES_AT_ONCE, fetch
 from gossip.operators.arrivals import Arrivals
 from gossip.operators.server_pool import ServerPool
@@ -57,6 +58,15 @@ class Fetches:
         self._order: FetchOrder | None = None
         self._bytes = 0
         self._may_shrink = True
+        self._copies: Mapping[int, Target] = {}
+        self._servers = {index: remote.host for index, remote in remotes.items()}
+
+    def add_copies(self, copies: Mapping[int, Target]) -> None:
+        """Also update the local copies of issues and other content. Call this before `arrivals` is used."""
+        self._copies, self.arrivals = copies, Arrivals([*self._remotes, *copies])
+        self.paths |= {index: target.location for index, target in copies.items()}
+        # An API counts as a server of its own, so that fetches go on while its rate limit is waited for.
+        self._servers |= {index: f"{target.name.split('/')[2]} API" for index, target in copies.items()}
 
     def start(self, targets: Sequence[Target], show: Show) -> None:
         """Begin to fetch, unless that has been done."""
@@ -69,7 +79,7 @@ class Fetches:
             from gossip.flows.targets.fetch_order import FetchOrder
 
             self._order = FetchOrder(targets[index] for index in self._remotes)
-        ready = [index for index in self._remotes if not (self._order and self._order.waits(index))]
+        ready = [index for index in self._servers if not (self._order and self._order.waits(index))]
         # Targets that have a mirror go first, so that it is not removed before its turn.
         ready.sort(key=lambda index: (not os.path.isdir(self.paths[index]), not self._lends(index)))
         with self._changed:
@@ -96,8 +106,8 @@ class Fetches:
     def _queue(self, targets: list[int]) -> None:
         """Put targets ahead of those that wait, so that a lender's mirror is not kept for long."""
         for index in reversed(targets):
-            self._ready[self._remotes[index].host].append(index)
-        for host in (self._remotes[index].host for index in targets):
+            self._ready[self._servers[index]].append(index)
+        for host in (self._servers[index] for index in targets):
             self._tasks.append(self._pool.submit(host, partial(self._run_next, host)))
 
     def _lends(self, target: int) -> bool:
@@ -121,7 +131,10 @@ class Fetches:
             if self._stop.is_set():
                 return
             before = self._size(path)
-            failure = fetch(target, self._remotes[index], self._folder, self._show, self._stop)
+            if index in self._copies:
+                failure = update_copy(self._copies[index])
+            else:
+                failure = fetch(target, self._remotes[index], self._folder, self._show, self._stop)
             growth = self._size(path) - before
         except Exception as err:  # the planner waits for this target, so it must arrive in any case
             failure = f"it could not be fetched: {getattr(err, 'strerror', None) or type(err).__name__}"

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import Remote, is_remote, organisation_advice, parse_remote
+from gossip.flows.targets.copies import has_copy, with_copy
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.units import Target
 
@@ -69,7 +70,7 @@ def fetched(
     and with None at its end. A remote that cannot be fetched becomes a loss of the scan. Raises MisuseError.
     """
     waiting = [target for target in config.targets if is_waiting(target)]
-    if not waiting:
+    if not (waiting or any(map(has_copy, config.targets))):
         yield config
         return
     from gossip.connectors.git.remote.mirror import mirror_name
@@ -89,7 +90,7 @@ def fetched(
         finally:
             stop.set()
         pool.join()  # the caller may fork
-        yield replace(config, targets=tuple(targets))
+        yield replace(config, targets=tuple(with_copy(target, folder) for target in targets))
 
 
 def _generations(targets: list[Target]) -> Iterator[list[int]]:
@@ -151,7 +152,7 @@ def as_lost(target: Target, reason: str) -> Target:
     from gossip.connectors.git.remote.lost import REASON
 
     options = (*(pair for pair in target.options if pair[0] != REMOTE), (REASON, reason))
-    return replace(target, kind="lost", options=tuple(sorted(options)))
+    return replace(target, kind=target.kind if has_copy(target) else "lost", options=tuple(sorted(options)))
 
 
 @contextmanager

@@ -13,6 +13,7 @@ from gossip.connectors.hosts.names import Name
 from gossip.flows.targets.forks import family_options
 from gossip.flows.targets.labels import Listed
 from gossip.flows.targets.naming import by_target_name, is_organisation
+from gossip.flows.targets.repository_parts import combined, other_members, pull_options
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import TOPICS, Listing, Repository
 from gossip.schemas.summary import ANONYMOUS, Loss
@@ -46,7 +47,10 @@ def expanded(names: Sequence[str], listed: Sequence[Listed], listings: Iterable[
     members: list[Listed] = []
     for text in dict.fromkeys(filter(is_organisation, names)):
         name = checked_name(text)
-        members += members_of(name, by_name[name.shown], entries.get(text, Listed(text, {}, "")))
+        for one in members_of(name, by_name[name.shown], entries.get(text, Listed(text, {}, ""))):
+            server = {"server": name.kind + name.root} if is_remote(one.name) else {}
+            members.append(one._replace(options={**one.options, **server}))
+    members = combined(members, names)
     return Expansion(
         (*(name for name in names if not is_organisation(name)), *(one.name for one in members)),
         (*(one for one in listed if not is_organisation(one.name)), *members),
@@ -87,9 +91,11 @@ def members_of(name: Name, listing: Listing, entry: Listed) -> Iterator[Listed]:
     for one in listing.repositories:
         labels = {**_labels(one), **entry.labels}
         if not name.parts.isdisjoint(("code", "pull-refs")) and not one.unreadable:
+            options = {**families[one.id], **pull_options(name)}
             yield Listed(
-                _git_name(name, one.url), labels, listed_in, repository=one, options=families[one.id], member_of=one.url
+                _git_name(name, one.url), labels, listed_in, repository=one, member_of=one.url, options=options
             )
+    yield from other_members(name, listing, entry._replace(listed_in=listed_in), _labels, _git_name)
 
 
 def losses_of(listing: Listing) -> list[Loss]:

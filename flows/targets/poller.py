@@ -17,6 +17,7 @@ from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.mirror_folder import mark_watched
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.git.remote.urls import Login, Remote
+from gossip.flows.targets.copies import has_copy, with_copy
 from gossip.flows.targets.forks import KeptLenders
 from gossip.flows.targets.ids import item_if_readable
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, as_mirrored, borrowing_of
@@ -112,6 +113,8 @@ class Poller:
         """The target's fingerprint. Raises GossipError and OSError."""
         if self.is_mirrored(target):
             return self._mirror(target).poll()
+        if self._changes and has_copy(target):
+            mark_watched(target.location)
         with opened(target) as source:
             return cast("IncrementalSource", selected(source, selection_of(self.config))).fingerprint()
 
@@ -142,8 +145,12 @@ class Poller:
         if not self._keep and self.is_mirrored(target):
             for index in self._lenders.unneeded_after(target.index):
                 shutil.rmtree(self._mirror(self.as_named(index)).path, ignore_errors=True)
+        if not self._keep and has_copy(target):
+            shutil.rmtree(self._localized(target).location, ignore_errors=True)
 
     def _localized(self, target: Target) -> Target:
+        if has_copy(target):
+            return with_copy(target, self.folder, fetched=True)
         return as_mirrored(target, self._mirror(target).path) if self.is_mirrored(target) else target
 
     def _mirror(self, target: Target) -> Mirror:

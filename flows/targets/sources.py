@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 SOURCES = MappingProxyType(
     {
+        "content": "gossip.connectors.content.source:ContentSource",
         "files": "gossip.connectors.files.source:FileSource",
         "git": "gossip.connectors.git.source:GitSource",
         "kafka://": "gossip.connectors.kafka.source:TopicSource",
@@ -30,6 +31,8 @@ SOURCES = MappingProxyType(
     }
 )
 
+ORGANISATION_SCHEMES = ("org", "org+http", "org+https")
+"""After organisations have been listed, these name the targets of kind `content`."""
 
 GROUP = "gossip.connectors"
 """Entry point group for plugins: URL scheme to `module:SourceClass`. Plugins cannot replace entries of `SOURCES`."""
@@ -69,7 +72,8 @@ def opened(target: Target) -> Iterator[Source]:
 
 def has_connector(name: str) -> bool:
     """Return whether `SOURCES` or a plugin handles a scheme, such as `notes` for `notes://...`."""
-    return f"{name}://" in SOURCES or (name not in SOURCES and name in _installed_points().names)
+    built_in = f"{name}://" in SOURCES or name in ORGANISATION_SCHEMES
+    return built_in or (name not in SOURCES and name in _installed_points().names)
 
 
 def _installed_points() -> EntryPoints:

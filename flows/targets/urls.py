@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from gossip.flows.targets.sources import has_connector
+from gossip.flows.targets.sources import ORGANISATION_SCHEMES, has_connector
 from gossip.schemas.credentials import split_url, without_credentials
 from gossip.schemas.units import Target
 
@@ -39,6 +39,10 @@ def url_target(text: str, index: int, *, exact: bool = False) -> Target:
         address = str(parse_address(text))
         require("kafka://", "kafka")
         return Target("kafka", address, address, index=index)
+    if scheme in ORGANISATION_SCHEMES:
+        from gossip.connectors.content.target import content_target
+
+        return content_target(text, index)
     if has_connector(scheme):
         return Target(scheme, text, without_credentials(text), index=index)
     from gossip.connectors.objects.access import remember_login

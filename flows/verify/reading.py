@@ -24,7 +24,9 @@ from gossip.connectors.git.repository import origin_of
 from gossip.engine.decode.content import Content, Policy, contents
 from gossip.engine.findings import item_of
 from gossip.engine.rereading import Reading, Rereader, Sought
+from gossip.flows.targets.copies import has_copy
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, temporary_folder
+from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.sources import open_source
 from gossip.flows.targets.urls import is_elsewhere, is_url, url_target
 from gossip.schemas.errors import GossipError, RetryableError
@@ -134,6 +136,8 @@ class Targets:
 
 
 def _key(name: str) -> str:
+    if is_organisation(name):
+        return name.partition("?")[0]
     return (repository_key(name) or normal_url(name)) if is_remote(name) else name
 
 
@@ -157,10 +161,17 @@ class _StateTargets:
                 return [self._mirror(name)]
             # Kafka messages cannot be read again: offsets advance and messages expire.
             if is_url(name):
-                return [] if name.startswith("kafka://") else [url_target(name, 0)]
+                return [] if name.startswith("kafka://") else [self._url(name, target_id)]
         except GossipError:
             return []
         return self._by_id(name).get(target_id) or [_local(name, name)]
+
+    def _url(self, name: str, target_id: str) -> Target:
+        if not has_copy(target := url_target(name, 0)) or not target_id:
+            return target
+        from gossip.connectors.content.target import copy_path
+
+        return replace(target, location=copy_path(target, os.path.join(self._folder, MIRRORS_FOLDER), target_id))
 
     def _targets_by_id(self, name: str) -> dict[str, list[Target]]:
         found: dict[str, list[Target]] = {}

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.git.remote.mirror_folder import remove_unwanted, shrink
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, TableUpdates, lake_version, tidy_lake
+from gossip.flows.targets.copies import has_copy
 from gossip.operators.shared import shared_counters
 
 if TYPE_CHECKING:
@@ -139,7 +140,12 @@ class MirrorUpkeep:
         if -1 not in self._left:
             staying = {targets[index].location for index in self._left}
             remove_unwanted(folder, lambda path: path in staying or targets.has(path))
-        self._size[0] = shrink(folder, bytes_max, lambda path: any(map(self._rounds.in_use, targets.at(path))))
+        self._size[0] = shrink(folder, bytes_max, lambda path: any(map(self._is_needed, targets.at(path))))
+
+    def _is_needed(self, index: int) -> bool:
+        """A copy of issues and other content is needed by every poll, which would otherwise list everything again."""
+        targets = self._poller.targets
+        return self._rounds.in_use(index) or (has_copy(targets[index]) and targets.is_current(index))
 
     def end(self) -> None:
         """Stop the task, which must not outlive the rounds that tell it what is in use."""

@@ -34,6 +34,10 @@ OPTION, OPTION_EXCLUDED = "refs", "refs_excluded"
 """Target options that hold patterns, separated by spaces, which ref names cannot contain."""
 OPTION_STRICT = "refs_strict"
 """The target option for `RefSelection.strict`."""
+OPTION_PULLS, OPTION_ONLY_PULLS = "pull_refs", "only_pull_refs"
+"""Target options: the patterns of the refs of pull requests, and whether they replace the default refs."""
+OPTION_ATTACHED = "attached"
+"""The target option that marks a `wiki` or `snippets`. The patterns of a scan are not meant for their branches."""
 
 _GLOB = lazy.regex(r"[*?\[]")
 _STEP = lazy.regex(r"[~^]")
@@ -63,13 +67,20 @@ class RefSelection:
     """The base revision of `--since`. The ref that it names is fetched in addition to the selected ones."""
     strict: bool = field(default=False, compare=False)
     """Whether each name without wildcards must exist. A missing one is a typing error if a scan has only one target."""
+    pulls: tuple[str, ...] = ()
+    """The patterns of the refs of pull requests. They are fetched in addition, and a repository need not have any."""
     _memo: dict[str, bool] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @classmethod
     def of(cls, target: Target) -> RefSelection:
         """The selection in a target's options."""
-        included, excluded = (tuple(target.option(key).split()) for key in (OPTION, OPTION_EXCLUDED))
-        return cls(included, excluded, target.option("since"), bool(target.option(OPTION_STRICT)))
+        if target.option(OPTION_ATTACHED):
+            return cls(since=target.option("since"))
+        keys = OPTION, OPTION_EXCLUDED, OPTION_PULLS
+        included, excluded, pulls = (tuple(target.option(key).split()) for key in keys)
+        if included or target.option(OPTION_ONLY_PULLS):
+            included += pulls
+        return cls(included, excluded, target.option("since"), bool(target.option(OPTION_STRICT)), pulls)
 
     @property
     def everything(self) -> bool:
@@ -98,6 +109,10 @@ class RefSelection:
         return _joined(self.excluded)
 
     @cached_property
+    def _pulls(self) -> re.Pattern[str]:
+        return _joined(self.pulls)
+
+    @cached_property
     def _start(self) -> re.Pattern[str]:
         return _joined((_STEP.split(self.since)[0],))
 
@@ -120,14 +135,15 @@ class RefSelection:
         """Whether a ref of a remote repository is to be scanned."""
         if self.included:
             return self.selects(name) or (name == head and self.selects("HEAD"))
-        return (name.startswith(MIRRORED) or (name == "HEAD" and not head)) and self.selects(name)
+        usual = name.startswith(MIRRORED) or (name == "HEAD" and not head)
+        return (usual or self._pulls.fullmatch(name) is not None) and self.selects(name)
 
     def verify(self, repository: str, names: Iterable[str | bytes], head: str | None = None) -> None:
         """Raises MisuseError if nothing is selected. For a remote repository, pass `head` as for `mirrors`.
 
         A repository without any refs is simply empty, which is not an error.
         """
-        if self.everything:
+        if self.everything or (self.pulls and self.included == self.pulls):
             return
         known = [name for name in map(os.fsdecode, names) if not name.startswith(PUSHED)]
         matches = any(self.selects(name) if head is None else self._scans(name, head) for name in known)

@@ -1,19 +1,25 @@
-"""Links from findings to their lines on the web pages of a Git host. They are built from the URL of `origin` alone."""
+"""Links from findings to their lines on the web pages of a Git host. They are built without any request."""
 
 from __future__ import annotations
 
 import os
+import re
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import quote
 
 from gossip.connectors.disk.presence import raw_paths
+from gossip.connectors.git.refs.selection import OPTION_ATTACHED
 from gossip.connectors.git.remote.hosts import HOST, PUBLIC, kind_by_name, named_hosts, origin_remote
 from gossip.connectors.git.remote.urls import Remote
 from gossip.schemas.git_messages import is_message
 
 if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
+    from gossip.schemas.units import Target
+
+OPTION_WEB = "web"
+"""The target option with the URL of the page of a wiki or a snippet."""
 
 
 class _Routes(NamedTuple):
@@ -40,6 +46,15 @@ _ROUTES = MappingProxyType(
         ),
     }
 )
+_ATTACHED_ROUTES = MappingProxyType(
+    {
+        ("github", "wiki"): _Routes("/_compare/{commit}", "/{title}/{commit}", ""),
+        ("gitlab", "wiki"): _Routes("/pages", "/{page}?version_id={commit}", ""),
+        ("gitea", "wiki"): _Routes("/commit/{commit}", "/commit/{commit}", ""),  # it shows no old version of a page
+        ("github", "snippets"): _Routes("/{commit}", "/{commit}#file-{anchor}", "-L{line}"),
+    }
+)
+_FRONT_PAGE = _Routes("", "", "")
 _RENDERED = frozenset(
     "adoc asc asciidoc csv ipynb markdown md mdown mdx mediawiki mkd org pod rdoc rst svg textile tsv wiki".split()
 )
@@ -67,14 +82,32 @@ class Links(NamedTuple):
         *_, path = raw_paths(finding.path)
         # A crafted tree can have `..` in a path, which a browser would follow to another page of the host.
         route = routes.commit if message or not path or b".." in path.split(b"/") else routes.file
+        if "{title}" in route and finding.path.rpartition(".")[2].lower() not in _RENDERED:
+            route = routes.commit  # this file of a wiki is no page
         if route == routes.file and finding.end > finding.start and not finding.container_path:
             route += (routes.source if finding.path.rpartition(".")[2].lower() in _RENDERED else "") + routes.line
+        page = quote(os.path.splitext(path)[0])
         return self.base + route.format(
-            commit=finding.commit, path=quote(path), line=finding.line, next=finding.line + 1
+            commit=finding.commit,
+            path=quote(path),
+            line=finding.line,
+            next=finding.line + 1,
+            page=page,
+            title=page.rpartition("/")[2],
+            anchor=re.sub(rb"\W+", b"-", path.lower()).strip(b"-").decode(),
         )
 
 
-def links_of(url: str) -> Links | None:
+def links_for(target: Target, url: str) -> Links | None:
+    """Return the links of a target whose origin is at `url`, using what the listing of its organisation has said."""
+    kind, attached = target.option("server").partition("/")[0], target.option(OPTION_ATTACHED)
+    if not attached or kind == "azure":  # its wikis have the pages of a repository too
+        return links_of(url, kind.removesuffix("-dc"))
+    web = quote(target.option(OPTION_WEB), safe="%/:?&=[]", errors="replace")
+    return Links(web, _ATTACHED_ROUTES.get((kind, attached), _FRONT_PAGE)) if re.match("https?://", web) else None
+
+
+def links_of(url: str, kind: str = "") -> Links | None:
     """Return the links of the repository at a remote's URL, or None if the kind of its host is unknown.
 
     >>> links_of("git@gitlab.example.org:team/app.git").base
@@ -88,7 +121,7 @@ def links_of(url: str) -> Links | None:
     if host is None or "@" in remote.path:
         return None
     parts = quote(os.fsencode(path), safe="/%").strip("/").removesuffix(".git").split("/")
-    kind, site = _kind(host[1], host[2], parts), _site(remote, host[1])
+    kind, site = kind or _kind(host[1], host[2], parts), _site(remote, host[1])
     if host[1] == "gist.github.com" or (parts[-1].endswith(".wiki") and kind in {"github", "gitlab", "gitea"}):
         return None  # gists and wikis have no such pages
     if host[1] in _AZURE_SSH and parts[0] == "v3":

@@ -18,7 +18,7 @@ from gossip.connectors.locks import locked
 
 FAMILIES, MEMBER = ".families", ".member"
 """The folder with one subfolder for each family of forks, and the suffix of the files there that name a mirror."""
-_OF_MIRROR = re.compile(r"(.*-[0-9a-f]{16}\.git)(\.lock|\.making|\.pushed|\.watched)?")
+_OF_MIRROR = re.compile(r"(.*-[0-9a-f]{16}\.(?:git|content))(\.lock|\.making|\.pushed|\.watched)?")
 _BLOCK_BYTES = 512
 
 
