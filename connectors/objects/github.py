@@ -15,15 +15,8 @@ from urllib.parse import quote
 
 from gossip.connectors.objects.access import CONNECT_SECONDS, READ_SECONDS, storage_options
 from gossip.connectors.objects.entries import STRONG, Entry
-from gossip.connectors.objects.failures import (
-    ForeignError,
-    GoneError,
-    NotThereError,
-    RateLimitError,
-    StatusError,
-    lowered,
-    seconds_asked,
-)
+from gossip.connectors.objects.failures import ForeignError, GoneError, NotThereError, StatusError, lowered
+from gossip.connectors.objects.github_limits import github_limit
 from gossip.connectors.objects.retry_deadline import REQUESTS_AT_ONCE
 from gossip.connectors.objects.stores import STREAM_BYTES, Children, Store, WholeOnlyError
 from gossip.schemas.errors import PermanentError, RetryableError
@@ -77,7 +70,9 @@ class GithubStore(Store):
                 raise NotThereError(f"{self.place.shown}: no such repository or ref, or no token that may read it")
             if answer.status_code == 409:
                 raise RetryableError(f"{self.place.shown}: the repository is empty, or is still being made")
-            raise _limit(answer, received, token=bool(token)) or StatusError(answer.status_code, received)
+            advice = "scan a clone, which has no such limit" if token else "a token in GITHUB_TOKEN raises it"
+            limit = github_limit(answer.status_code, received, answer.content, advice, SECONDARY_SECONDS)
+            raise limit or StatusError(answer.status_code, received)
 
     def _get_json(self, path: str, field: str) -> dict[str, Any]:
         with self._request(path, "application/vnd.github+json") as answer, suppress(ValueError):
@@ -131,16 +126,3 @@ class GithubStore(Store):
     def _body(self, entry: Entry) -> Generator[bytes, None, None]:
         with self._request(f"/git/blobs/{entry.version[len(STRONG) :]}", "application/vnd.github.raw+json") as answer:
             yield from answer.iter_content(STREAM_BYTES)
-
-
-def _limit(answer: Any, headers: dict[str, str], *, token: bool) -> RateLimitError | None:
-    """Return the error for a rate-limited response, or None for any other response."""
-    if answer.status_code not in (403, 429):
-        return None
-    seconds = seconds_asked(headers)
-    advice = "scan a clone, which has no such limit" if token else "a token in GITHUB_TOKEN raises it"
-    if headers.get("x-ratelimit-remaining") == "0" and seconds is not None:
-        return RateLimitError("GitHub's rate limit", seconds + 1, advice)  # GitHub gives whole seconds
-    if seconds is not None or answer.status_code == 429 or "rate limit" in answer.text:
-        return RateLimitError("GitHub's secondary rate limit", seconds or SECONDARY_SECONDS, advice)
-    return None

@@ -1,28 +1,27 @@
 """Connecting to remote repositories through libgit2: logins, time limits, ref lists and error classes.
 
 libgit2 checks certificates and SSH host keys, and nothing here turns that off. Logins go only to libgit2 and are never
-stored. Each is tried once, when the server asks: the URL's own, then a token from the environment that belongs to the
-host, then Git's credential helpers. For SSH, the agent is tried, then the keys in ~/.ssh.
+stored. They are tried when the server asks, for HTTP in the order of `http_logins`.
+For SSH, the agent is tried, then the keys in ~/.ssh.
 """
 
 from __future__ import annotations
 
 import os
 import re
-import shutil
-import subprocess
 import time
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-from urllib.parse import urlsplit
 
 import pygit2
 from pygit2.enums import CredentialType, Option
 
+from gossip.connectors.git.remote.logins import TOKEN, http_logins
+from gossip.connectors.git.remote.rate_limits import RateLimitedError
 from gossip.connectors.git.remote.urls import Login, parse_remote
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import GossipError, MisuseError, PermanentError, RetryableError
@@ -32,28 +31,22 @@ if TYPE_CHECKING:
 
     from gossip.connectors.git.remote.urls import Remote
 
-TOKEN = "GOSSIP_GIT_TOKEN"  # noqa: S105 - the name of a variable, as the next one
-TOKEN_USER = "GOSSIP_GIT_USER"  # noqa: S105
 SSH_KEY = "GOSSIP_GIT_SSH_KEY"
-HELPER_SECONDS = 15.0
-"""The time limit for a credential helper, which must not wait for user input."""
 SSH_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
-_HELPER_BYTES_MAX = 1 << 16
-_LOOPBACK = frozenset({"localhost", "127.0.0.1", "[::1]"})
-_ANY_USER = "x-access-token"
-"""GitHub and Gitea accept any user name with a token."""
 REASON_CHARS_MAX = 300
 _PERMANENT = re.compile(
-    r"status code: (40[0-9]|41[0-9])|authentication|certificate|host ?key|not found|does not exist|not exported|denied"
+    r"status code: (4[01][0-9]|451)|authentication|certificate|host ?key|not found|does not exist|not exported|denied"
     r"|not permitted|failed to resolve path|could not find repository|unsupported|object format"
     r"|invalid (url|content|pkt)|content[ -]type|unexpected content|too many redirects|cannot redirect|no such file"
 )
 _USUAL = ("refs/heads/main", "refs/heads/master")
-_TRANSIENT = re.compile(r"status code: (408|425|429|5\d\d)")
+_TRANSIENT = re.compile(r"status code: (408|425|5\d\d)")
 _HOST_KEY = "the server's key is not in ~/.ssh/known_hosts, or is another one; connect once with ssh to check it"
 _CLONE = "clone it with Git, and scan the clone"
 _HINTS = (
     ("status code: 404", "check the URL; a private repository may need a login"),
+    ("status code: 403", "the server refuses this: it is blocked, or the login lacks a right or single sign-on"),
+    ("status code: 451", "the host has blocked it for legal reasons"),
     ("status code: 40", "the server refuses this"),
     ("status code: 429", "the server asks for fewer requests; try again later"),
     ("resolve address", "check the name of the host, and the network"),
@@ -66,67 +59,6 @@ _HINTS = (
     ("object format", _CLONE),
     ("extensions.refstorage", _CLONE),
 )
-
-
-def http_logins(remote: Remote, environ: Mapping[str, str]) -> Iterator[tuple[str, Login]]:
-    """Yield (origin, login) for HTTP, likeliest first. Helpers run only after the earlier logins were refused."""
-    if remote.login is not None:
-        yield "the URL", remote.login
-    yield from _tokens(remote, environ)
-    filled = _from_helpers(remote, environ)
-    if filled is not None:
-        yield "Git's credential helper", filled
-
-
-def _tokens(remote: Remote, environ: Mapping[str, str]) -> Iterator[tuple[str, Login]]:
-    """The tokens in the environment that belong to the remote's host. Only for HTTPS or loopback connections."""
-    host = remote.host.rsplit(":", 1)[0] if not remote.host.endswith("]") else remote.host
-    if remote.scheme != "https" and host not in _LOOPBACK:
-        return
-    if environ.get(TOKEN):
-        yield TOKEN, Login(environ.get(TOKEN_USER) or _ANY_USER, environ[TOKEN])
-    if host in {"github.com", _host_of(environ.get("GITHUB_SERVER_URL", ""))}:
-        for name in ("GITHUB_TOKEN", "GH_TOKEN"):
-            if environ.get(name):
-                yield name, Login(_ANY_USER, environ[name])
-    if host in {"gitlab.com", environ.get("CI_SERVER_HOST")}:
-        if environ.get("GITLAB_TOKEN"):
-            yield "GITLAB_TOKEN", Login("oauth2", environ["GITLAB_TOKEN"])
-        if environ.get("CI_JOB_TOKEN"):
-            yield "CI_JOB_TOKEN", Login("gitlab-ci-token", environ["CI_JOB_TOKEN"])
-
-
-def _host_of(url: str) -> str | None:
-    return urlsplit(url).hostname
-
-
-def _from_helpers(remote: Remote, environ: Mapping[str, str]) -> Login | None:
-    """The login from a non-interactive `git credential fill`. None if there is none, or Git is not installed."""
-    git = shutil.which("git", path=environ.get("PATH"))
-    if git is None:
-        return None
-    fields = {"protocol": remote.scheme, "host": remote.host, "path": remote.path.strip("/")}
-    if remote.login is not None and remote.login.user:
-        fields["username"] = remote.login.user
-    request = "".join(f"{key}={value}\n" for key, value in fields.items()) + "\n"
-    silent = {"GIT_TERMINAL_PROMPT": "0", "GIT_ASKPASS": "", "SSH_ASKPASS": "", "GCM_INTERACTIVE": "never"}
-    try:
-        done = subprocess.run(
-            [git, "-c", "core.askPass=", "credential", "fill"],
-            input=request.encode(),
-            capture_output=True,
-            timeout=HELPER_SECONDS,
-            check=False,
-            cwd=os.path.sep,
-            env={**environ, **silent},
-        )
-    except (OSError, subprocess.TimeoutExpired):
-        return None
-    if done.returncode != 0:
-        return None
-    lines = done.stdout[:_HELPER_BYTES_MAX].decode("utf-8", "replace").splitlines()
-    found = dict(line.split("=", 1) for line in lines if "=" in line)
-    return Login(found.get("username", ""), found["password"]) if found.get("password") else None
 
 
 def key_files(environ: Mapping[str, str]) -> list[tuple[Path, Path | None]]:
@@ -186,7 +118,10 @@ class Callbacks(pygit2.RemoteCallbacks):
         self._limits = limits
         self._progress = progress
         self._cancelled = cancelled or (lambda: False)
-        self._logins = http_logins(remote, os.environ)
+        self._unused: list[str] = []
+        self._logins = http_logins(remote, os.environ, self._unused.append)
+        self.login: Login | None = None
+        """The HTTP login that was sent last."""
         self._keys: Iterator[Any] | None = None
         self.secrets: set[str] = set()
         self.tried: list[str] = []
@@ -213,6 +148,7 @@ class Callbacks(pygit2.RemoteCallbacks):
         for where, login in self._logins:
             self.tried.append(where)
             self.secrets |= _forms(login)
+            self.login = login
             return pygit2.UserPass(login.user, login.password)
         raise self._refused()
 
@@ -229,9 +165,9 @@ class Callbacks(pygit2.RemoteCallbacks):
         if self._remote.scheme == "ssh":
             hint = f"load a key into the SSH agent, or name one in {SSH_KEY}"
         else:
-            hint = f"set {TOKEN}, or a Git credential helper"
+            hint = "; ".join(self._unused) or f"set {TOKEN}, or a Git credential helper"
         if self.tried:
-            return Refused(f"{name}: login refused (tried {', '.join(self.tried)}); {hint}")
+            return Refused(f"{name}: login refused (tried {', '.join(dict.fromkeys(self.tried))}); {hint}")
         return Refused(f"{name}: asks for a login, and there is none; {hint}")
 
     def transfer_progress(self, stats: Any) -> None:
@@ -293,6 +229,10 @@ def explained(remote: Remote, err: Exception, callbacks: Callbacks) -> GossipErr
     said = f"{remote.name}: {text}{hint}"
     if "status code: 401" in lower or "authentication replays" in lower:
         return callbacks._refused()  # noqa: SLF001 - the same module
+    if "unexpected authentication failure" in lower:  # libgit2 asks for another login only on a new connection
+        return RetryableError(f"{remote.name}: the login was refused during the fetch; has it expired?")
+    if "status code: 429" in lower:
+        return RateLimitedError(said, replace(callbacks.at, login=callbacks.login))
     if _PERMANENT.search(lower) and not _TRANSIENT.search(lower):
         return PermanentError(said)
     return RetryableError(said)

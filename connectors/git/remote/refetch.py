@@ -19,6 +19,7 @@ from gossip.connectors.git.refs.files import read_refs
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, fetch_one
 from gossip.connectors.git.remote.mirror import Mirror
+from gossip.connectors.git.remote.rate_limits import within_rate_limit
 from gossip.connectors.git.remote.urls import Remote
 from gossip.schemas.errors import GossipError, RetryableError
 
@@ -79,10 +80,14 @@ class Refetch:
 
     def _fetch_commit(self, commit: str) -> None:
         limits, received = FetchLimits(), deque[object](maxlen=1)
+
+        def fetch() -> None:
+            callbacks = Callbacks(self._remote, limits, received.append)
+            fetch_one(self._remote, pygit2.Repository(self.path), commit, limits, callbacks)
+
         for _ in range(2):
-            callbacks = Callbacks(self._remote, limits, received.append, lambda: False)
             try:
-                fetch_one(self._remote, pygit2.Repository(self.path), commit, limits, callbacks)
+                within_rate_limit(self._remote, fetch)
                 return
             except GossipError as err:
                 if received or not _NOT_OFFERED.search(str(err).lower()):

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 DEFAULT_PORTS = MappingProxyType({"file": 0, "git": 9418, "http": 80, "https": 443, "ssh": 22})
 """The URL schemes of Git repositories, with their default ports."""
 
+SERVER = "server"
+"""The option of an organisation's member that has the kind and the root of its server, such as `gitlab/git`."""
 URL_CHARS_MAX = 4096
 FORGES = frozenset({"bitbucket.org", "codeberg.org", "gitea.com", "github.com", "gitlab.com"})
 """Hosts on which every path of one or two components is a repository, even if it looks like a file name."""
@@ -41,6 +43,12 @@ class Login(NamedTuple):
     user: str
     password: str
 
+    def basic(self) -> str:
+        """Return the value of the header `Authorization` that Git sends."""
+        from base64 import b64encode
+
+        return f"Basic {b64encode(':'.join(self).encode('utf-8', 'surrogateescape')).decode()}"
+
 
 @dataclass(frozen=True, slots=True)
 class Remote:
@@ -58,13 +66,23 @@ class Remote:
     """The login that was part of the URL."""
     known_as: str = field(default="", repr=False)
     """The identity that a state has for the repository, which may be that of another URL."""
+    kind: str = field(default="", repr=False)
+    """The kind of its host, if it is a member of an organisation. It decides which tokens the host gets."""
+    root: str = field(default="", repr=False)
+    """The path below which that host's server lies, such as `/git`."""
 
     def of(self, target: Target) -> Remote:
-        """This remote with the identity, and so the mirror, that a state has given its target."""
+        """This remote on its target's server, with the identity, and so the mirror, that a state has given it."""
+        remote = self.on(target.option(SERVER))
         if not target.option(KNOWN_AS):
-            return self
+            return remote
         kept = kept_identity(target, self.identity.encode("utf-8", "surrogateescape"))
-        return replace(self, known_as=kept.decode("utf-8", "surrogateescape"))
+        return replace(remote, known_as=kept.decode("utf-8", "surrogateescape"))
+
+    def on(self, server: str) -> Remote:
+        """This remote with the kind and the root that a value of the option `SERVER` gives, unless that is empty."""
+        kind, slash, root = server.partition("/")
+        return replace(self, kind=kind, root=slash + root) if server else self
 
     @property
     def identity(self) -> str:
