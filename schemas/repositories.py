@@ -37,6 +37,8 @@ class Repository(NamedTuple):
     empty: bool = False
     unreadable: str = ""
     """Why it cannot be fetched, if the listing says so."""
+    wiki: bool = True
+    """False if the listing says that its wiki is turned off."""
 
 
 class Attached(NamedTuple):

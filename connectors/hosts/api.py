@@ -60,8 +60,6 @@ class Host:
     """Lists the repositories of a name. If it raises GossipError, the earlier pages are still used."""
     by_id: Callable[[Api, Repository], Row]
     """Requests a repository again, whatever its name is now, with its `parent_id`. Raises NotThereError."""
-    variable: str = "GOSSIP_GIT_TOKEN"
-    """The variable to recommend for a token."""
     authorization: Callable[[Login], str] = bearer
     limit: Limit = usual_limit
     headers: Mapping[str, str] = field(default_factory=dict)
@@ -101,7 +99,7 @@ class Api:
         """Sends no request."""
         self.name, self.host = name, host_of(name.kind)
         base = self.host.base(name)
-        self.access = HostAccess(name, base, self.host.authorization, self.host.variable)
+        self.access = HostAccess(name, self.host.authorization)
         self.client = Client(base, self.access, self.host.limit, self.host.headers)
 
     def pages(self, pages: Pages, **names: Any) -> Iterator[Page]:

@@ -27,7 +27,8 @@ def _discussions(part: str, *below: Content) -> tuple[Content, ...]:
     """Return the lists of issues or of pull requests. GitHub has both in the same lists."""
     pulls, own = part == "pulls", _TEXT | {"number": "number", "title": "title", "updated": "updated_at"}
     own["skip"] = lambda item: (item.get("pull_request") is not None) != pulls
-    comment = _TEXT | {"number": partial(_number, "issue_url"), "skip": lambda item: _is_on_pull(item) != pulls}
+    comment: dict[str, Field] = {**_TEXT, "number": partial(_number, "issue_url")}
+    comment["skip"] = lambda item: _is_on_pull(item) != pulls
     return (
         _list("{+api}/issues?state=all&" + _CHANGED, own, key=part + "/{number}", each=below),
         _list("{+api}/issues/comments?" + _CHANGED, comment, key=part + "/{number}/comments/{id}"),

@@ -103,6 +103,7 @@ def repository_of(name: Name, row: Row) -> Repository:
         created=unix_time(row.get("created")),
         pushed=unix_time(row.get("pushed")),
         empty=bool(row.get("empty")),
+        wiki=row.get("wiki") is not False,
     )
 
 
@@ -166,5 +167,5 @@ def _loss(name: Name, where: str, err: GossipError) -> Loss:
 
 
 def _not_found(api: Api) -> Loss:
-    hidden = f"it needs a login in {api.host.variable}" if api.access.anonymous else "the login may not see it"
+    hidden = f"it needs a login; {api.access.advice}" if api.access.anonymous else "the login may not see it"
     return Loss(NOT_FOUND, api.name.shown, f"{api.host.title} has nothing of that name here, or {hidden}")

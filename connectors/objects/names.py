@@ -15,7 +15,6 @@ from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from urllib.parse import quote, unquote
 
-from gossip.connectors.git.remote.urls import is_remote
 from gossip.schemas.credentials import Url, is_token, public_part, split_url, without_credentials
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.queries import Query
@@ -94,9 +93,9 @@ class Place:
         return "" if self.protocol in _LOGINS or "::" not in self.address else self.url.partition("::")[2]
 
 
-def is_objects(text: str) -> bool:
-    """Whether a target is an object URL: a URL that is neither a Git remote nor an existing path."""
-    return _URL.fullmatch(text) is not None and not os.path.lexists(text) and not is_remote(text)
+def has_scheme(text: str) -> bool:
+    """Whether a target has the form of a URL, and is no existing path."""
+    return _URL.fullmatch(text) is not None and not os.path.lexists(text)
 
 
 def parse_url(text: str, *, exact: bool = False) -> Place:

@@ -111,6 +111,9 @@ class Client:
     Its methods raise GossipError: NotThereError for the statuses 404 and 410, and DeniedError for 403.
     """
 
+    quota = ""
+    """Clients with another value wait neither for this one's rate limits nor for its requests."""
+
     def __init__(
         self, base: str, access: Access | None = None, limit: Limit = usual_limit, headers: Mapping[str, str] = {}
     ) -> None:
@@ -139,7 +142,7 @@ class Client:
                 yield piece
 
     def _retried(self, where: str, attempt: Callable[[], Any]) -> Any:
-        retrying = partial(Requester(self.server.name, self._policy), where, attempt, listed=False)
+        retrying = partial(Requester(self.server.name + self.quota, self._policy), where, attempt, listed=False)
         for refusals in count():
             try:
                 return retrying()
@@ -147,12 +150,12 @@ class Client:
                 err.limit.seconds = err.limit.seconds or LIMIT_SECONDS * 2**refusals
                 if refusals == _LIMITS_MAX:
                     raise judged(err.limit).error(where) from None
-                connections_to(self.server).hold(err.limit.seconds, judged(err.limit))
+                connections_to(self.server, self.quota).hold(err.limit.seconds, judged(err.limit))
                 self._await_limit(where)
         raise AssertionError("a loop that returns or raises")
 
     def _await_limit(self, where: str) -> None:
-        connections = connections_to(self.server)
+        connections = connections_to(self.server, self.quota)
         while (limit := connections.limit) is not None and (seconds := limit[0] - time.monotonic()) > 0:
             if seconds > max(LIMIT_SECONDS_MAX, self._policy.deadline):
                 raise RetryableError(f"{limit[1].error(where)}; to wait that long, set {VARIABLE}={seconds + 60:.0f}")

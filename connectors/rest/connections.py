@@ -71,13 +71,13 @@ class Connections:
             self.limit = until, problem
 
 
-def connections_to(server: Server) -> Connections:
+def connections_to(server: Server, quota: str = "") -> Connections:
     """Return the connections to a server. A forked child gets new ones, because it must not share sockets."""
-    return _connections(os.getpid(), server)
+    return _connections(os.getpid(), server, quota)
 
 
 @cache
-def _connections(_process: int, server: Server) -> Connections:
+def _connections(_process: int, server: Server, _quota: str) -> Connections:
     return Connections(server)
 
 

@@ -6,6 +6,7 @@
     lock          held by the processes of the run that uses the folder; names the first of them
     targets.json  absolute paths of targets that were given as relative ones, so that their secrets can be read again
     identities.json  the identity that each spelling of a repository's URL stands for
+    servers.json  the kind and root of each server that an organisation was scanned on, for the logins of later fetches
     catalog.json  a copy of the lake's labels, renames and retirements of targets
     asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
     health.json   when each target was last read, and its last error; health-share.json has those of a whole share
@@ -49,6 +50,7 @@ LOCK_WAIT_SECONDS = 5.0
 _FORMAT, _KEY, _LOCK, _UNPARKED = "format.json", "tenant.key", "lock", "unparked.json"
 _UNPARKED_LOCK, _TARGETS, _IDENTITIES = "unparked.lock", "targets.json", "identities.json"
 _CATALOG = "catalog.json"
+_SERVERS = "servers.json"
 _LOCK_BYTES_MAX = 4096
 
 
@@ -132,6 +134,19 @@ def folders_of(folder: str) -> dict[str, list[str]]:
     """Every absolute path that each target name has stood for: `.` depends on where it was typed."""
     with explained(folder):
         return _read_json(folder, _TARGETS) or {}
+
+
+def note_servers(folder: str, servers: Mapping[str, str]) -> None:
+    """Record the target option `server` of hosts."""
+    if servers and not servers.items() <= (known := servers_of(folder)).items():
+        with explained(folder):
+            _write(folder, _SERVERS, json.dumps({**known, **servers}).encode(), 0o644)
+
+
+def servers_of(folder: str) -> dict[str, str]:
+    """The target option `server` of each host that has had one."""
+    with explained(folder):
+        return _read_json(folder, _SERVERS) or {}
 
 
 def note_identities(folder: str, record: Mapping[str, Any]) -> None:

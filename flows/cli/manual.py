@@ -24,6 +24,7 @@ EXIT_CODES = (
 ENVIRONMENT = (
     ("GOSSIP_CACHE_DIR", "Where compiled rules are kept; default: gossip in the user's cache folder."),
     ("GOSSIP_GIT_TOKEN, GOSSIP_GIT_USER, GOSSIP_GIT_SSH_KEY", "Credentials for remote repositories."),
+    ("GOSSIP_GITHUB_APP_ID, GOSSIP_GITHUB_APP_KEY_FILE", "The GitHub App to log in as."),
     ("GOSSIP_NATIVE", "0: use the Python versions of the C extensions; slower, with equal results."),
     ("GOSSIP_STATE", "The default state folder."),
     ("GOSSIP_STORE_PATIENCE", "Seconds to keep retrying a store that does not respond; default: 180."),

@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from gossip.connectors.git.identity import known_as
 from gossip.connectors.git.remote.hosts import origin_remote, repository_key
 from gossip.connectors.git.remote.lost import LostSource
-from gossip.connectors.git.remote.urls import normal_url
+from gossip.connectors.git.remote.urls import SERVER, normal_url
 from gossip.connectors.git.repository import origin_of
-from gossip.connectors.state.folder import folders_of, identities_of, note_identities
+from gossip.connectors.state.folder import folders_of, identities_of, note_identities, note_servers
 from gossip.engine.findings import item_of
 from gossip.flows.process.child import run_in_child
 from gossip.flows.process.errors import keeping_misuse
@@ -54,6 +54,7 @@ def with_identities(config: ScanConfig, state: State, *, shared: bool = False, f
     """
     urls = {t: t.location if is_waiting(t) else origin_of(t.location) for t in config.targets if t.kind == "git"}
     spellings = {target: normal_url(url) for target, url in urls.items() if url}
+    note_servers(state.folder, {one.split("/")[0]: its for t, one in spellings.items() if (its := t.option(SERVER))})
     stored = identities_of(state.folder)
     own = _parsed(stored, state.folder)
     known = own if stored.get("shared") or not shared else {}

@@ -74,7 +74,7 @@ def use_stores(config: ScanConfig, options: ScanOptions) -> None:
     from gossip.flows.run.lake_names import storage_options
 
     used = use_storage_options(config, storage_options(options.storage_options))
-    if used and not options.quiet:
+    if (used or any(map(is_waiting, config.targets))) and not options.quiet:
         from gossip.flows.targets.waits import say_waits
 
         say_waits()

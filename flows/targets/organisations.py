@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import quote
 
-from gossip.connectors.git.remote.urls import is_remote
+from gossip.connectors.git.remote.urls import SERVER, is_remote
 from gossip.connectors.hosts.listing import NOT_FOUND, checked_name, listing_of
 from gossip.connectors.hosts.names import Name
 from gossip.flows.targets.forks import family_options
@@ -48,7 +48,7 @@ def expanded(names: Sequence[str], listed: Sequence[Listed], listings: Iterable[
     for text in dict.fromkeys(filter(is_organisation, names)):
         name = checked_name(text)
         for one in members_of(name, by_name[name.shown], entries.get(text, Listed(text, {}, ""))):
-            server = {"server": name.kind + name.root} if is_remote(one.name) else {}
+            server = {SERVER: name.kind + name.root} if is_remote(one.name) else {}
             members.append(one._replace(options={**one.options, **server}))
     members = combined(members, names)
     return Expansion(

@@ -21,9 +21,10 @@ def is_url(text: str) -> bool:
     """Return whether `text` is a URL of something other than local files or a Git repository."""
     if "://" not in text:
         return False
-    from gossip.connectors.objects.names import is_objects
+    from gossip.connectors.git.remote.urls import is_remote
+    from gossip.connectors.objects.names import has_scheme
 
-    return is_objects(text)
+    return has_scheme(text) and not is_remote(text)
 
 
 def url_target(text: str, index: int, *, exact: bool = False) -> Target:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.detect import enclosing, is_repository
 from gossip.connectors.git.remote.hosts import origin_remote, repository_key
-from gossip.connectors.git.remote.urls import Remote, is_remote, normal_url, parse_remote
+from gossip.connectors.git.remote.urls import SERVER, Remote, is_remote, normal_url, parse_remote
 from gossip.connectors.git.repository import origin_of
 from gossip.engine.decode.content import Content, Policy, contents
 from gossip.engine.findings import item_of
@@ -80,7 +80,7 @@ class Targets:
             found = by_name.get(name) or by_key().get(_key(name))  # an earlier run may have spelled it otherwise
             return [found] if found else []
 
-        return cls(named, lambda target: remote(target.index))
+        return cls(named, lambda target: (its := remote(target.index)) and its.on(target.option(SERVER)))
 
     @classmethod
     def of_state(cls, folder: str, *, local: bool = False) -> Targets:
@@ -145,12 +145,13 @@ class _StateTargets:
     """Resolves the target names stored in the lake of a state."""
 
     def __init__(self, folder: str) -> None:
-        from gossip.connectors.state.folder import folders_of
+        from gossip.connectors.state.folder import folders_of, servers_of
         from gossip.flows.run.identities import recorded_identities
 
         self._folder = folder
         self._folders = folders_of(folder)
         self._identities = recorded_identities(folder)
+        self._servers = servers_of(folder)
         self._mirrors: dict[Target, Remote] = {}
         self._by_id = cache(self._targets_by_id)
 
@@ -195,7 +196,8 @@ class _StateTargets:
     def remote(self, target: Target) -> Remote | None:
         """Return the server of a mirror. The URL that it last fetched from is preferred: a name has no SSH user."""
         named = self._mirrors.get(target)
-        return named and (origin_remote(origin_of(target.location)) or named)
+        found = named and (origin_remote(origin_of(target.location)) or named)
+        return found and found.on(self._servers.get(found.host, ""))
 
 
 def _local(name: str, path: str) -> Target:

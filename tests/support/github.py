@@ -15,6 +15,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
+from gossip.connectors.rest import connections
 from tests.support.forge import Forge, Loopback
 
 APP_ID, USER, TOKEN = "4711", "ada", "made-up-for-ada"
@@ -97,11 +98,24 @@ class GitHub(Forge):
     def add(self, path, files=None, *, private=True, parent=None, **more):
         """Add a repository to the API, and with `files` also to Git."""
         self.repositories[path] = {
-            "id": next(self._ids), "full_name": path, "owner": {"login": path.partition("/")[0]},
-            "html_url": f"{self.web}/{path}", "clone_url": f"{self.web}/{path}.git", "size": 0, "topics": [],
-            "private": private, "visibility": "private" if private else "public", "language": None,
-            "fork": bool(parent), "archived": False, "disabled": False, "has_wiki": True,
-            "created_at": "2020-01-01T00:00:00Z", "pushed_at": None, "temp_clone_token": "never-kept", **more,
+            "id": next(self._ids),
+            "full_name": path,
+            "owner": {"login": path.partition("/")[0]},
+            "html_url": f"{self.web}/{path}",
+            "clone_url": f"{self.web}/{path}.git",
+            "size": 0,
+            "topics": [],
+            "private": private,
+            "visibility": "private" if private else "public",
+            "language": None,
+            "fork": bool(parent),
+            "archived": False,
+            "disabled": False,
+            "has_wiki": True,
+            "created_at": "2020-01-01T00:00:00Z",
+            "pushed_at": None,
+            "temp_clone_token": "never-kept",
+            **more,
         }
         self.parents[path] = {"parent": self.repositories[parent]} if parent else {}
         if files:
@@ -253,6 +267,7 @@ def github(request, tmp_path, monkeypatch):
     monkeypatch.setenv("GH_ENTERPRISE_TOKEN", TOKEN)
     with Storage() as storage, GitHub(tmp_path / "served", storage, getattr(request, "param", "")) as server:
         yield server
+    connections._connections.cache_clear()  # a later server with this port must not inherit a rate limit
 
 
 @pytest.fixture

@@ -74,6 +74,12 @@ def app_of(remote: Remote, environ: Mapping[str, str]) -> App:
     return _apps.get(key) or _apps.setdefault(key, App(*key))
 
 
+class _LoginClient(Client):
+    """Other requests wait for a token, and fetches need one while the API's limit is reached."""
+
+    quota = " login"
+
+
 class _Token(NamedTuple):
     value: str = ""
     made: float = -math.inf
@@ -85,7 +91,7 @@ class App:
     """One App on one server. Safe to use from several threads, and after a fork. Its methods raise GossipError."""
 
     def __init__(self, api: str, app_id: str, key_file: str) -> None:
-        self._client = Client(api, _Signer(app_id, key_file), limit_of, HEADERS)
+        self._client = _LoginClient(api, _Signer(app_id, key_file), limit_of, HEADERS)
         self._tokens: dict[str, _Token] = {}
 
     def accounts(self) -> list[str]:
@@ -131,7 +137,8 @@ class App:
     def _is_valid(self, token: str) -> bool:
         request = Request("/installation/repositories?per_page=1", _WHERE, {"Authorization": f"Bearer {token}"})
         with suppress(GossipError):
-            Client(self._client.base, None, limit_of, HEADERS).send(request)
+            client = _LoginClient(self._client.base, None, lambda _response: None, HEADERS)
+            client.send(request._replace(expected=(403, 429)))  # only a valid token has a rate limit
             return True
         return False
 

@@ -11,7 +11,7 @@ from urllib.parse import quote
 from gossip.connectors.disk.presence import raw_paths
 from gossip.connectors.git.refs.selection import OPTION_ATTACHED
 from gossip.connectors.git.remote.hosts import HOST, PUBLIC, kind_by_name, named_hosts, origin_remote
-from gossip.connectors.git.remote.urls import Remote
+from gossip.connectors.git.remote.urls import SERVER, Remote
 from gossip.schemas.git_messages import is_message
 
 if TYPE_CHECKING:
@@ -100,7 +100,7 @@ class Links(NamedTuple):
 
 def links_for(target: Target, url: str) -> Links | None:
     """Return the links of a target whose origin is at `url`, using what the listing of its organisation has said."""
-    kind, attached = target.option("server").partition("/")[0], target.option(OPTION_ATTACHED)
+    kind, attached = target.option(SERVER).partition("/")[0], target.option(OPTION_ATTACHED)
     if not attached or kind == "azure":  # its wikis have the pages of a repository too
         return links_of(url, kind.removesuffix("-dc"))
     web = quote(target.option(OPTION_WEB), safe="%/:?&=[]", errors="replace")

@@ -30,6 +30,7 @@ from gossip.connectors.git.refs.selection import DETACHED, PUSHED, RefSelection
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, connect, fetch_one, heads, talking
 from gossip.connectors.git.remote.mirror_folder import note_size
 from gossip.connectors.git.remote.pushed import PushedCommits
+from gossip.connectors.git.remote.rate_limits import within_rate_limit
 from gossip.connectors.locks import locked
 from gossip.engine.retry import Backoff
 from gossip.schemas.errors import MisuseError, PermanentError, RetryableError
@@ -241,7 +242,7 @@ class Mirror:
         for attempt in range(1, ATTEMPTS_MAX + 1):
             began, self._answered = time.monotonic(), False
             try:
-                return request()
+                return within_rate_limit(self.remote, request, self._cancelled)
             except RetryableError:
                 silent = not self._answered and time.monotonic() - began > SILENT_SECONDS
                 if attempt == ATTEMPTS_MAX or silent or self._cancelled():

@@ -9,6 +9,7 @@ import pytest
 from pygit2.enums import CredentialType
 
 from gossip.connectors.git.remote.client import Callbacks, FetchLimits, Refused, explained
+from gossip.connectors.git.remote.rate_limits import RateLimitedError
 from gossip.connectors.git.remote.urls import parse_remote
 from gossip.schemas.errors import PermanentError, RetryableError
 
@@ -36,7 +37,8 @@ def test_ssh_logins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     [
         ("unexpected http status code: 500", RetryableError),
         ("unexpected http status code: 408", RetryableError),
-        ("unexpected http status code: 429", RetryableError),
+        ("unexpected http status code: 429", RateLimitedError),
+        ("unexpected http status code: 451", PermanentError),
         ("failed to resolve address for x: Temporary failure in name resolution", RetryableError),
         ("early EOF", RetryableError),
         ("SSL error: unexpected eof while reading", RetryableError),

@@ -129,7 +129,6 @@ def test_each_sign_of_a_limit(github, monkeypatch, status, sign, waits):
     left = [said(status, "You have exceeded a rate limit.", headers | ({sign: "180"} if "-" in sign else {}))] * 2
     github.odd = lambda _path, query: "page" in query and left and left.pop()
     assert _outcome(github) == (ACME, [])
-    connections._connections.cache_clear()
     assert ([round(one / 60) for one in slept], ["rate limit" in line for line in lines]) == (waits, [True, True])
 
 

@@ -128,6 +128,15 @@ def test_a_token_that_expires_within_a_fetch(github, app, mirror):
     assert (mirror.refresh(), github.tokens_made) == (True, 2)
 
 
+def test_a_token_is_renewed_while_the_api_is_limited(github, app, mirror):
+    """Fetches go on. The limit is too long to be waited for, so a request that heeded it would fail."""
+    github.odd = lambda path, _query: path == ONE.url and (429, {"Retry-After": "9000"}, b"")
+    with pytest.raises(RetryableError, match="rate limit"):
+        Api(checked_name(github.name())).client.send(ONE)
+    github.logins.clear()
+    assert (mirror.refresh(), github.tokens_made) == (True, 2)
+
+
 def test_a_repository_that_refuses_every_token(github, app, mirror):
     """It does not cost a new token each time."""
     github.odd = lambda path, _query: ".git/" in path and BAD_LOGIN

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from gossip.connectors.objects.access import remember_login, storage_options, use_options
-from gossip.connectors.objects.names import check_protocol, is_objects, parse_url
+from gossip.connectors.objects.names import check_protocol, parse_url
 from gossip.flows.run.config import scan_config
+from gossip.flows.targets.urls import is_url
 from gossip.schemas.errors import MisuseError
 
 WORD = "some" + "-word"
@@ -33,7 +34,7 @@ WORD = "some" + "-word"
 def test_every_spelling(text: str, url: str, shown: str) -> None:
     """One name for each place, without passwords."""
     place = parse_url(text)
-    assert (is_objects(text), place.url, place.shown) == (True, url, shown)
+    assert (is_url(text), place.url, place.shown) == (True, url, shown)
     assert WORD not in repr(place) + place.url + place.shown
 
 
@@ -48,7 +49,7 @@ def test_logins_where_none_fit(text: str) -> None:
 @pytest.mark.parametrize("text", ["a/b", "-", "git+https://h/x.sql", "https://h/t/app", "ssh://h/x", "https://h/a.git"])
 def test_what_is_none(text: str) -> None:
     """Paths, and URLs of Git."""
-    assert not is_objects(text)
+    assert not is_url(text)
 
 
 @pytest.mark.parametrize("name", ["no-such", "file", "reference", "simplecache"])
