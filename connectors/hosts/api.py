@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from importlib import import_module
 from typing import Any
@@ -10,9 +11,12 @@ from typing import Any
 from gossip.connectors.git.remote.urls import Login
 from gossip.connectors.hosts.access import HostAccess, bearer
 from gossip.connectors.hosts.names import Name
+from gossip.connectors.objects.failures import DeniedError
 from gossip.connectors.rest.client import Client, Limit, usual_limit
 from gossip.connectors.rest.pages import Page, Pages, Row, pages_of, rows_of
 from gossip.schemas.repositories import Attached, Repository
+
+SHA256_REASON = "it has SHA-256 object ids, which cannot be fetched; clone it with Git, and scan the clone"
 
 
 @dataclass(frozen=True)
@@ -109,6 +113,27 @@ class Api:
     def rows(self, pages: Pages, **names: Any) -> Iterator[Row]:
         """Yield the items of a list."""
         return rows_of(self.client, pages, names, self.name.shown)
+
+    def all_rows(self, pages: Pages, key: str, **names: Any) -> Iterator[Row]:
+        """Yield each item of a list without a total once. Several pages are read twice, as a deletion shifts them."""
+        seen, count = set[str](), 0
+        for _ in range(2):
+            for page in self.pages(pages, **names):
+                new = {str(row[key]): row for row in page.rows if str(row[key]) not in seen}
+                seen.update(new)
+                count += 1
+                yield from new.values()
+            if count <= 1:
+                return
+
+    @contextmanager
+    def unless_turned_off(self, path: str, part: str) -> Iterator[None]:
+        """Suppress a DeniedError if the repository at this path of the API has turned the part off."""
+        try:
+            yield
+        except DeniedError:
+            if not self.host.turned_off(self, path, part):
+                raise
 
     def first(self, pages: Pages, **names: Any) -> Row:
         """Return the first or only item. It is empty if there is none."""

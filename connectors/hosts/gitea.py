@@ -8,11 +8,9 @@ from typing import Any
 from urllib.parse import quote
 
 from gossip.connectors.hosts.access import basic
-from gossip.connectors.hosts.api import Api, Content, Host
+from gossip.connectors.hosts.api import SHA256_REASON, Api, Content, Host
 from gossip.connectors.rest.pages import Field, Page, Pages, at, numbered
 from gossip.schemas.repositories import Attached, Repository
-
-_SHA256 = "it has SHA-256 object ids, which cannot be fetched; clone it with Git, and scan the clone"
 
 
 def _visibility(item: Any) -> str:
@@ -37,7 +35,7 @@ _FIELDS: dict[str, Field] = {
     "created": "created_at",
     "pushed": "updated_at",
     "empty": "empty",
-    "unreadable": lambda item: _SHA256 if item.get("object_format_name") == "sha256" else "",
+    "unreadable": lambda item: SHA256_REASON if item.get("object_format_name") == "sha256" else "",
 }
 _ALL = Pages("/repos/search?sort=id&order=asc&limit=50", _FIELDS, "data", total="x-total-count")
 _OF_ORGANISATION = Pages("/orgs/{owner}/repos?limit=50", _FIELDS, absent=(403, 404), total="x-total-count")

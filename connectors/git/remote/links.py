@@ -102,7 +102,7 @@ def links_for(target: Target, url: str) -> Links | None:
     """Return the links of a target whose origin is at `url`, using what the listing of its organisation has said."""
     kind, attached = target.option(SERVER).partition("/")[0], target.option(OPTION_ATTACHED)
     if not attached or kind == "azure":  # its wikis have the pages of a repository too
-        return links_of(url, kind.removesuffix("-dc"))
+        return links_of(url, kind)
     web = quote(target.option(OPTION_WEB), safe="%/:?&=[]", errors="replace")
     return Links(web, _ATTACHED_ROUTES.get((kind, attached), _FRONT_PAGE)) if re.match("https?://", web) else None
 
@@ -121,14 +121,16 @@ def links_of(url: str, kind: str = "") -> Links | None:
     if host is None or "@" in remote.path:
         return None
     parts = quote(os.fsencode(path), safe="/%").strip("/").removesuffix(".git").split("/")
-    kind, site = kind or _kind(host[1], host[2], parts), _site(remote, host[1])
+    site = _site(remote, host[1])
+    cloud = kind == "bitbucket" or site == "https://bitbucket.org"
+    kind = kind.removesuffix("-dc") or _kind(host[1], host[2], parts)
     if host[1] == "gist.github.com" or (parts[-1].endswith(".wiki") and kind in {"github", "gitlab", "gitea"}):
         return None  # gists and wikis have no such pages
     if host[1] in _AZURE_SSH and parts[0] == "v3":
         site, parts = "https://dev.azure.com", [*parts[1:-1], "_git", parts[-1]]
     elif host[1] in _AZURE_SSH:
         return None  # the older form has the organisation only as its user name, and no login goes into a link
-    elif kind == "bitbucket" and site != "https://bitbucket.org" and len(parts) > 1:
+    elif kind == "bitbucket" and not cloud and len(parts) > 1:
         *context, owner, name = parts
         owners = ("users", owner[1:]) if owner.startswith("~") else ("projects", owner.upper())
         kind, parts = (
