@@ -3,11 +3,11 @@
 Run as `python -m tests.bench.host_apis KIND FILE...`, with files in OpenAPI 3 or Swagger 2, as JSON or YAML:
 
     github        generated/api.github.com.json in the npm package @octokit/openapi
-    gitlab        doc/api/openapi/openapi_v3.yaml in GitLab's repository
+    gitlab        doc/api/openapi/openapi_v3.yaml or openapi_v2.yaml in GitLab's repository
     gitea         /swagger.v1.json of a server
     bitbucket     https://api.bitbucket.org/swagger.json
     bitbucket-dc  the download at https://developer.atlassian.com/server/bitbucket/rest/
-    azure         specification/{core,git,build,wiki}/7.1/*.json in MicrosoftDocs/vsts-rest-api-specs
+    azure         specification/{core,git,build,pipelines,wiki}/7.1/*.json in MicrosoftDocs/vsts-rest-api-specs
 
 It prints what the description does not confirm, and then exits with 1. Descriptions have gaps, so look up each such
 line in the host's manual. Headers, statuses and the addresses of web pages are not checked. A field that is a function
@@ -39,7 +39,7 @@ PLACES = {
     "gitea": ("", "/repos/{owner}/{name}"),
     "bitbucket": ("", "/repositories/{workspace}/{name}"),
     "bitbucket-dc": ("/api/latest", "/projects/{key}/repos/{name}"),
-    "azure": ("/{organisation}", "/{project}/_apis/git/repositories/{id}"),
+    "azure": ("/{organisation}", "/{project}/_apis"),
 }
 """For each kind: how the paths of its description begin, and what `{+api}` stands for."""
 _PLACEHOLDER = re.compile(r"\{[^{}]*\}")
@@ -50,7 +50,7 @@ class Description:
 
     def __init__(self, document):
         self.document = document
-        paths = {**document.get("x-ms-paths", {}), **document["paths"]}
+        paths = {**document["paths"], **document.get("x-ms-paths", {})}
         self.paths = [(_components(path), item) for path, item in paths.items() if "get" in item]
 
     def resolved(self, node):
@@ -92,7 +92,7 @@ class Sample(dict):
     def _value(self, schema, path):
         schema = self._description.resolved(schema)
         if "items" in schema:
-            return [self._value(schema["items"], path)]
+            return [self._value(schema["items"], path)] if path.count(".") < 6 else []  # a schema may contain itself
         for kind, convert in {"string": lambda truth: "1" * truth, "integer": int, "boolean": bool}.items():
             if kind in schema.get("type", ""):
                 return convert(self._truth)
@@ -115,12 +115,24 @@ def lists_in(value):
 
 
 def _operation(descriptions, kind, template):
-    """Return the description that has a path, and its entry. GitHub has a placeholder for the word `zip`."""
+    """Return the description that has a path, and the entry with the most of its parameters."""
     start, api = PLACES[kind]
     ours = _components(start + template.replace("{+api}", api))
-    forms = [ours, [*ours[:-1], "{}"]] if ours[-1] == "zip" else [ours]
+    forms = [ours, [*ours[:-1], "{}"]] if ours[-1] == "zip" else [ours]  # GitHub has a placeholder there
     found = ((one, item) for one in descriptions for theirs, item in one.paths if theirs in forms)
-    return next(found, (None, None))
+    names = dict(parse_qsl(template.partition("?")[2])).keys()
+    return max(found, key=lambda pair: len(names & pair[0].parameters(pair[1])), default=(None, None))
+
+
+def _read(item, pages):
+    """Read the fields of an item, and those of the lists that lie within it."""
+    row = {}
+    for name, field in pages.fields.items():
+        with suppress(AttributeError, LookupError, TypeError, ValueError):  # the missing field has been noted
+            row[name] = field(item) if callable(field) else at(item, field)
+    for inner in getattr(pages, "each", ()):
+        if within := row.get(inner.within):
+            _read(within[0] if isinstance(within, list) else within, inner)
 
 
 def _fields(description, body, pages):
@@ -130,9 +142,7 @@ def _fields(description, body, pages):
         # Some descriptions give the items of a list without the object or the array around them.
         page = Sample(description, body.get("items", body), seen, truth)
         item = at(page, f"{pages.items}.0") if pages.items and "items" not in body else page
-        for field in pages.fields.values():
-            with suppress(AttributeError, LookupError, TypeError, ValueError):  # the missing field has been noted
-                field(item) if callable(field) else at(item, field)
+        _read(item, pages)
     following = pages.items is not None and pages.next(Response(200, _Headers(), b"", pages.path), page, 1)
     if pages.total and "-" not in pages.total:
         at(page, pages.total)
@@ -160,8 +170,9 @@ def _checks(descriptions, kind, template, pages=None):
 def compared(kind, documents, lists=None):
     """Return whether the documents confirm each (path, "path" or "parameter" or "field", name) that a host uses."""
     descriptions, results = [Description(one) for one in documents], {}
-    module = import_module(f"gossip.connectors.hosts.{kind.replace('-', '_')}")
-    for pages in lists or lists_in([value for name, value in vars(module).items() if not name.startswith("__")]):
+    names = [f"hosts.{kind.replace('-', '_')}", *(["git.remote.github_app"] if kind == "github" else [])]
+    modules = [vars(import_module(f"gossip.connectors.{name}")) for name in names]
+    for pages in lists or lists_in([value for one in modules for name, value in one.items() if name[:2] != "__"]):
         for template, read in ((pages.path, pages), (getattr(pages, "download", ""), None)):
             if template.startswith(("/", "{+api}")):  # any other URL comes from the server
                 for what, name, confirmed in _checks(descriptions, kind, template, read):
