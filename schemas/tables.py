@@ -13,6 +13,7 @@ from typing import Any
 from gossip.schemas.columns import Column
 from gossip.schemas.coverage_tables import TARGET_HEALTH_COLUMNS, TARGETS_COLUMNS
 from gossip.schemas.finding_tables import FINDINGS_COLUMNS, SECRETS_COLUMNS
+from gossip.schemas.repository_table import REPOSITORIES_COLUMNS
 from gossip.schemas.target_changes import TARGET_CHANGES_COLUMNS
 
 OCCURRENCES = "occurrences"
@@ -22,6 +23,7 @@ TRIAGE = "triage"
 LIVENESS = "liveness"
 TARGET_CHANGES = "target_changes"
 TARGET_HEALTH = "target_health"
+REPOSITORIES = "repositories"
 FINDINGS = "findings"
 SECRETS = "secrets"
 TARGETS = "targets"
@@ -201,6 +203,7 @@ TABLES = MappingProxyType(
         LEDGER: LEDGER_COLUMNS,
         LIVENESS: LIVENESS_COLUMNS,
         OCCURRENCES: OCCURRENCES_COLUMNS,
+        REPOSITORIES: REPOSITORIES_COLUMNS,
         RUNS: RUNS_COLUMNS,
         TARGET_CHANGES: TARGET_CHANGES_COLUMNS,
         TARGET_HEALTH: TARGET_HEALTH_COLUMNS,

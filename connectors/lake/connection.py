@@ -112,6 +112,6 @@ def _explained(err: BaseException) -> GossipError:
     if isinstance(err, duckdb.Error):
         return MisuseError(
             f"the query cannot be run: {why} (views: secrets, findings, targets, occurrences, ledger, runs, triage, "
-            "liveness; `DESCRIBE findings` lists columns)"
+            "liveness, repositories, spread; `DESCRIBE findings` lists columns)"
         )
     return RetryableError(f"the lake cannot be read: {why}; try again")

@@ -3,8 +3,26 @@
 import re
 from types import MappingProxyType
 
-from gossip.connectors.lake.sql import coverage, decisions, findings, occurrences, owners, presence, target_changes
-from gossip.schemas.tables import LEDGER, LIVENESS, OCCURRENCES, RUNS, TARGET_CHANGES, TARGET_HEALTH, TRIAGE
+from gossip.connectors.lake.sql import (
+    coverage,
+    decisions,
+    findings,
+    occurrences,
+    owners,
+    presence,
+    repositories,
+    target_changes,
+)
+from gossip.schemas.tables import (
+    LEDGER,
+    LIVENESS,
+    OCCURRENCES,
+    REPOSITORIES,
+    RUNS,
+    TARGET_CHANGES,
+    TARGET_HEALTH,
+    TRIAGE,
+)
 
 ROWS_OF = MappingProxyType(
     {
@@ -15,6 +33,7 @@ ROWS_OF = MappingProxyType(
         LIVENESS: "liveness_rows",
         TARGET_CHANGES: "target_change_rows",
         TARGET_HEALTH: "target_health_rows",
+        REPOSITORIES: "repository_rows",
     }
 )
 """The name of each event table in SQL."""
@@ -39,6 +58,8 @@ VIEWS = (
     ("target_reports", coverage.REPORTS_VIEW),
     ("target_estimates", coverage.ESTIMATES_VIEW),
     ("targets", coverage.TARGETS_VIEW),
+    ("repositories", repositories.REPOSITORIES_VIEW),
+    ("spread", repositories.SPREAD_VIEW),
 )
 """Name and SQL of every view, each after those that it uses."""
 

@@ -137,6 +137,7 @@ TEXT_COLUMNS: tuple[tuple[str, str, str], ...] = (
     ("target_change_rows", "array_to_string(labels, ' ')", "target_id"),
     ("target_health_rows", "target", "target_id"),
     ("target_health_rows", "error", "target_id"),
+    ("repository_rows", "url", "id"),
     ("triage_rows", "reason", "finding_id"),
     ("triage_rows", "author", "finding_id"),
     ("liveness_rows", "endpoint", "secret_hash"),
