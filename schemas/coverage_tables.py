@@ -8,7 +8,7 @@ TARGETS_COLUMNS = (
     Column("target", "string", "Current name of the target.", True),
     Column("labels", "map", "Labels of the target, by name."),
     Column("retired_at", "timestamp", "When the target was retired; null if it is not."),
-    Column("health", "string", "`ok`, `failing`, `never_read` or `retired`."),
+    Column("health", "string", "`ok`, `failing`, `never_read`, `gone` or `retired`."),
     Column("last_read", "timestamp", "When the target was last read in full, or found unchanged."),
     Column("last_error", "string", "The last error, which stays after the target has recovered."),
     Column("last_error_at", "timestamp", "When that error happened."),

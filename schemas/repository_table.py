@@ -1,6 +1,14 @@
-"""The columns of the table `repositories`."""
+"""The columns and rows of the table `repositories`."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import NamedTuple
 
 from gossip.schemas.columns import Column
+
+CODE = "code"
+Key = tuple[str, str]
+"""A host, and the id of a repository there."""
 
 REPOSITORIES_COLUMNS = (
     Column("tenant", "string", "Name of the tenant.", True),
@@ -20,7 +28,46 @@ REPOSITORIES_COLUMNS = (
     Column("gone_since", "timestamp", "When it was found to be gone; null if it is not."),
     Column("listed_in", "strings", "The organisations that list it, as paths in lower case."),
     Column("former_urls", "strings", "The URLs that it had before, oldest first."),
+    Column("api", "string", "Its path in the API of the host."),
     Column("parts", "string", "A JSON object with the target id and the first identity of its code, wiki and so on."),
     Column("seq", "int64", "Number of the commit, from 1. The latest row of a repository applies.", True),
     Column("changed_at", "timestamp", "Time of the commit, by the clock of the machine that made it.", True),
 )
+
+
+class Part(NamedTuple):
+    """The target of a repository's code, or of something that belongs to it. A rename changes neither field."""
+
+    target_id: str
+    identity: str
+    """The identity that names its mirror."""
+
+
+class Recorded(NamedTuple):
+    """One repository. The fields are columns of the table."""
+
+    host: str
+    id: str
+    identity: str
+    url: str
+    path: str
+    first_listed: datetime
+    fork: bool = False
+    parent_id: str | None = None
+    visibility: str | None = None
+    archived: bool = False
+    created_at: datetime | None = None
+    missing_since: datetime | None = None
+    gone_since: datetime | None = None
+    listed_in: Sequence[str] = ()
+    former_urls: Sequence[str] = ()
+    api: str = ""
+    parts: Mapping[str, Part] = {}
+
+    @property
+    def key(self) -> Key:
+        """What identifies the repository within a tenant."""
+        return self.host, self.id
+
+
+Records = Mapping[Key, Recorded]

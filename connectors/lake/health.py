@@ -15,12 +15,12 @@ from gossip.connectors.lake.sql.coverage import provisional_id
 from gossip.connectors.lake.status import health_of, stored_name, targets_of
 from gossip.connectors.lake.table import append_next
 from gossip.schemas.credentials import without_credentials
+from gossip.schemas.health import Health
 from gossip.schemas.tables import TARGET_HEALTH, arrow_schema
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
     from gossip.connectors.lake.table import LakeTable
-    from gossip.schemas.health import Health
     from gossip.schemas.rows import Columns
 
 FILES_MAX = 12
@@ -36,6 +36,16 @@ def record_health(place: Location, tenant: str, targets: Mapping[str, Health]) -
     append_next(table, lambda seq: _columns(tenant, named, seq))
     if len(table.files()) > FILES_MAX:
         _merge(table)
+
+
+def last_errors(place: Location, tenant: str, ids: list[str]) -> dict[str, Health]:
+    """Return those of some targets, by id, that are failing according to this table alone. Raises GossipError."""
+    table, found = place.optional_table(TARGET_HEALTH), {one: Health(one) for one in ids}
+    where: dict[str, Any] = {"tenant": tenant, "target_id": ids}
+    for key, error, *times in table.rows(("target_id", "error", "read_at", "error_at"), None, where) if table else ():
+        read, failed = (when.timestamp() if when else 0 for when in times)
+        found[key] = found[key].merged(Health(key, read, error or "", failed))
+    return {key: one for key, one in found.items() if one.failing_since}
 
 
 def _continued(named: list[tuple[str, Health]], rows: Iterable[dict[str, Any]]) -> list[tuple[str, Health]]:

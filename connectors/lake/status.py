@@ -84,7 +84,8 @@ def targets_of(lake: Location) -> list[Row]:
 def health_of(row: Row) -> Health:
     """Return the health in a row of `targets`."""
     read, failed, since = (row[name].timestamp() if row[name] else 0 for name in _TIMES)
-    return Health(row["target_id"], read, row["last_error"] or "", failed, since, left=row["retired_at"] is not None)
+    left = row["retired_at"] is not None or row["health"] == "gone"
+    return Health(row["target_id"], read, row["last_error"] or "", failed, since, left=left)
 
 
 def stored_name(name: str) -> str:

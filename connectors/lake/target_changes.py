@@ -6,12 +6,23 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.connectors.lake.table import append_next
 from gossip.schemas.tables import TARGET_CHANGES
-from gossip.schemas.target_changes import LABELLED, MERGED, MOVED, RENAMED, RESUMED, RETIRED, Catalog, TargetChange
+from gossip.schemas.target_changes import (
+    GONE,
+    LABELLED,
+    MERGED,
+    MOVED,
+    RENAMED,
+    RESUMED,
+    RETIRED,
+    RETURNED,
+    Catalog,
+    TargetChange,
+)
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -32,7 +43,7 @@ def read_catalog(place: Location, tenant: str = "default") -> Catalog:
 
 def catalog_in(table: LakeTable, tenant: str) -> Catalog:
     """Return the catalog as of an open table's version. Raises GossipError."""
-    kinds = [LABELLED, RENAMED, RETIRED, RESUMED, MERGED]
+    kinds = [LABELLED, RENAMED, RETIRED, RESUMED, MERGED, GONE, RETURNED]
     rows = table.rows(("seq", *TargetChange._fields), None, {"tenant": tenant, "kind": kinds})
     return Catalog(TargetChange(*row[1:]) for row in sorted(rows, key=lambda row: row[:3]))
 
@@ -53,18 +64,32 @@ def record_changes(
         return changes
     table = place.table(TARGET_CHANGES, create=True)
 
-    def columns(seq: int) -> Columns:
+    def rows() -> list[dict[str, Any]]:
         nonlocal changes
         catalog = catalog_in(table, tenant)
-        if not (changes := decide(catalog)):
-            raise _NoChangeError
+        changes = decide(catalog)
+        return [one._asdict() for one in _with_merged(changes, catalog)]
+
+    append_changes(table, tenant, rows, hook)
+    return changes
+
+
+def append_changes(
+    table: LakeTable,
+    tenant: str,
+    rows_of: Callable[[], Sequence[dict[str, Any]]],
+    hook: Callable[[str], None] = lambda _point: None,
+) -> None:
+    """Commit rows with their `tenant`, `seq` and `changed_at`, if there are any. Each attempt asks for them again."""
+
+    def columns(seq: int) -> Columns:
         common = {"tenant": tenant, "seq": seq, "changed_at": datetime.now(UTC)}
-        rows = [one._asdict() | common for one in _with_merged(changes, catalog)]
+        if not (rows := [row | common for row in rows_of()]):
+            raise _NoChangeError
         return {name: [row[name] for row in rows] for name in rows[0]}
 
     with suppress(_NoChangeError):
         append_next(table, columns, hook)
-    return changes
 
 
 def _with_merged(changes: Sequence[TargetChange], catalog: Catalog) -> list[TargetChange]:

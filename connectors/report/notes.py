@@ -75,6 +75,10 @@ _SENTENCES: Final = MappingProxyType(
             "1 secret that somebody has decided on is left out",
             "{:,} secrets that were decided on are left out",
         ),
+        "repository-gone": (
+            "1 repository is gone; its findings stay open: gossip targets --health gone",
+            "{:,} repositories are gone; findings stay open: gossip targets --health gone",
+        ),
         "shallow": (
             "1 shallow clone lacks older history: git fetch --unshallow, CI fetch-depth: 0",
             "{:,} shallow clones lack older history: git fetch --unshallow, CI fetch-depth: 0",

@@ -22,10 +22,15 @@ FORMAT = 1
 
 
 def catalog_version(state: State) -> str | None:
+    """Return the `table_version` of the changes of targets."""
+    return table_version(state, TARGET_CHANGES)
+
+
+def table_version(state: State, table: str) -> str | None:
     """Return a text that changes with each change in a local lake; empty before the first, and None if unknown."""
     if state.lake.local is None:
         return None
-    log = Path(state.lake.local, TARGET_CHANGES, "_delta_log")
+    log = Path(state.lake.local, table, "_delta_log")
     try:
         last = max((name for name in os.listdir(log) if name.removesuffix(".json").isdigit()), default="")
         return last and f"{last} {(log / last).stat().st_mtime_ns}"
@@ -44,6 +49,13 @@ def copied_catalog(state: State, tenant: str, version: str | None) -> Catalog | 
         if (stored["format"], stored["tenant"], stored["version"]) == (FORMAT, tenant, version):
             return Catalog(TargetChange(*row) for row in stored["changes"])
     return None
+
+
+def kept_mirrors(folder: str) -> dict[str, str]:
+    """Return `Catalog.mirrors` as the last run on a state knew it, which is the run that last used the mirrors."""
+    with suppress(GossipError, KeyError, TypeError):
+        return Catalog(TargetChange(*row) for row in stored_catalog(folder)["changes"]).mirrors
+    return {}
 
 
 def copy_catalog(state: State, tenant: str) -> Catalog:

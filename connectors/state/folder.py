@@ -8,6 +8,7 @@
     identities.json  the identity that each spelling of a repository's URL stands for
     servers.json  the kind and root of each server that an organisation was scanned on, for the logins of later fetches
     catalog.json  a copy of the lake's labels, renames and retirements of targets
+    repositories.json  which listings of organisations the lake already has, and the parents of forks
     asked.jsonl   verification results that may not be in the lake yet; locked by the run that verifies
     health.json   when each target was last read, and its last error; health-share.json has those of a whole share
     outbox/       findings that are in the lake and may not be on the topic of `--to` yet; an id for its transactions
@@ -49,8 +50,8 @@ LOCK_WAIT_SECONDS = 5.0
 
 _FORMAT, _KEY, _LOCK, _UNPARKED = "format.json", "tenant.key", "lock", "unparked.json"
 _UNPARKED_LOCK, _TARGETS, _IDENTITIES = "unparked.lock", "targets.json", "identities.json"
-_CATALOG = "catalog.json"
 _SERVERS = "servers.json"
+_CATALOG, _LISTINGS = "catalog.json", "repositories.json"
 _LOCK_BYTES_MAX = 4096
 
 
@@ -171,6 +172,18 @@ def stored_catalog(folder: str) -> dict[str, Any]:
     """The copy of the lake's changes of targets; empty if there is none."""
     with explained(folder):
         return _read_json(folder, _CATALOG) or {}
+
+
+def note_listings(folder: str, record: Mapping[str, Any]) -> None:
+    """Replace the note of the listings that the lake has."""
+    with explained(folder):
+        _write(folder, _LISTINGS, json.dumps(record).encode(), 0o644)
+
+
+def stored_listings(folder: str) -> dict[str, Any]:
+    """The note of the listings that the lake has; empty if there is none."""
+    with explained(folder):
+        return _read_json(folder, _LISTINGS) or {}
 
 
 @contextlib.contextmanager

@@ -12,7 +12,7 @@ from gossip.flows.cli.options import label_pairs, lake_options, storage_option
 from gossip.schemas.errors import MisuseError
 
 FORMATS = ("table", "jsonl", "csv")
-HEALTH = ("ok", "failing", "never_read", "retired")
+HEALTH = ("ok", "failing", "never_read", "gone", "retired")
 _LAKE = ("state", "uri", "options")
 
 

@@ -23,7 +23,7 @@ from gossip.flows.targets.ids import aliases_of
 from gossip.flows.targets.naming import targets_of
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.rows import encodable
-from gossip.schemas.target_changes import MERGED, RENAMED, RESUMED, RETIRED, Catalog, TargetChange
+from gossip.schemas.target_changes import MERGED, RENAMED, RESUMED, RETIRED, RETURNED, Catalog, TargetChange
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -92,17 +92,10 @@ def renaming(scanned: Mapping[str, str], old: str, new: str, catalog: Catalog, *
             "--merge, which cannot be undone"
         )
     renamed = TargetChange(RENAMED, target_id, name, aliases=aliases)
+    returned = [TargetChange(RETURNED, target_id, name)] if target_id in catalog.gone else []
     if not others:
-        return [] if renamed == last else [renamed]
-    changes = [renamed, *(TargetChange(MERGED, other, name, merged_into=target_id) for other in others)]
-    changes += (TargetChange(RENAMED, other, name) for other in others)
-    everyone = [*others, target_id]
-    if labelled := next((catalog.labelled[one] for one in everyone if catalog.labels(one)), None):
-        changes += (labelled._replace(target_id=one, target=name) for one in everyone)
-    # A user may have retired one of the two only to hide its duplicates.
-    if not all(one in catalog.retired for one in everyone):
-        changes += (TargetChange(RESUMED, one, name) for one in everyone if one in catalog.retired)
-    return changes
+        return [] if renamed == last or (last and last.mirror and last.target == name) else [renamed, *returned]
+    return [*catalog.merging(renamed, others), *returned]
 
 
 def _new_target(text: str, *, as_folder: bool) -> Target:

@@ -14,7 +14,8 @@ from gossip.flows.run.lake_names import lake_named
 
 _TABLE_COLUMNS = """
 target, health, array_to_string([one.key || '=' || one.value FOR one IN map_entries(labels)], ' ') AS labels,
-strftime(last_read, '%Y-%m-%d %H:%M') AS "last read (UTC)", if(health IN ('ok', 'retired'), NULL, last_error) AS error
+strftime(last_read, '%Y-%m-%d %H:%M') AS "last read (UTC)",
+if(health IN ('ok', 'gone', 'retired'), NULL, last_error) AS error
 """
 _COLUMNS = {"table": _TABLE_COLUMNS, "csv": "* REPLACE (to_json(labels)::TEXT AS labels)"}
 

@@ -47,6 +47,8 @@ class TargetNames:
         """Return the id of the one target with this name, former name or id. Raises MisuseError."""
         if not text:
             raise MisuseError("a target's name cannot be empty (is a variable unset?)")
+        if text in self.names:  # it may also be the alias of a repository that has taken this one's name
+            return text
         found = self.having([encodable(text)]) or self.having([encodable(os.path.abspath(text))])
         if not found and _ID.fullmatch(text):
             found = {target_id for target_id in self.names if target_id.startswith(text)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,7 @@ from gossip.schemas.units import Target
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
+    from gossip.schemas.repositories import Listing
 
 ERROR_CHARS_MAX = 500
 TARGETS_SAVED_PER_SECOND = 1000
@@ -53,19 +54,24 @@ class HealthRecorder:
         """The number of the last change that the lake has. A child process may have written it."""
 
     @classmethod
-    def of_scan(cls, folder: str, targets: Sequence[Target], lists: Iterable[str] = ()) -> HealthRecorder:
-        """The recorder of a scan. `lists` are the files that name its targets."""
+    def of_scan(
+        cls, folder: str, targets: Sequence[Target], lists: Iterable[str] = (), listings: Sequence[Listing] = ()
+    ) -> HealthRecorder:
+        """The recorder of a scan. `lists` are the files that name its targets; else its organisations do."""
         recorder = cls(folder)
         recorder.targets = targets
         files = sorted(os.path.abspath(path) for path in lists if os.path.isfile(path) and not path.startswith("/dev/"))
-        recorder._set_list(os.pathsep.join(files), {target.name: 0 for target in targets})
+        listed_in = os.pathsep.join(files or sorted(one.name for one in listings))
+        unreadable = {one.url for listing in listings for one in listing.repositories if one.unreadable}
+        staying = recorder.known if any(one.losses for one in listings) else unreadable
+        recorder._set_list(listed_in, {target.name: 0 for target in targets}, staying)
         recorder.save()
         return recorder
 
-    def _set_list(self, listed_in: str, intervals: Mapping[str, float]) -> None:
-        """Record the current targets of a list. Those that it had before and has no longer have left."""
+    def _set_list(self, listed_in: str, intervals: Mapping[str, float], staying: Container[str] = ()) -> None:
+        """Record the current targets of a list. Its earlier ones have left, except for those that are `staying`."""
         for name, one in self.known.items():
-            if listed_in and one.listed_in == listed_in and name not in intervals:
+            if listed_in and one.listed_in == listed_in and name not in intervals and name not in staying:
                 self._put(name, one._replace(left=True))
         for name, interval in intervals.items():
             one = self.known.get(name, Health())._replace(elsewhere=False)

@@ -73,6 +73,21 @@ def recorded_identities(folder: str) -> dict[str, str]:
     return {spelling: one.identity for spelling, one in _parsed(identities_of(folder), folder).items()}
 
 
+class UrlIdentities:
+    """The identities of URLs in a state's folder, also of those that are no targets of the run. Raises GossipError."""
+
+    def __init__(self, folder: str) -> None:
+        self._known = _parsed(identities_of(folder), folder)
+        self._by_key = {one.key: one for one in self._known.values()}
+
+    def of(self, url: str) -> tuple[str, list[str]]:
+        """Return the identity of a URL, and the aliases that its target would have."""
+        spelling, key = normal_url(url), repository_key(url)
+        known = self._known.get(spelling) or self._by_key.get(key)
+        identity = known.identity if known else spelling
+        return identity, [id_of_identity(identity), *filter(None, [key])]
+
+
 def _parsed(record: dict[str, Any], where: str) -> dict[str, Known]:
     try:
         if record and record["format"] > FORMAT:
@@ -107,12 +122,13 @@ def _extended(state: State, known: dict[str, Known], new: dict[str, str]) -> dic
     names = _names_in(state.lake) if _may_exist(state.lake) else {}
     order = {target_id: at for at, target_id in enumerate(names)}
     # An earlier version may have scanned two spellings. Each stays a target, because each may have decisions.
-    own = {spelling: Known(key, spelling) for spelling, key in new.items() if _id(spelling) in names}
-    candidates = [*known.values(), *own.values(), *(Known(key, key) for key in new.values() if _id(key) in names)]
-    explained = {_id(one.identity) for one in candidates}
+    own = {spelling: Known(key, spelling) for spelling, key in new.items() if id_of_identity(spelling) in names}
+    keys = (Known(key, key) for key in new.values() if id_of_identity(key) in names)
+    candidates = [*known.values(), *own.values(), *keys]
+    explained = {id_of_identity(one.identity) for one in candidates}
     candidates += _earlier(state, {target_id: its for target_id, its in names.items() if target_id not in explained})
     first: dict[str, str] = {}
-    for one in sorted(candidates, key=lambda one: order.get(_id(one.identity), len(order))):
+    for one in sorted(candidates, key=lambda one: order.get(id_of_identity(one.identity), len(order))):
         first.setdefault(one.key, one.identity)
     return {spelling: Known(key, first.setdefault(key, spelling)) for spelling, key in new.items()} | own | known
 
@@ -151,9 +167,10 @@ def _earlier(state: State, names: dict[str, set[str]]) -> Iterator[Known]:
 
 
 def _matching(target_id: str, urls: Iterable[str]) -> Known | None:
-    fitting = (url for url in urls if url and _id(normal_url(url)) == target_id)
+    fitting = (url for url in urls if url and id_of_identity(normal_url(url)) == target_id)
     return next((Known(repository_key(url), normal_url(url)) for url in fitting), None)
 
 
-def _id(identity: str) -> str:
+def id_of_identity(identity: str) -> str:
+    """Return the id of the Git target that has an identity."""
     return item_of(LostSource.connector, identity.encode("utf-8", "surrogateescape")).hex()

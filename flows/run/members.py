@@ -5,19 +5,26 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from gossip.flows.targets.naming import by_target_name
 from gossip.flows.targets.organisations import Expansion
 from gossip.schemas.repositories import Listing, Repository
 from gossip.schemas.results import PlanResult
 from gossip.schemas.summary import Organisation, Summary
+from gossip.schemas.target_changes import GONE_NOTE
 from gossip.schemas.units import Target
+
+if TYPE_CHECKING:
+    from gossip.flows.run.catalog import Catalogued
 
 
 class MemberCounts:
     """Adds the losses of the listings to a summary at once, and the counts at its end."""
 
-    def __init__(self, expansion: Expansion, targets: Sequence[Target], summary: Summary) -> None:
+    def __init__(
+        self, expansion: Expansion, targets: Sequence[Target], summary: Summary, found: Catalogued | None = None
+    ) -> None:
         self._listings, self._summary = expansion.listings, summary
         self._has_content: dict[str, bool] = {}
         """For each target that was planned, by its name."""
@@ -27,7 +34,10 @@ class MemberCounts:
         for name, entry in by_target_name(named, (one for one in expansion.listed if one.member_of)).items():
             self._targets[entry.member_of].append(name)
         for loss in expansion.losses:
-            summary.add_unread(loss.where, loss)
+            if not (found and loss.where in found.retired):
+                summary.add_unread(loss.where, loss)
+        if found and found.gone:
+            summary.notes[GONE_NOTE] = len(found.gone)
 
     def planned(self, result: PlanResult) -> None:
         """Note the plan of a target."""
@@ -47,7 +57,7 @@ class MemberCounts:
         names = self._targets[repository.url]
         if any(name in self._summary.unread for name in (repository.url, *names)):
             return "lost"
-        if not all(name in self._has_content for name in names):
+        if (repository.unreadable and not names) or not all(name in self._has_content for name in names):
             return "not reached"
         # Hosts update these two fields late, so every repository is fetched, and the scan has the last word.
         seems_empty = repository.empty or (repository.size == 0 and not repository.fork) or not names

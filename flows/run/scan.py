@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.observer import Observer
     from gossip.schemas.protocols import KnownSecrets, Reporter, ResultWriter, SourceFactory
+    from gossip.schemas.repositories import Listing
     from gossip.schemas.results import Mark, Result
     from gossip.schemas.summary import Summary
 
@@ -87,13 +88,13 @@ class Scan:
             report.summary.policy_hash = self.session.context.policy_hash
         return report
 
-    def health(self, lists: Sequence[str] = ()) -> HealthRecorder | None:
+    def health(self, lists: Sequence[str] = (), listings: Sequence[Listing] = ()) -> HealthRecorder | None:
         """The recorder for a report's `health`, if the scan has a state. `lists` are the files of its targets."""
         if self.session is None:
             return None
         from gossip.flows.run.health import HealthRecorder
 
-        self.session.health = HealthRecorder.of_scan(self.session.state.folder, self.config.targets, lists)
+        self.session.health = HealthRecorder.of_scan(self.session.state.folder, self.config.targets, lists, listings)
         return self.session.health
 
     def run(self, reporter: Reporter, known: KnownSecrets | None = None) -> Summary:

@@ -77,7 +77,7 @@ def _run_scan(options: ScanOptions) -> int:
             known.check_key(config.tenant_key, options.state)
         profiles = _profiles() if options.profile else None
         scan = _scan(config, options, sources, session, profiles.own if profiles else UNOBSERVED)
-        health = scan.health(options.lists)
+        health = scan.health(options.lists, options.expansion.listings if options.expansion else ())
         if health and found:
             health.retired = found.retired
         extracts = backfill.extracts(config) if backfill else None
@@ -90,7 +90,7 @@ def _run_scan(options: ScanOptions) -> int:
             labels = found.labels if found else listed_labels(named, options)
             notifier.attach(scan, known, options.roles, labels=labels)
             outputs.reporters.append(notifier)
-        report = report_of(scan, options, outputs, known)
+        report = report_of(scan, options, outputs, known, found)
         report.health = health
         _say_repeated(config, options)
         run = partial(execute, scan, report, options.jobs, profiles=profiles, backfill=backfill)

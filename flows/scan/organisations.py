@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from functools import partial
 
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.targets.organisations import checked_expansion, listings_of
@@ -18,7 +19,11 @@ def listings_for(options: ScanOptions) -> tuple[Listing, ...]:
         raise MisuseError("an organisation has no checkout, which --staged, --no-history and --no-git need")
     if not options.quiet:
         say_waits()
-    return listings_of(options.targets)
+    if options.state is None:
+        return listings_of(options.targets)
+    from gossip.flows.run.repositories import known_parents
+
+    return listings_of(options.targets, partial(known_parents, options.state))
 
 
 def with_listings(options: ScanOptions, listings: Iterable[Listing]) -> ScanOptions:

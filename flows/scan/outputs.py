@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.kafka.events import EventTopic
     from gossip.connectors.report.today import Today
+    from gossip.flows.run.catalog import Catalogued
     from gossip.flows.run.report import RunReport
     from gossip.flows.run.scan import Scan
     from gossip.flows.run.session import Session
@@ -60,21 +61,23 @@ def open_outputs(
     return Outputs(reporters, bar, listing)
 
 
-def report_of(scan: Scan, options: ScanOptions, outputs: Outputs, known: KnownSecrets | None) -> RunReport:
+def report_of(
+    scan: Scan, options: ScanOptions, outputs: Outputs, known: KnownSecrets | None, found: Catalogued | None = None
+) -> RunReport:
     """Return the report that gives the chosen findings to the outputs, and knows whether they fail the scan."""
     report = scan.report(outputs.reporters, known, outputs.bar)
     report.summary.settings = options.settings.name if options.settings else ""
     report.roles = options.roles
     report.threshold = Threshold(options.fail_on, scan.rules.rules, pass_low=options.pass_low)
-    return with_members(report, scan, options)
+    return with_members(report, scan, options, found)
 
 
-def with_members(report: RunReport, scan: Scan, options: ScanOptions) -> RunReport:
+def with_members(report: RunReport, scan: Scan, options: ScanOptions, found: Catalogued | None = None) -> RunReport:
     """Make a report include the losses and counts of the scan's organisations."""
     if options.expansion is not None:
         from gossip.flows.run.members import MemberCounts
 
-        report.members = MemberCounts(options.expansion, scan.config.targets, report.summary)
+        report.members = MemberCounts(options.expansion, scan.config.targets, report.summary, found)
     return report
 
 

@@ -156,11 +156,16 @@ def catalog_of(config: ScanConfig, options: ScanOptions, state: State) -> Catalo
     from gossip.flows.run.identities import with_identities
 
     with keeping_misuse():
-        found = catalogued(with_identities(config, state, shared=options.share is not None), state, options.listed)
+        if options.expansion is None:
+            found = catalogued(with_identities(config, state, shared=options.share is not None), state, options.listed)
+        else:
+            from gossip.flows.scan.member_catalog import catalog_with_members
+
+            found = catalog_with_members(config, options, state)
     for warning in () if options.quiet else found.warnings:
         say(f"gossip: {visible(warning)}\n")
     # Whoever types the name of a retired target must learn that it cannot be read.
-    return found if options.lists else found._replace(retired=frozenset())
+    return found if options.lists or options.expansion else found._replace(retired=frozenset())
 
 
 def listed_labels(config: ScanConfig, options: ScanOptions) -> dict[str, dict[str, str]]:

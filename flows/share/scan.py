@@ -130,7 +130,7 @@ class SharedScan(Service):
         self._health.retired = found.retired
         self._join()  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
-        report = self._report = report_of(self._scan, options, outputs, known)
+        report = self._report = report_of(self._scan, options, outputs, known, found)
         self._delivery = Delivery(self._scan, report)
         if notifier is not None:
             notifier.attach(self._scan, known, options.roles, shared=True, labels=found.labels)

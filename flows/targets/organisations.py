@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import quote
@@ -35,10 +35,15 @@ class Expansion(NamedTuple):
         return list(dict.fromkeys(loss for listing in self.listings for loss in losses_of(listing)))
 
 
-def listings_of(names: Iterable[str]) -> tuple[Listing, ...]:
-    """List each organisation among `names`, after all have been checked. Raises MisuseError."""
+def listings_of(
+    names: Iterable[str], parents: Callable[[str], Mapping[str, str]] = lambda _host: {}
+) -> tuple[Listing, ...]:
+    """List each organisation among `names`, after all have been checked. Raises MisuseError.
+
+    `parents` gives the known parents of the forks at a host.
+    """
     checked = {name.shown: name for name in map(checked_name, filter(is_organisation, names))}
-    return tuple(map(listing_of, checked.values()))
+    return tuple(listing_of(name, parents(name.host + name.root)) for name in checked.values())
 
 
 def expanded(names: Sequence[str], listed: Sequence[Listed], listings: Iterable[Listing]) -> Expansion:
@@ -86,8 +91,8 @@ def _lost_if_empty(listing: Listing) -> Listing:
 
 def members_of(name: Name, listing: Listing, entry: Listed) -> Iterator[Listed]:
     """Yield the targets of one organisation, with the labels of its `entry`."""
-    listed_in = f"org://{name.host}/{name.path}"
     families = family_options(listing)
+    listed_in = entry.listed_in or f"org://{name.host}/{name.path}"
     for one in listing.repositories:
         labels = {**_labels(one), **entry.labels}
         if not name.parts.isdisjoint(("code", "pull-refs")) and not one.unreadable:

@@ -145,13 +145,14 @@ class _StateTargets:
     """Resolves the target names stored in the lake of a state."""
 
     def __init__(self, folder: str) -> None:
+        from gossip.connectors.state.catalog import kept_mirrors
         from gossip.connectors.state.folder import folders_of, servers_of
         from gossip.flows.run.identities import recorded_identities
 
         self._folder = folder
         self._folders = folders_of(folder)
-        self._identities = recorded_identities(folder)
         self._servers = servers_of(folder)
+        self._identities, self._kept = recorded_identities(folder), kept_mirrors(folder)
         self._mirrors: dict[Target, Remote] = {}
         self._by_id = cache(self._targets_by_id)
 
@@ -159,7 +160,7 @@ class _StateTargets:
         """Return the recorded folders with this name and id, else what the name means now: folders can move."""
         try:
             if name not in self._folders and is_remote(name):
-                return [self._mirror(name)]
+                return [self._mirror(name, target_id)]
             # Kafka messages cannot be read again: offsets advance and messages expire.
             if is_url(name):
                 return [] if name.startswith("kafka://") else [self._url(name, target_id)]
@@ -185,10 +186,11 @@ class _StateTargets:
                     found.setdefault(item_of(source.connector, os.fsencode(kept)).hex(), []).append(target)
         return found
 
-    def _mirror(self, name: str) -> Target:
+    def _mirror(self, name: str, target_id: str) -> Target:
         from gossip.connectors.git.remote.mirror import mirror_name
 
-        remote = replace(parse_remote(name), known_as=self._identities.get(normal_url(name), ""))
+        identity = self._kept.get(target_id) or self._identities.get(normal_url(name), "")
+        remote = replace(parse_remote(name), known_as=identity)
         target = Target("git", os.path.join(self._folder, MIRRORS_FOLDER, mirror_name(remote)), name)
         self._mirrors[target] = remote
         return target

@@ -17,7 +17,7 @@ from gossip.connectors.lake.connection import Explained, connect_rows
 from gossip.connectors.lake.derived.changes import RebuildNeededError
 from gossip.connectors.lake.derived.computing import rows_of_views
 from gossip.connectors.lake.derived.selection import among, distinct, narrowed
-from gossip.connectors.lake.sql.coverage import STREAM_SHARDS, provisional_id
+from gossip.connectors.lake.sql.coverage import STREAM_SHARDS, listing_id, provisional_id
 from gossip.schemas.coverage import Amount, TargetTotals
 from gossip.schemas.ledger import KIND_TOTALS
 from gossip.schemas.tables import LEDGER, TARGET_CHANGES, TARGET_HEALTH, TARGETS, arrow_schema
@@ -38,7 +38,8 @@ _MANY_NEW_ROWS = 500_000
 def changed_rows(changes: Changes, stored: Any | None) -> Iterator[Any]:
     """Yield `pyarrow.Table`s of the rows to write. `stored` is the dataset of the table, or None in a rebuild.
 
-    Raises RebuildNeededError if a row has to be deleted, because its target has got a real id.
+    Raises RebuildNeededError if a row has to be deleted, because its target has got a real id, or because it is that
+    of an organisation whose listing has recovered.
     """
     if stored is None:
         with closing(connect_rows({name: changes.whole(name) for name in SOURCES}, TARGETS)) as database, Explained():
@@ -54,8 +55,9 @@ def changed_rows(changes: Changes, stored: Any | None) -> Iterator[Any]:
     before = stored.to_table(filter=among("target_id", changed | replaced))
     if replaced & distinct(before, "target_id"):
         raise RebuildNeededError
-    health = _without_replaced(health, before, changes)
-    if again := _needing_all_events(ledger, before):
+    health, stored_keys = _without_replaced(health, before, changes), _tuples(before, _KEY)
+    listings = changed.intersection(map(listing_id, distinct(health, "target")))
+    if again := _needing_all_events(ledger, before) | listings:
         own = among("target_id", again)
         ledger = _joined(ledger.filter(~own), _ledger_rows(narrowed(changes.whole(LEDGER), own), own))
         health, before = _joined(health, changes.whole(TARGET_HEALTH).to_table(filter=own)), before.filter(~own)
@@ -64,7 +66,10 @@ def changed_rows(changes: Changes, stored: Any | None) -> Iterator[Any]:
         TARGET_HEALTH: _joined(health, _as_health_rows(before)),
         TARGET_CHANGES: changes.whole(TARGET_CHANGES).to_table(filter=among("target_id", changed)),
     }
-    yield rows_of_views([TARGETS], events)[TARGETS]
+    rows = rows_of_views([TARGETS], events)[TARGETS]
+    if {key for key in stored_keys if key[1] in listings} - _tuples(rows, _KEY):
+        raise RebuildNeededError
+    yield rows
 
 
 def _ledger_rows(dataset: Any, condition: Any = None) -> Any:

@@ -4,6 +4,8 @@ from hashlib import sha256
 
 PROVISIONAL = "provisional:"
 """A target that was never opened may have no id. The SHA-256 of this text and its name is used until it has one."""
+LISTING = "listing:"
+"""Likewise for an organisation, which is in the view `targets` only while its listing fails."""
 STREAM_SHARDS = "stream-"
 _STREAMED = f"starts_with(lane, '{STREAM_SHARDS}')"
 
@@ -54,7 +56,7 @@ _AMOUNTS = ", ".join(
 
 TARGETS_VIEW = f"""
 SELECT tenant, target_id, coalesce(name, target) AS target, coalesce(labels, MAP {{}}) AS labels, retired_at,
-       CASE WHEN retired_at NOTNULL THEN 'retired' WHEN failing THEN 'failing'
+       CASE WHEN retired_at NOTNULL THEN 'retired' WHEN gone_at NOTNULL THEN 'gone' WHEN failing THEN 'failing'
             WHEN last_read ISNULL THEN 'never_read' ELSE 'ok' END AS health,
        last_read, failure[2] AS last_error, failure[1] AS last_error_at,
        if(failing, greatest(failure[3], last_read), NULL) AS failing_since,
@@ -66,6 +68,7 @@ FROM (
          [sum(streamed[1]), sum(streamed[2]), sum(streamed[3])] AS streamed
   FROM target_reports GROUP BY tenant, target_id
 ) LEFT JOIN target_estimates USING (tenant, target_id) LEFT JOIN target_facts USING (tenant, target_id)
+WHERE failing OR target_id <> sha256('{LISTING}' || target)
 """
 """Apart from the estimates, this view only takes maxima and sums. Updates of the table rely on that."""
 
@@ -73,3 +76,8 @@ FROM (
 def provisional_id(name: str) -> str:
     """Return the id of a target that was never opened, from its name as the lake stores it."""
     return sha256((PROVISIONAL + name).encode()).hexdigest()
+
+
+def listing_id(name: str) -> str:
+    """Return the id under which the failures of an organisation's listing are stored."""
+    return sha256((LISTING + name).encode()).hexdigest()

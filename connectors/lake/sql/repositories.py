@@ -1,7 +1,7 @@
 """Views of the repositories that hosts have listed, and of the targets that share a secret."""
 
 REPOSITORIES_VIEW = """
-SELECT * EXCLUDE (parts, seq) FROM repository_rows
+SELECT * EXCLUDE (api, parts, seq) FROM repository_rows
 QUALIFY row_number() OVER (PARTITION BY tenant, host, id ORDER BY seq DESC) = 1
 """
 

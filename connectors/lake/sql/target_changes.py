@@ -1,14 +1,22 @@
-"""The view of what users have said about targets: their names, labels and retirement."""
+"""The view of what users and listings have said about targets: their names, labels, retirement and deletion."""
 
-TARGET_FACTS_VIEW = """
+from gossip.schemas.target_changes import GONE_NOTE
+
+TARGET_FACTS_VIEW = f"""
+SELECT * REPLACE (
+  if(gone_at ISNULL, labels,
+     map_concat(coalesce(labels, MAP {{}}), MAP {{'{GONE_NOTE}': strftime(gone_at, '%Y-%m-%d')}})) AS labels
+) FROM (
 SELECT tenant, target_id, arg_max(target, seq) FILTER (kind = 'renamed') AS name,
        map_from_entries([
          (split_part(one, '=', 1), one[strpos(one, '=') + 1:])
          FOR one IN arg_max(labels, seq) FILTER (kind = 'labelled')
        ]) AS labels,
        arg_max_null(if(kind = 'retired', changed_at, NULL), seq) FILTER (kind IN ('retired', 'resumed')) AS closed_at,
-       coalesce(min(changed_at) FILTER (kind = 'merged'), closed_at) AS retired_at
+       coalesce(min(changed_at) FILTER (kind = 'merged'), closed_at) AS retired_at,
+       arg_max_null(if(kind = 'gone', changed_at, NULL), seq) FILTER (kind IN ('gone', 'returned')) AS gone_at
 FROM target_change_rows GROUP BY ALL
+)
 """
 """At most one row for each target. A column is null if nothing was said about it.
 

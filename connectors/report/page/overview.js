@@ -5,7 +5,7 @@ const SPANS = new Map([["", "All time"], ["365", "Last 365 days"], ["90", "Last 
 /** The label and the colour of each health of a target, the most urgent first. */
 const HEALTH = {
   failing: ["Failing", "high"], never_read: ["Never read", "high"], stale: ["Not read lately", "medium"],
-  partial: ["Read in part", "low"], ok: ["Read", "left"], retired: ["Retired", "faint"],
+  partial: ["Read in part", "low"], ok: ["Read", "left"], gone: ["Gone", "faint"], retired: ["Retired", "faint"],
 };
 
 const fill = (id, ...children) => $(id).querySelector("div").replaceChildren(...children.filter(Boolean));
@@ -126,7 +126,7 @@ class Overview {
     this.byHealth = grouped(targets, ({ health }) => [health]);
     const kinds = Object.keys(HEALTH).filter((kind) => this.byHealth.has(kind));
     const count = (kind) => this.byHealth.get(kind).length;
-    const drawn = kinds.filter((kind) => kind !== "retired").reverse();
+    const drawn = kinds.filter((kind) => kind !== "retired" && kind !== "gone").reverse();
     const read = `${number(statistics.current(active))} of ${counted(active.length, "target")}`;
     fill("coverage", keyFigure(read, `read in the last ${STALE_DAYS} days and not failing`),
       bar(drawn.map(count), drawn.map((kind) => HEALTH[kind][1]), active.length));

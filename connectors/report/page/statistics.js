@@ -105,7 +105,7 @@ class Statistics {
   }
 
   active(targets) {
-    return targets.filter(({ health }) => health !== "retired");
+    return targets.filter(({ health }) => health !== "retired" && health !== "gone");
   }
 
   /** The number of targets that were read lately and are not failing. */

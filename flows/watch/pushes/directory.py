@@ -13,6 +13,7 @@ from gossip.connectors.git.remote.urls import normal_url
 from gossip.connectors.share.pushes import target_key
 from gossip.flows.targets.sources import opened
 from gossip.schemas.errors import GossipError
+from gossip.schemas.units import CONTINUES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -58,7 +59,7 @@ class Directory:
         self._by_key[target_key(target.name)].append(target.index)
         identity, paths = "", set()
         if (remote := self._remote(target.index)) is not None:
-            identity = remote.identity
+            identity = normal_url(remote.url) if target.option(CONTINUES) else remote.identity  # it may be renamed
         else:
             paths.add(os.path.realpath(target.location).removesuffix("/.git").removesuffix(".git"))
             with suppress(GossipError, OSError), opened(target) as source:  # polling it will report the error
