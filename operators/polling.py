@@ -8,6 +8,7 @@ fingerprint, failures and next poll.
 from __future__ import annotations
 
 import heapq
+import math
 import random
 import time
 from collections import deque
@@ -125,15 +126,15 @@ class PollingPlanner(Planner):
                 self._follow(target.index)
 
     def _request_due(self) -> None:
-        if self._calls != self._rounds.calls:
-            self._calls = self._rounds.calls
+        if self._calls != (calls := self._rounds.calls + self._rounds.hints):
+            self._calls = calls
             for one in self._targets.values():
                 self._heed_call(one)
         now = self._clock()
         while self._due_times and self._due_times[0][0] <= now:
             due, index = heapq.heappop(self._due_times)
             followed = self._targets.get(index)
-            if followed is None or followed.due != due or self._is_busy(followed):
+            if followed is None or followed.due != due or self._is_busy(followed) or self._skip(followed, now):
                 continue
             fetch = followed.fingerprint is None and not followed.failures
             if self._may_begin(index) and not (fetch and self._requests.waits(self._worker.config.targets[index])):
@@ -142,10 +143,11 @@ class PollingPlanner(Planner):
                 self._schedule(followed, now + _HELD_BACK_SECONDS)
 
     def _heed_call(self, followed: Followed) -> None:
-        """If a push was announced, make the target due now, ahead of the requests that wait for its server."""
-        if not self._is_called(followed) or not self._may_begin(followed.index):
+        """If a push was announced, make the target due now. After an event, it goes ahead of waiting requests."""
+        if not self._is_wanted(followed) or not self._may_begin(followed.index):
             return
-        if followed.request is not None and not followed.urgent and followed.request.cancel():
+        overtakes = self._is_called(followed) and not followed.urgent
+        if followed.request is not None and overtakes and followed.request.cancel():
             followed.request = None
         if not self._is_busy(followed):
             followed.due = self._clock()
@@ -153,6 +155,16 @@ class PollingPlanner(Planner):
 
     def _is_called(self, followed: Followed) -> bool:
         return self._rounds.called(followed.index) != followed.called
+
+    def _skip(self, followed: Followed, now: float) -> bool:
+        """Leave out a poll that a listing has made unnecessary, and return whether that was so."""
+        if now >= followed.unchanged_at + self._rounds.rest(followed.index) or self._is_wanted(followed):
+            return False
+        self._schedule(followed, now + followed.interval * self._jitter())
+        return True
+
+    def _is_wanted(self, followed: Followed) -> bool:
+        return self._is_called(followed) or self._rounds.hinted(followed.index) != followed.hinted
 
     def _is_busy(self, followed: Followed) -> bool:
         return followed.running or followed.request is not None or followed.index in self._changed
@@ -162,7 +174,8 @@ class PollingPlanner(Planner):
 
     def _request(self, followed: Followed, *, fetch: bool) -> None:
         """Poll a target. A fetch lists the refs too, so it replaces the poll if a change is likely."""
-        called = self._rounds.called(followed.index)
+        followed.expected, followed.unchanged_at = self._is_wanted(followed), -math.inf
+        called, followed.hinted = self._rounds.called(followed.index), self._rounds.hinted(followed.index)
         followed.urgent, followed.called = called != followed.called, called
         priority = Priority.URGENT if followed.urgent else Priority.LOW if followed.failures else Priority.NORMAL
         target, known = self._worker.config.targets[followed.index], followed.fingerprint
@@ -171,7 +184,7 @@ class PollingPlanner(Planner):
             if not request.cancelled():
                 self._answered.append((followed, request, self._clock()))
                 same = known is not None and not request.exception() and request.result().fingerprint == known
-                if not same or self._is_called(followed):
+                if not same or self._is_wanted(followed):
                     self._rounds.wake()
 
         followed.request = self._requests.submit(target, priority, fetch=fetch or followed.urgent)
@@ -187,6 +200,7 @@ class PollingPlanner(Planner):
         elif not answer.losses and answer.fingerprint == followed.fingerprint and self._is_valid(followed):
             self._requests.release(followed.index)
             self._rounds.note_read(followed.index, when + self._to_wall())
+            followed.unchanged_at = -math.inf if followed.expected else when
             self._schedule(followed, when + followed.interval * self._jitter())
         elif answer.needs_fetch:
             self._request(followed, fetch=True)
@@ -304,7 +318,7 @@ class PollingPlanner(Planner):
     def _polls(self) -> dict[str, Any]:
         self._collect_ended()
         to_wall, targets = self._to_wall(), self._targets.values()
-        return {one.key: one.stored(to_wall, overdue=self._is_called(one) or self._is_busy(one)) for one in targets}
+        return {one.key: one.stored(to_wall, overdue=self._is_wanted(one) or self._is_busy(one)) for one in targets}
 
 
 def _with_losses(plan: Iterable[Planned], losses: tuple[Loss, ...]) -> Iterator[Planned]:

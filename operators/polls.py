@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any
@@ -48,6 +49,12 @@ class Followed:
     """The `ledger_digest` after the last round; empty while a round runs, and if it was not committed in full."""
     resumed: bool = False
     """Whether the fingerprint comes from a snapshot, and has not been checked against the ledger yet."""
+    hinted: int = 0
+    """The number of hints that had been given when the last poll began."""
+    expected: bool = False
+    """Whether the last request followed an event or a hint. The server may show that push only to the next one."""
+    unchanged_at: float = -math.inf
+    """The time of the last request, if that was a regular poll and found no change."""
 
     @property
     def wait(self) -> float:

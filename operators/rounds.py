@@ -60,6 +60,8 @@ class Polled:
     """Whether each target is polled soon, whatever its stored schedule, because push events may have been missed."""
     mirrors: Mirrors | None = field(default=None, kw_only=True)
     """None if all targets are local, and the list does not change."""
+    grows: bool = field(default=False, kw_only=True)
+    """Whether most targets may come later, so that planners without any must stay."""
 
 
 @dataclass(frozen=True)
@@ -77,6 +79,9 @@ class Rounds:
         self._read_at, self._polls, self._fetching = (shared_counters(targets) for _ in range(3))
         self._began_at, self._took = shared_counters(targets), shared_counters(targets)
         self._stop, self._signal, self._calls = (shared_counters(1) for _ in range(3))
+        self._rest, self._hinted, self._hints = shared_counters(targets), shared_counters(targets), shared_counters(1)
+        self.on_scanned: Callable[[int], None] = lambda _target: None
+        """Gets each target that this process passes to `scanned`."""
 
     def wake(self) -> None:
         """End the pauses of all planners. Any process may call this, after the change that they are to see."""
@@ -99,6 +104,7 @@ class Rounds:
 
     def scanned(self, target: int) -> None:
         """Record that all results of the round have reached the commit step."""
+        self.on_scanned(target)
         self._scanned[target] = self.current(target)
         self.wake()
 
@@ -186,6 +192,29 @@ class Rounds:
     def called(self, target: int) -> int:
         """The number of polls that `call` has requested."""
         return self._called[target]
+
+    def hint(self, target: int) -> None:
+        """Request an ordinary poll now, because a listing shows a push. Only one process may call this."""
+        self._hinted[target] += 1
+        self._hints[0] += 1
+        self.wake()
+
+    @property
+    def hints(self) -> int:
+        """The number of polls that `hint` has requested, of all targets."""
+        return self._hints[0]
+
+    def hinted(self, target: int) -> int:
+        """The number of polls that `hint` has requested."""
+        return self._hinted[target]
+
+    def let_rest(self, target: int, seconds: float) -> None:
+        """Set the time for which regular polls are left out, after one has found the target unchanged."""
+        self._rest[target] = int(seconds)
+
+    def rest(self, target: int) -> int:
+        """The seconds that `let_rest` has set."""
+        return self._rest[target]
 
     def stop(self) -> None:
         """Stop the planners. Units that were planned are scanned and committed, and then the flow ends."""

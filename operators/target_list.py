@@ -9,6 +9,9 @@ from typing import Any, NamedTuple
 from gossip.operators.shared import SharedLog
 from gossip.schemas.units import Target
 
+SPARE_TARGETS = 4096
+"""A list that may change has room for this many added targets, and for as many again as it began with."""
+
 
 class Change(NamedTuple):
     """The targets that one change has added, and the indexes of those that it has removed."""

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
+from zlib import crc32
 
 from gossip.connectors.lake.storage import Storage
 from gossip.connectors.share.bucket import BucketStore
@@ -56,6 +57,23 @@ def folder_of(name: str) -> str:
     if not _NAME.fullmatch(name):
         raise MisuseError(f"share {name!r}: a name has 1 to 64 letters, digits, dots, dashes and underscores")
     return f"_share/{name}"
+
+
+def successor_of(name: str) -> str:
+    """Return the name of the share that continues one whose listings were incomplete.
+
+    >>> successor_of("backfill"), successor_of("backfill.retry-1")
+    ('backfill.retry-1', 'backfill.retry-2')
+    """
+    found = re.fullmatch(r"(.+)\.retry-(\d{1,6})", name)
+    first, number = (found[1], int(found[2])) if found else (name, 0)
+    short = first if len(first) <= 50 else f"{first[:41]}-{crc32(first.encode()):08x}"
+    return f"{short}.retry-{number + 1}"
+
+
+def other_targets(store: Store) -> MisuseError:
+    """Return the error for a machine whose targets are not those of its share."""
+    return MisuseError(f"{store.shown}: this share {_DIFFERENCES['targets']}")
 
 
 def store_of(lake: Storage, folder: str) -> Store:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING
 
-from gossip.flows.run.health import TARGETS_SAVED_PER_SECOND, HealthRecorder
+from gossip.flows.run.health import ERROR_CHARS_MAX, TARGETS_SAVED_PER_SECOND, HealthRecorder
 from gossip.flows.service.background import Background
 from gossip.flows.service.log import log
 from gossip.operators.rounds import INTERVAL_SECONDS, Assigned, Assignment, Assignments, Polled, Rounds
@@ -35,6 +35,8 @@ class TargetHealth(HealthRecorder):
         self.indexes: dict[str, int] = {}
         """The current targets by name, without the absent ones."""
         self.absent: frozenset[str] = frozenset()
+        self.unlisted: Mapping[str, str] = {}
+        """The errors of the organisations that cannot be listed in full, and of members that cannot be fetched."""
         self._rounds = Rounds(0)
         self._assignments: Assignments | None = None
         self._assigned = 0
@@ -65,12 +67,26 @@ class TargetHealth(HealthRecorder):
         if self._assignments is not None and self._assignments.once:
             self._set_list("", dict.fromkeys(intervals, 0))
         else:
+            intervals = {name: max(own, self._rounds.rest(self.indexes[name])) for name, own in intervals.items()}
             self._set_list(WATCH_LIST, dict.fromkeys(self.absent, 0) | intervals)
+        for name in self.unlisted:
+            self._keep(name, self.known[name]._replace(left=False))
         for name in self.absent:
             self._put(name, self.known[name].failed(self._wall(), ABSENT))
         self._note_assignments(self.indexes.values())
         self._publish_soon = True
         self.save()
+
+    def set_unlisted(self, errors: Mapping[str, str]) -> None:
+        """Show the losses of listings like failing targets, for as long as they last."""
+        before, self.unlisted = self.unlisted, errors
+        for name in (name for name in before if name not in errors and name not in self.indexes):
+            self._keep(name, self.known[name]._replace(left=True))
+            if not self.known[name].target_id and name not in self._changed:
+                del self.known[name]
+        for name, error in errors.items() - before.items():
+            one = self.known.get(name, Health())._replace(listed_in=WATCH_LIST, left=False, elsewhere=False)
+            self._keep(name, one.failed(self._wall(), error[:ERROR_CHARS_MAX]))
 
     def tick(self, now: float) -> None:
         """Collect the polls and write the file and the lake, each when it is due. `now` is monotonic."""
@@ -96,6 +112,8 @@ class TargetHealth(HealthRecorder):
     def refresh(self) -> None:
         """Collect the times at which polls found the targets unchanged."""
         for name, index in self.indexes.items():
+            if (rest := self._rounds.rest(index)) > self.known[name].interval:
+                self._keep(name, self.known[name]._replace(interval=rest))
             when = self._rounds.read_at(index)
             if when != self._polled.get(index, 0):
                 self._polled[index], one = when, self.known[name]
@@ -103,8 +121,8 @@ class TargetHealth(HealthRecorder):
                     self._put(name, one.read(when))
 
     def listed(self) -> dict[str, Health]:
-        """The health of the current targets, absent ones included."""
-        return {name: self.known[name] for name in (*self.indexes, *self.absent)}
+        """The health of the current targets, absent ones and the losses of listings included."""
+        return {name: self.known[name] for name in (*self.indexes, *self.absent, *self.unlisted)}
 
     def failing(self) -> Mapping[str, tuple[float, str]]:
         """This machine's failing targets, each with the Unix time since which it fails, and its last error."""

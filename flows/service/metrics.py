@@ -35,7 +35,7 @@ _CAUSES = ("damaged", "encrypted", "timeout", "too-deep", "too-large", "truncate
 _BUDGETS = ("decode-depth", "decoded-bytes", "decoded-items", "encoded-file", "findings", "inflated-bytes")
 LOSS_KINDS = (
     *("changed", "damaged-object", "missing-object", "parked", "too-large", "tree-too-deep", "unreadable", "vanished"),
-    *("expired", "oversized", "poison", "refused"),
+    *("expired", "not-found", "oversized", "poison", "refused"),
     *(f"archive-{cause}" for cause in (*_CAUSES, "ratio", "too-many-entries")),
     *(f"budget-{cause}" for cause in (*_BUDGETS, "reader-reach")),
     *(f"document-{cause}" for cause in _CAUSES),
@@ -44,6 +44,7 @@ SKIP_REASONS = (
     *("binary", "git-objects", "ignored", "no-field", "output", "special", "symlink"),
     *(EXCLUDED, OVERSIZED, UNNAMED_COLUMNS),
 )
+LISTING_RESULTS = ("complete", "failed")
 PUSH_RESULTS = ("accepted", "refused", "unknown")
 """These labels are exported from the start, because Prometheus sees no increase in a series that begins at 1."""
 
@@ -125,6 +126,9 @@ class Metrics:
     rules: int = 0
     partitions: dict[int, tuple[int, float]] = field(default_factory=dict)
     """For each partition of a stream: its offset, and the age in seconds of its last message when that was done."""
+    listings: Counter[str] = field(default_factory=Counter)
+    organisations: tuple[int, int] = (0, 0)
+    """The organisations that are followed, and those of them that cannot be listed in full."""
     _started: float = field(default_factory=time.time)
     _last_rounds: dict[str, _LastRound] = field(default_factory=dict)
     _rounds: Rounds | None = None
@@ -191,6 +195,7 @@ class Metrics:
         page.counted("gossip_skipped_total", "Documents left out, by reason.", "reason", skipped, SKIP_REASONS)
         page.counted("gossip_pushes_total", "Push events received, by result.", "result", self.pushes, PUSH_RESULTS)
         self._notification_page(page)
+        self._organisation_page(page)
         self._commit_page(page)
         self._health_page(page)
         self._round_page(page)
@@ -218,17 +223,24 @@ class Metrics:
         page.one("gossip_notifications_sent_total", "counter", "Messages delivered.", sent)
         page.one("gossip_notification_failures_total", "counter", "Attempts at delivery that failed.", failures)
 
+    def _organisation_page(self, page: _Page) -> None:
+        followed, failing = self.organisations
+        page.one("gossip_organisations", "gauge", "Organisations that are followed.", followed)
+        page.one("gossip_organisations_failing", "gauge", "Those that cannot be listed in full.", failing)
+        page.counted("gossip_listings_total", "Listings, by result.", "result", self.listings, LISTING_RESULTS)
+
     def _health_page(self, page: _Page) -> None:
-        now, listed, absent = self.wall(), {}, 0
+        now, listed, absent, unlisted = self.wall(), {}, 0, 0
         if self.health is not None:
             self.health.refresh()
             listed = {name: one for name, one in self.health.listed().items() if name not in self.health.retired}
             absent = len(self.health.absent - self.health.retired)
+            unlisted = len(self.health.unlisted.keys() - self.health.retired)
         own = {name: one for name, one in listed.items() if not one.elsewhere}
         states = Counter(one.state(now) for one in listed.values())
         others = sum(one.elsewhere and one.condition(now) != OK for one in listed.values())
         for name, what, value in (
-            ("gossip_targets", "Targets that are followed.", len(listed) - absent),
+            ("gossip_targets", "Targets that are followed.", len(listed) - absent - unlisted),
             ("gossip_targets_absent", "Targets of the settings that are not there.", absent),
             ("gossip_targets_failing", "Targets whose last read failed, and absent ones.", states[FAILING]),
             ("gossip_targets_never_read", "Targets whose first read has not ended.", states[NEVER_READ]),

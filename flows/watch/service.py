@@ -7,6 +7,7 @@ ledger and the snapshots carry progress over to the next one.
 from __future__ import annotations
 
 import signal
+import time
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
@@ -19,6 +20,7 @@ from gossip.flows.process.errors import ClusterError
 from gossip.flows.process.recovery import Recovery
 from gossip.flows.process.tuning import tune_for_weeks, usable_cpus
 from gossip.flows.run.detector import build_detector
+from gossip.flows.run.repositories import retired_members
 from gossip.flows.run.scan import Scan
 from gossip.flows.run.session import Session
 from gossip.flows.service.health import TargetHealth
@@ -32,11 +34,13 @@ from gossip.flows.share.session import WATCH, SharedSession
 from gossip.flows.targets.poller import Poller
 from gossip.flows.watch.catalog import CatalogFollower
 from gossip.flows.watch.options import WatchOptions
+from gossip.flows.watch.organisations import Organisations
 from gossip.flows.watch.pushes.service import Pushes
 from gossip.flows.watch.reloading import RELOAD_SECONDS, Reloader
 from gossip.flows.watch.settings import WatchSettings
 from gossip.flows.watch.upkeep import LakeUpkeep, MirrorUpkeep
 from gossip.operators.rounds import Assigned, Polled, Rounds
+from gossip.operators.target_list import SPARE_TARGETS
 from gossip.schemas.errors import GossipError, MisuseError, RetryableError
 from gossip.schemas.results import Result
 
@@ -51,9 +55,6 @@ if TYPE_CHECKING:
     from gossip.schemas.config import ScanConfig
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Reporter
-
-SPARE_TARGETS = 4096
-"""A cluster has room for this many added targets, and for as many again as it began with."""
 
 
 class _Cluster(NamedTuple):
@@ -82,10 +83,14 @@ class Watch(Service):
         self.recovery = Recovery(state.folder, "watch")
         self._processes = options.jobs or usable_cpus()
         self._reloader = Reloader(options, state.tenant_key)
-        share = self._settings.share
+        share = self._reloader.settings.share
         self._machine = None if share is None else Machine(share, state, self.say)
         self._health = TargetHealth(state.folder) if share is None else SharedHealth(state, share.name)
         self.metrics.health = self._health
+        self._organisations, self._members_due = Organisations(state, self, self._health), 0.0
+        self._organisations.follow(self._reloader.settings, time.monotonic())
+        self._settings = self._organisations.with_members(self._reloader.settings)
+        """The settings of the running cluster, with members; while it drains, those of the next one."""
         self._notifier = Notifier(state, share.name if share else None)
         self._notifier.configure(self._settings.notify, self._settings.unreadable_after)
         self._verifier = _verifier(options, self._settings)
@@ -105,6 +110,7 @@ class Watch(Service):
             log(f"giving up: {why}", "error")
             raise
         finally:
+            self._organisations.end()
             self._notifier.close()
             self._catalog.end()
             self._lake.end()
@@ -112,11 +118,6 @@ class Watch(Service):
                 self._verifier.end()
         assert self.stopped is not None, "a watch has no last cluster"
         self.say(f"stopped by {self.stopped.name}; everything that was found is in the lake")
-
-    @property
-    def _settings(self) -> WatchSettings:
-        """The settings of the running cluster; while it drains, those of the next one."""
-        return self._reloader.settings
 
     def cluster(self) -> bool:
         """Run a cluster with the present settings; another one always follows."""
@@ -133,7 +134,9 @@ class Watch(Service):
         schedule = poller.schedule() if self._machine is None else assigned(poller, session, once=False)
         # After `gossip unpark`, all targets are planned again at once.
         schedule = replace(schedule, conditions=repr(sorted(self._state.unparked.items())))
-        schedule = replace(schedule, catch_up=bool(settings.listen or settings.events))
+        schedule = replace(
+            schedule, catch_up=bool(settings.listen or settings.events), grows=bool(settings.organisations)
+        )
         rounds, commits, rules = schedule.rounds, CommitClock(self._processes), len(scan.rules.rules)
         flows = scan.cluster(self._processes, schedule, commits.add, self.prepare_recovery(self._processes))
         report = scan.report(self.reporters, settings.known)
@@ -150,7 +153,7 @@ class Watch(Service):
             self._verifier.report = partial(self._reopened, journal)
         try:
             with (
-                self._pushes.receiving(settings, poller, schedule, self._state),
+                self._pushes.receiving(settings, poller, schedule, self._state, self._organisations.requests),
                 self._leasing(schedule, flows.units, poller, session),
             ):
                 self.supervise(self._processes, rounds, flows, partial(self._write, journal))
@@ -165,7 +168,8 @@ class Watch(Service):
     def _identified(self, settings: WatchSettings) -> ScanConfig:
         """Return the settings with the ids that the lake has for their targets. Raises GossipError."""
         found = self._catalog.look_up(settings)
-        self._health.retired = found.retired
+        listings = self._organisations.listings.current.values()
+        self._health.retired = found.retired | retired_members(self._state.folder, listings, found.catalog)
         self._notifier.label(found.labels)
         return found.config
 
@@ -208,9 +212,13 @@ class Watch(Service):
 
     def _announce(self, settings: WatchSettings, rules: int) -> None:
         targets = counted(len(settings.config.targets), "target")
-        self.say(f"watching {targets} with {counted(rules, 'rule')}")
+        count = len(settings.organisations)
+        listing = f", and listing {counted(count, 'organisation')}" if count else ""
+        self.say(f"watching {targets} with {counted(rules, 'rule')}{listing}")
         for warning in self._catalog.current.warnings:
-            log(warning, "warning")
+            # The rename of a member reaches the lake a moment before its listing arrives.
+            if warning.partition(" ")[0] not in self._organisations.listings.members.origins:
+                log(warning, "warning")
         for name in (name for name in settings.absent if name not in self._health.retired):
             log(f"{name}: not there; it is looked for again every {RELOAD_SECONDS:.0f} s", "warning", target=name)
 
@@ -234,7 +242,7 @@ class Watch(Service):
                 self._lake.measure_soon()
         if leader:
             self._lake.tick(now, self._state, cluster.commits.totals()[0])
-        cluster.mirrors.tick(now, self._settings.mirrors_max)
+        cluster.mirrors.tick(now, self._settings.mirrors_max, incomplete=self._organisations.unknown)
         if self._unparked():
             self.drain()
         elif self._catalog.tick(now, cluster.commits.totals()[0]):
@@ -242,6 +250,22 @@ class Watch(Service):
         else:
             self._reloader.tick(now, self._apply)
             self.metrics.rejected_settings = self._reloader.rejections
+        if not self.draining:
+            self._follow_organisations(now)
+
+    def _follow_organisations(self, now: float) -> None:
+        organisations = self._organisations
+        organisations.follow(self._reloader.settings, now)
+        organisations.keep_listing(self._reloader.settings, now)
+        organisations.receive(now)
+        if organisations.listings.changed and now >= self._members_due:
+            try:
+                self._apply(self._reloader.settings, announce=False)
+            except (GossipError, OSError) as err:
+                self._members_due = now + RELOAD_SECONDS
+                log(f"a new listing could not be used, and is tried again: {err}", "warning")
+        organisations.report(now)
+        organisations.listings.advise(self._cluster.poller.targets, self._cluster.rounds, now)
 
     def _unparked(self) -> bool:
         """Whether a user has unparked units since the cluster began."""
@@ -250,29 +274,33 @@ class Watch(Service):
         before, self._state = self._state, replace(self._state, unparked=unparked_of(self._state.folder))
         return self._state.unparked != before.unparked
 
-    def _apply(self, found: WatchSettings) -> None:
+    def _apply(self, loaded: WatchSettings, *, announce: bool = True) -> None:
         """Hand new targets to the running cluster, or drain it for any other change. Raises GossipError."""
-        before = self._settings
+        before, found, listings = self._settings, self._organisations.with_members(loaded), self._organisations.listings
         same = found.plan() == before.plan()
         if not same:
             build_detector(found.config)  # raises if the new rules are invalid
         changed = not same or found.target_list() != before.target_list()
         # A clone may have been given another origin, which changes its id but not the settings.
         moved = not changed and self._catalog.has_other_ids(found)
-        config = self._identified(found) if changed or moved else None
+        known = self._catalog.current.config, self._health.retired
+        config = self._identified(found) if changed or moved or listings.changed else None
+        listings.save()
         self._notifier.configure(found.notify, found.unreadable_after)
-        if config is not None:
+        self._settings = found
+        if announce and (changed or moved or found.organisations != before.organisations):
             self.say("settings have changed")
+        if config is not None and (changed or (config, self._health.retired) != known):
             self._change_targets(found, config, restart=not same)
 
     def _follow_catalog(self) -> None:
-        before = self._catalog.current
+        before = self._catalog.current.config, self._health.retired
         try:
             config = self._identified(self._settings)
         except GossipError as err:
             log(f"the changes of targets could not be read: {err}", "warning")
             return
-        if (config, self._health.retired) != (before.config, before.retired):
+        if (config, self._health.retired) != before:
             self.say("targets were renamed, retired or resumed")
             self._change_targets(self._settings, config)
 

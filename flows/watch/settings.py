@@ -13,19 +13,24 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationEr
 
 from gossip.connectors.git.refs.selection import RefSelection
 from gossip.connectors.git.remote.urls import is_remote, parse_remote
+from gossip.connectors.hosts.api import host_of
+from gossip.connectors.hosts.listing import checked_name
+from gossip.connectors.hosts.names import Name
 from gossip.connectors.notify.routes import Route, parse_routes
 from gossip.connectors.objects.access import logins_digest
 from gossip.engine.durations import seconds_of
 from gossip.engine.paths.options import bytes_of
 from gossip.engine.usertext import read_text
 from gossip.engine.yamltext import read_yaml
+from gossip.flows.following.members import Organisation
 from gossip.flows.run.baseline import known_secrets
 from gossip.flows.run.config import scan_config
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.labels import Listed, checked_labels
 from gossip.flows.targets.lists import read_list
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.naming import STDIN, distinct
+from gossip.flows.targets.naming import STDIN, distinct, is_organisation
+from gossip.flows.targets.urls import url_target
 from gossip.operators.rounds import INTERVAL_SECONDS, INTERVAL_SECONDS_MIN
 from gossip.operators.server_pool import SERVER_LIMIT
 from gossip.schemas.config import ScanConfig
@@ -185,12 +190,18 @@ class WatchSettings:
     unreadable_after: float = 0.0
     listed: tuple[Listed, ...] = field(default=(), repr=False)
     """The entries of the targets, with their labels."""
+    organisations: tuple[Organisation, ...] = field(default=(), repr=False)
+    """The `org://` names. The settings that are loaded do not have their members yet."""
 
     def plan(self) -> tuple[object, ...]:
         """Return a value that changes whenever the running cluster must be restarted. Targets are not in it."""
         known = None if self.known is None else self.known.baseline
         detection = replace(self.config, targets=()), self.rules_version
-        return *detection, self.events, self.kafka, self.to, known, self.logins, self.server_limit
+        logins = (
+            self.logins,
+            {(one.name.host, one.name.path, one.name.login) for one in self.organisations if _workers_log_in(one.name)},
+        )
+        return *detection, self.events, self.kafka, self.to, known, logins, self.server_limit
 
     def target_list(self) -> tuple[object, ...]:
         """Return a value that changes with the targets, their logins and their labels."""
@@ -212,26 +223,17 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         files.append(rules)
     filters = _filters(file, base, files, given)
     known = _known(file, base, files, tenant_key)
-    options: dict[str, Entry] = {}
-    absent: list[str] = []
-    listed: list[Listed] = []
     given_names = [(entry, one) for entry in file.targets for one in _listed(entry, path, base, files)]
-    for entry, pattern in given_names:
-        for name in _expanded(pattern.name, base):
-            if _is_url(name) or os.path.lexists(name):
-                options.setdefault(name, entry)
-                listed.append(pattern._replace(name=name))
-            else:
-                absent.append(without_credentials(name, message=True))
-                listed.append(pattern._replace(name=absent[-1], absent=True))
-    names = distinct(options)
+    organisations = [_organisation(path, file, entry, one) for entry, one in given_names if is_organisation(one.name)]
+    options, listed = _resolved([pair for pair in given_names if not is_organisation(pair[1].name)], base)
+    names, absent = distinct(options), [one.name for one in listed if one.absent]
     if not given_names:
         raise MisuseError(f"{path}: its lists are empty, and a watch needs at least one target")
-    if not names:
+    if not (names or organisations):
         raise MisuseError(
             f"{path}: none of its targets is there: {', '.join(absent[:3]) or 'no glob matches anything'}"
         )
-    config = scan_config(names, tenant_key=tenant_key, **file.detection(rules=rules, **filters))
+    config = scan_config(names, tenant_key=tenant_key, may_be_empty=True, **file.detection(rules=rules, **filters))
     targets = [_with_options(path, one, options[names[one.index]], file.interval) for one in config.targets]
     remotes = {target.index: parse_remote(names[target.index]) for target in targets if is_waiting(target)}
     for name, address in (("events", file.events), ("to", file.to)):
@@ -257,7 +259,39 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
         notify=parse_routes(file.notify, f"{path}: notify") + parse_routes(given and given.notify, "--notify"),
         unreadable_after=file.notify_unreadable_after,
         listed=tuple(listed),
+        organisations=tuple(organisations),
     )
+
+
+def _resolved(given: list[tuple[Entry, Listed]], base: str) -> tuple[dict[str, Entry], list[Listed]]:
+    """Expand globs. Returns the first entry of each target that exists, and the labels of all."""
+    options: dict[str, Entry] = {}
+    listed: list[Listed] = []
+    for entry, pattern in given:
+        for name in _expanded(pattern.name, base):
+            if _is_url(name) or os.path.lexists(name):
+                options.setdefault(name, entry)
+                listed.append(pattern._replace(name=name))
+            else:
+                listed.append(pattern._replace(name=without_credentials(name, message=True), absent=True))
+    return options, listed
+
+
+def _organisation(path: str, file: WatchFile, entry: Entry, listed: Listed) -> Organisation:
+    """An organisation with the options of its entry. Sends no request. Raises MisuseError."""
+    selection = RefSelection(tuple(entry.refs), tuple(entry.exclude_refs))
+    try:
+        selection.check()
+        if _workers_log_in(name := checked_name(listed.name)):
+            url_target(listed.name, 0)  # keeps the login for workers that are forked before the first listing
+        return Organisation(name, listed, entry.interval or file.interval, selection.options())
+    except MisuseError as err:
+        raise MisuseError(f"{path}: {err}") from err
+
+
+def _workers_log_in(name: Name) -> bool:
+    """Whether the workers need the login in an organisation's name, because they read issues and the like."""
+    return name.login is not None and not name.parts.isdisjoint(host_of(name.kind).content)
 
 
 def _with_options(path: str, target: Target, entry: Entry, interval: float) -> Target:

@@ -118,8 +118,13 @@ class MirrorUpkeep:
         """The bytes of all mirrors when they were last measured."""
         return self._size[0]
 
-    def tick(self, now: float, bytes_max: int | None) -> None:
-        """Start the task if a target has left, or if anything may have been fetched since its last run."""
+    def tick(self, now: float, bytes_max: int | None, *, incomplete: bool = False) -> None:
+        """Start the task if a target has left, or if anything may have been fetched since its last run.
+
+        While the list of targets is `incomplete`, a mirror that belongs to none of them may still be needed.
+        """
+        if incomplete:
+            self._left[-1] = now + LEFT_SECONDS
         for change in self._poller.targets.changes[self._changes :]:
             self._changes += 1
             self._left |= dict.fromkeys(change.removed, now + LEFT_SECONDS)

@@ -6,6 +6,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 
 from gossip.connectors.share.pushes import PushRecords
 from gossip.connectors.webhooks.bodies import Event, read_event
@@ -15,6 +16,7 @@ from gossip.flows.process.posts import Answer
 from gossip.flows.service.log import Level, log
 from gossip.flows.watch.pushes.calls import Calls
 from gossip.flows.watch.pushes.directory import Directory
+from gossip.flows.watch.pushes.unlisted import UnlistedEvents
 
 RETRY_SECONDS = 10.0
 LOG_SECONDS = 300.0
@@ -30,6 +32,7 @@ class Receiver:
         self.directory = Directory(calls.poller.targets, calls.poller.remote)
         self._calls, self._secrets, self._count, self._records = calls, secrets, count, records
         self._log_due: dict[object, float] = {}
+        self.unlisted: UnlistedEvents | None = None
 
     def screen(self, headers: Mapping[str, str]) -> Answer | None:
         """Answer a request that has no signature."""
@@ -87,19 +90,23 @@ class Receiver:
         threading.Thread(target=run, daemon=True).start()
 
     def _take(self, event: Event, records: PushRecords | None) -> bool:
-        """Pass an event on to its targets, and return whether it has any."""
-        found = sorted(self.directory.find(event.urls, event.names))
-        if not found:
+        """Pass an event on to its targets, and return whether it has any or may get one from a listing."""
+        pass_on = partial(self._pass_on, records=records)
+        if not (pass_on(event) or (self.unlisted and self.unlisted.add(event, pass_on))):
             last = next((f"; the last was about {name}" for name in event.names), "")
             self._log("unknown", f"{self._count('unknown'):,} about no repository of this watch so far{last}", "info")
             return False
+        self._count("accepted")
+        return True
+
+    def _pass_on(self, event: Event, records: PushRecords | None) -> bool:
+        found = sorted(self.directory.find(event.urls, event.names))
         for index in found:
             if records is not None:
                 records.add(self._calls.poller.targets[index].name, event.tips)
             elif self._calls.holds(index):
                 self._calls.call(index, event.tips)
-        self._count("accepted")
-        return True
+        return bool(found)
 
     def _log_failure(self, err: Exception) -> None:
         self._log("failure", f"could not store an event: {describe(err)}", "error")

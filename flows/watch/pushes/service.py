@@ -17,6 +17,7 @@ from gossip.flows.process.child import end_child, start_child
 from gossip.flows.process.http import listen, parse_place, url_of
 from gossip.flows.service.log import log, log_failure
 from gossip.flows.watch.pushes.calls import Calls
+from gossip.flows.watch.pushes.unlisted import ListingRequests, UnlistedEvents
 from gossip.operators.shared import shared_counters
 
 if TYPE_CHECKING:
@@ -68,13 +69,15 @@ class Pushes:
             yield
 
     @contextmanager
-    def receiving(self, settings: WatchSettings, poller: Poller, schedule: Polled, state: State) -> Iterator[None]:
+    def receiving(
+        self, settings: WatchSettings, poller: Poller, schedule: Polled, state: State, listings: ListingRequests
+    ) -> Iterator[None]:
         """Receive events for the cluster that runs in the block."""
         if self._listener is None and settings.events is None:
             yield
             return
         calls = Calls(poller, schedule)
-        receive = partial(self._receive, settings, calls, state)
+        receive = partial(self._receive, settings, calls, state, listings)
         self._start, self._stop[0] = partial(start_child, "gossip-events", receive, log_failure("receive events")), 0
         self._child = self._start()
         try:
@@ -98,7 +101,7 @@ class Pushes:
             self._counts[OUTCOMES.index(outcome)] += 1
             return self.counts()[outcome]
 
-    def _receive(self, settings: WatchSettings, calls: Calls, state: State) -> None:
+    def _receive(self, settings: WatchSettings, calls: Calls, state: State, listings: ListingRequests) -> None:
         from gossip.connectors.share.pushes import PushRecords
         from gossip.connectors.webhooks.bodies import BODY_BYTES_MAX
         from gossip.flows.process.posts import PostServer
@@ -109,6 +112,8 @@ class Pushes:
         if settings.share is not None and self._listener is not None:
             records = PushRecords(store_of(state.lake, folder_of(settings.share.name)))
         receiver = Receiver(calls, self._secrets, self._count, records)
+        receiver.unlisted = UnlistedEvents(listings)
+        receiver.in_background(receiver.unlisted.run)
         receiver.in_background(calls.catch_up if records is None else Relay(records, receiver.directory, calls).run)
         if settings.events is not None:
             receiver.in_background(partial(receiver.follow, settings.events, dict(settings.kafka)))
