@@ -250,7 +250,7 @@ class LeaseManager:
         self.living: Sequence[str] = [machine]
         self.quota = len(work.shards)
         """The most shards that this machine should hold."""
-        self.finished = False
+        self.finished = work.assignments.once and not work.shards
         """Whether all shards of a scan have ended, on any machine."""
         self.completed = 0
         self._machine, self._leases, self._work, self._clock = machine, leases, work, clock

@@ -44,6 +44,7 @@ from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
 from gossip.flows.targets.ids import item_named
 from gossip.flows.targets.mirrors import remotes_of, temporary_folder
+from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.poller import Poller
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.results import TargetEnd
@@ -74,7 +75,9 @@ def run_shared_scan(options: ScanOptions) -> int:
     with ExitStack() as held:
         folder = options.state or os.path.join(held.enter_context(temporary_folder()), "state")
         own = replace(options, state=folder, no_progress=True)
-        named = config_of_scan(own)
+        if listing := any(map(is_organisation, own.targets)):
+            from gossip.flows.share.organisations import typed_config, with_shared_listings
+        named = typed = typed_config(own) if listing else config_of_scan(own)
         settings.check(named.targets, "--same-paths")
         check_incremental(own, named)
         use_stores(named, own)
@@ -85,9 +88,12 @@ def run_shared_scan(options: ScanOptions) -> int:
         state = held.enter_context(held_state(folder, key, own.lake, own.storage_options, SHARDS))
         if known is not None:
             known.check_key(state.tenant_key, options.state)
+        if listing:
+            own = with_shared_listings(own, state.lake)
+            named, settings = config_of_scan(own), _settings(own)
         found = catalog_of(replace(named, tenant_key=state.tenant_key), own, state)
-        poller = Poller(found.config, remotes_of(found.config, own.targets), folder, keep=options.state is not None)
-        return SharedScan(own, settings, state, poller, to).run(found, known, notifier)
+        poller = Poller(found.config, remotes_of(found.config, own.names), folder, keep=options.state is not None)
+        return SharedScan(own, settings, state, poller, to).run(found, digest_of(typed.targets), known, notifier)
 
 
 def _settings(options: ScanOptions) -> ShareSettings:
@@ -120,15 +126,18 @@ class SharedScan(Service):
         self._upkeep, self._tables = Background(), TableUpdates()
         now = time.monotonic()
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
+        self._unlisted = [] if options.expansion is None else options.expansion.losses
         self._ended: set[int] = set()
         self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
         """The transient losses of each target's last round. A retry, on any machine, may still read that content."""
 
-    def run(self, found: Catalogued, known: KnownSecrets | None, notifier: ScanNotifier | None = None) -> int:
-        """Scan until all shards have ended or a signal arrives, and return the exit code."""
+    def run(
+        self, found: Catalogued, digest: str, known: KnownSecrets | None, notifier: ScanNotifier | None = None
+    ) -> int:
+        """Scan until the end or a signal, and return the exit code. `digest` is that of the targets as typed."""
         config, options = self._poller.config, self._options
         self._health.retired = found.retired
-        self._join()  # before any output is created, because the share may refuse this machine
+        self._join(digest)  # before any output is created, because the share may refuse this machine
         outputs = open_outputs(config, options, self._session, self._to)
         report = self._report = report_of(self._scan, options, outputs, known, found)
         self._delivery = Delivery(self._scan, report)
@@ -152,9 +161,9 @@ class SharedScan(Service):
             return EXIT_SIGNAL + self.stopped
         return report.summary.exit_code(exit_zero=options.exit_zero or not report.threshold.reached)
 
-    def _join(self) -> None:
+    def _join(self, targets: str) -> None:
         config, detector = self._poller.config, self._detector
-        policy, targets = policy_of(config, detector.rule_set).hex(), digest_of(self._poller.named.targets)
+        policy = policy_of(config, detector.rule_set).hex()
         self._session = self._machine.join(self._to, SCAN, policy, targets)
         self._scan = Scan(config, self._session, detector=detector)
         self._health.attach(self._session)
@@ -226,7 +235,7 @@ class SharedScan(Service):
         finally:
             if parked is not None:
                 self._recovery.folder.discard()
-                run_in_child(lambda: self._session.end_scan(report.summary, len(parked)))
+                run_in_child(lambda: self._session.end_scan(report.summary, len(parked), self._unlisted))
             else:
                 self._upkeep.wait(0)
                 self._upkeep.start("update the tables for analysts", self._session.update_tables)
@@ -239,6 +248,8 @@ class SharedScan(Service):
             return ["Next: run it again, or leave the rest to the other machines"]
         own = f"{len(self._ended):,} of {counted(len(self._poller.config.targets), 'target')}"
         lines = [f"The share {name} is done; this machine had {own}"]
+        if self._unlisted:
+            lines.append("Its listing was incomplete; once the cause is fixed, the same command scans the rest")
         if parked:
             lines.append(f"Next: see the {counted(len(parked), 'target')} that it has left out:")
             return [*lines, f"  {command('status', '--lake', lake, '--share', name)}"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
@@ -14,7 +14,7 @@ from gossip.connectors.lake.status import add_ledger_totals, has_run
 from gossip.connectors.lake.storage import LakeMissingError
 from gossip.flows.run.session import Session
 from gossip.schemas.errors import FencedError, GossipError
-from gossip.schemas.summary import PARKED, Summary
+from gossip.schemas.summary import PARKED, Loss, Summary
 from gossip.schemas.tables import LEDGER, OCCURRENCES
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ class SharedSession(Session):
         """Write the run row of a watch's cluster. Raises storage errors."""
         self.write_run(summary)
 
-    def end_scan(self, own: Summary, parked: int) -> None:
+    def end_scan(self, own: Summary, parked: int, unlisted: Iterable[Loss] = ()) -> None:
         """Write the scan's run row after all shards have ended, unless another machine has. Raises storage errors."""
         if has_run(self.state.lake, self._run_id):
             self.update_tables()  # that machine may not have got so far
@@ -71,6 +71,7 @@ class SharedSession(Session):
             self.memory.recover()  # commits left unfinished by runs that preceded this share
         with suppress(LakeMissingError):
             add_ledger_totals(self.memory.tables, self._run_id, whole)
+        whole.add_losses(list(unlisted))
         self.write_run(replace(whole, losses=whole.losses + Counter({PARKED: parked})))
         with suppress(GossipError):  # checkpoints only save later requests
             for name in (OCCURRENCES, LEDGER):

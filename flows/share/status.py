@@ -18,7 +18,8 @@ from gossip.connectors.report.display import counted, size_of, visible
 from gossip.connectors.share import records
 from gossip.connectors.share.health import read_shared_health
 from gossip.connectors.share.leases import read_unparked, unpark_targets, unpark_units
-from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of
+from gossip.connectors.share.listings import read_listings
+from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of, successor_of
 from gossip.flows.process.command_line import command
 from gossip.flows.service.health_report import ALL_IN_JSON, health_lines, health_report, with_lake
 from gossip.flows.share.session import SCAN
@@ -66,7 +67,38 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
         "machines": sorted(rows, key=lambda row: (row["name"], row["id"])),
         "parked_targets": dict(sorted(pair for record in shards for pair in record.parked.items())),
         "parked_units": parked,
+        **_organisations(lake, store, name),
     }
+
+
+def _organisations(lake: Location, store: Store, name: str) -> dict[str, Any]:
+    """The listings of a scan that has some, and the share that has listed them again."""
+    if (listings := read_listings(store)) is None:
+        return {}
+    from gossip.flows.targets.organisations import losses_of
+
+    rows = [
+        {
+            "name": one.name,
+            "listed": len(one.repositories) + len(one.filtered),
+            "filtered": len(one.filtered),
+            "losses": [asdict(loss) for loss in losses_of(one)],
+        }
+        for one in listings
+    ]
+    later = successor_of(name)
+    return {"organisations": rows, "continued_as": later if read_manifest(store_of(lake, folder_of(later))) else None}
+
+
+def _organisation_lines(status: dict[str, Any]) -> Iterator[str]:
+    for one in status.get("organisations", ()):
+        yield f"Organisation {visible(one['name'])}: {one['listed']:,} listed, {one['filtered']:,} filtered out"
+        for loss in one["losses"][:PARKED_NAMED_MAX]:
+            yield f"  not scanned: {visible(loss['where'])}: {visible(loss['detail'])}"
+        if len(one["losses"]) > PARKED_NAMED_MAX:
+            yield f"  and {len(one['losses']) - PARKED_NAMED_MAX:,} more; {ALL_IN_JSON}"
+    if later := status.get("continued_as"):
+        yield f"Continued with a new listing: {command('status', '--lake', status['lake'], '--share', later)}"
 
 
 def _health(lake: Location, store: Store) -> dict[str, Health]:
@@ -99,6 +131,7 @@ def share_lines(status: dict[str, Any]) -> Iterator[str]:
     of = "" if targets is None else f" of {counted(targets, 'target')}"
     yield f"Share {status['share']}: a {status['kind']}{of}, begun {status['begun'][:19]}Z"
     yield f"Lake: {visible(status['lake'])}"
+    yield from _organisation_lines(status)
     done = f", {shards['done']} done" if status["kind"] == SCAN else ""
     yield f"Shards: {shards['free']} free, {shards['held']} held{done}"
     states = Counter(machine["state"] for machine in status["machines"])
