@@ -29,6 +29,7 @@ from gossip.engine.findings import display_path
 from gossip.flows.run.baseline import Collected, known_secrets
 from gossip.flows.run.config import config_of, scan_config
 from gossip.flows.run.scan import Scan
+from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.sources import OpenedSources
 from gossip.operators.content import scan_unit
 from gossip.schemas.config import ScanConfig
@@ -155,6 +156,8 @@ class Scanner:
 
         With `since`, scan only what HEAD adds to that revision. Raises MisuseError for a wrong path or revision.
         """
+        if is_organisation(os.fsdecode(path)):
+            raise MisuseError("a Scanner reads local repositories; give an org:// name to gossip.dataflow.Scan")
         if not is_repository(os.fspath(path)):
             raise MisuseError(f"{os.fspath(path)}: not the root of a Git repository; scan_folder reads plain files")
         return self._scan_target(path, mode="history" if since is None else "since", since=since)

@@ -54,7 +54,8 @@ class PlannerSource(FixedPartitionedSource[Emitted, Snapshot | None]):
         if isinstance(self._schedule, Assigned):  # few are assigned at a time, so one planner a process is enough
             names = PLANNERS[: self._processes]
             return {name: range(number, len(targets), len(names)) for number, name in enumerate(names)}
-        found: dict[str, list[int]] = {}
+        grows = isinstance(self._schedule, Polled) and self._schedule.grows
+        found: dict[str, list[int]] = {name: [] for name in PLANNERS if grows}
         for target in targets:
             found.setdefault(planner_of(target), []).append(target.index)
         return dict(found)

@@ -55,6 +55,7 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
 
     def __init__(self, run: Scan, session: Session) -> None:
         self._session, self._scan = session, run.assembled
+        self._organisations = run.organisations
         schedule, rounds = run.schedule()
         self._worker = replace(run.assembled.worker, rounds=rounds)
         self._indexes = {target.name: target.index for target in self._worker.config.targets}
@@ -81,6 +82,9 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
     def snapshot(self) -> None:
         """Commit. Bytewax stores the epoch only afterwards, so the lake is never behind."""
         waiting, self._waiting = self._waiting, []
+        for target in self._worker.config.targets[len(self._report.summary.targets) :]:  # new members
+            self._indexes[target.name] = target.index
+            self._report.summary.targets.append(target.name)
         results = [item for item in waiting if isinstance(item, Result | Mark)]
         for result in results:
             if isinstance(result, PlanResult):
@@ -89,8 +93,8 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
         self._unfinished.update(result.target for result in results)
         self._logic.take([*results, *self._as_results(findings_in(others, "LakeSink"))])
         committed = self._logic.commit()
-        if results and self._report.health is None:
-            self._report.health = self._scan.health()
+        if results and self._report.health is None and (health := self._scan.health()):
+            self._report.health, health.targets = health, self._worker.config.targets
         for result in committed if results else ():  # findings alone do not say how much was scanned
             self._report.write(result)
             if isinstance(result, TargetEnd):
@@ -116,6 +120,7 @@ class _LakePartition(StatefulSinkPartition[Any, None]):
             if not self._report.empty:
                 if self._unfinished:
                     self._report.interrupted("the flow ended before its work")
+                self._report.summary.add_losses(self._organisations.losses if self._organisations else [])
                 self._report.close()
                 self._session.write_run(self._report.summary)
             else:

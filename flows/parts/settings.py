@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from dataclasses import replace
 from datetime import timedelta
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from blake3 import blake3
 
@@ -29,16 +29,23 @@ from gossip.flows.run.session import Session, held_state
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.settings import check_incremental, use_stores
 from gossip.flows.targets.mirrors import fetched, is_waiting, remotes_of, temporary_folder
-from gossip.flows.targets.naming import followed_targets
+from gossip.flows.targets.naming import followed_targets, is_organisation
 from gossip.flows.targets.poller import Poller
 from gossip.operators.compare import Settings
 from gossip.operators.rounds import INTERVAL_SECONDS_MIN, Polled, Rounds
+from gossip.operators.target_list import SPARE_TARGETS
 from gossip.operators.units import Once
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.detection import Detection
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.finding import Finding
 from gossip.schemas.options import options_of
+
+if TYPE_CHECKING:
+    from gossip.connectors.git.remote.urls import Remote
+    from gossip.flows.following.members import Organisation
+    from gossip.flows.parts.organisations import FlowOrganisations
+    from gossip.schemas.units import Target
 
 PathName = str | os.PathLike[str]
 
@@ -67,7 +74,7 @@ class Scan:
         baseline: PathName | None = None,
         **settings: Any,
     ) -> None:
-        """Check the settings. Raises GossipError.
+        """Check the settings, and list the organisations. Raises GossipError.
 
         `targets` are named as for `gossip scan`. With an `interval` (seconds, a timedelta, or a text such as `5m`) they
         are polled without end. `state` is a state folder, which `LakeSink` needs, and `lake` the place of its lake.
@@ -79,9 +86,8 @@ class Scan:
             raise MisuseError(f"Scan: no such keyword: {', '.join(unknown)}")
         names, seconds = _names(targets), None if interval is None else _seconds(interval)
         detection = library_config(rules, tenant_key, enable_rules, disable_rules, baseline, settings)
-        config = replace(
-            detection, targets=followed_targets(names) if seconds and names else scan_config(names).targets
-        )
+        organisations = _organisations(names, seconds)
+        config = replace(detection, targets=_named_targets(names, seconds))
         _check_targets(config)
         stores = options_dict("storage_options", storage_options)
         options = ScanOptions(
@@ -94,30 +100,53 @@ class Scan:
         use_stores(config, options)
         _use_kafka(config, options_dict("kafka_options", kafka_options))
         opened = _opened_state(options, config, tenant_key)
-        if opened is not None:
-            config = with_identities(replace(config, tenant_key=opened.tenant_key), opened, forks=False)
-            config = catalogued(config, opened, forks=False).config
+        config = config if opened is None else replace(config, tenant_key=opened.tenant_key)
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(config.tenant_key)
+        self.organisations: FlowOrganisations | None = None
+        config = self._identified(config, names, organisations, opened)
+        names = self.organisations.names if self.organisations else names
         self._held = ExitStack()
         weakref.finalize(self, self._held.close)
-        self._poller = None if seconds is None else self._polling(config, options, seconds)
-        here = self._poller.config if self._poller else self._held.enter_context(fetched(config, names, options.state))
+        self.poller = None if seconds is None else self._polling(config, names, options.state)
+        self.unfetched: dict[int, Remote] | None = None
+        """The remotes that the source fetches while the flow runs; None if it fetches nothing."""
+        if self.poller is not None:
+            here = self.poller.config
+        elif (
+            opened is None and self.organisations and any(self.organisations.is_member(t.name) for t in config.targets)
+        ):
+            here, self.unfetched = config, remotes_of(config, names)
+        else:
+            here = self._held.enter_context(fetched(config, names, options.state))
         self.assembled = runs.Scan(here, None if opened is None else Session(opened))
-        """The scan as Gossip's commands assemble it. It is not part of the public interface."""
+        """The scan as Gossip's commands assemble it. No attribute is part of the public interface."""
+        if self.poller is not None and organisations:
+            self.assembled.worker.config = replace(here, targets=self.poller.targets)
 
-    def _polling(self, config: ScanConfig, options: ScanOptions, seconds: float) -> Poller:
-        interval = ("interval", repr(seconds))
-        targets = tuple(replace(t, options=tuple(sorted((*t.options, interval)))) for t in config.targets)
-        remotes = remotes_of(config, options.targets)
-        mirrors = options.state or (self._held.enter_context(temporary_folder()) if remotes else "")
-        return Poller(replace(config, targets=targets), remotes, mirrors)
+    def _identified(
+        self, config: ScanConfig, names: tuple[str, ...], organisations: tuple[Organisation, ...], state: State | None
+    ) -> ScanConfig:
+        """Add the members of the organisations, and give all targets their ids in the state."""
+        if organisations:
+            from gossip.flows.parts.organisations import FlowOrganisations
+
+            self.organisations = FlowOrganisations(organisations, config, names, state)
+            return self.organisations.config
+        if state is None:
+            return config
+        return catalogued(with_identities(config, state, forks=False), state, forks=False).config
+
+    def _polling(self, config: ScanConfig, names: Iterable[str], state: str | None) -> Poller:
+        remotes, spare = remotes_of(config, names), SPARE_TARGETS + len(config.targets) if self.organisations else 0
+        mirrors = state or (self._held.enter_context(temporary_folder()) if remotes or spare else "")
+        return Poller(config, remotes, mirrors, spare=spare)
 
     def schedule(self) -> tuple[Once | Polled, Rounds]:
         """A new schedule of the targets, and its rounds."""
-        if self._poller is not None:
-            schedule = self._poller.schedule()
+        if self.poller is not None:
+            schedule = replace(self.poller.schedule(), grows=self.organisations is not None)
             return schedule, schedule.rounds
         return Once(), Rounds(len(self.assembled.config.targets))
 
@@ -152,6 +181,23 @@ def checked_scan(taker: str, run: object) -> Scan:
 def _names(targets: PathName | Iterable[PathName]) -> tuple[str, ...]:
     many = isinstance(targets, Iterable) and not isinstance(targets, str | bytes | os.PathLike)
     return tuple(path_or_url("targets", each) for each in (targets if many else (targets,)))  # type: ignore[union-attr]
+
+
+def _organisations(names: tuple[str, ...], seconds: float | None) -> tuple[Organisation, ...]:
+    if not any(map(is_organisation, names)):
+        return ()
+    from gossip.flows.parts.organisations import organisations_among
+
+    return organisations_among(names, seconds or 0.0)
+
+
+def _named_targets(names: tuple[str, ...], seconds: float | None) -> tuple[Target, ...]:
+    """The targets that are not organisations. Raises MisuseError."""
+    own = [name for name in names if not is_organisation(name)]
+    if not (seconds and own):
+        return tuple(scan_config(own, may_be_empty=bool(names)).targets)
+    interval = ("interval", repr(seconds))
+    return tuple(replace(one, options=tuple(sorted((*one.options, interval)))) for one in followed_targets(own))
 
 
 def path_or_url(keyword: str, value: object) -> str:

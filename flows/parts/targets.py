@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import shutil
+import threading
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any
+from functools import cache
+from typing import TYPE_CHECKING, Any
 
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
@@ -22,7 +25,7 @@ from gossip.operators.compare import compare
 from gossip.operators.cursors import Recall
 from gossip.operators.pace import PacedPartition
 from gossip.operators.planner_source import PlannerSource
-from gossip.operators.planners import planner_of
+from gossip.operators.planners import PLANNERS, planner_of
 from gossip.operators.progress import ProgressSink, Started, new_findings, without_findings
 from gossip.operators.rounds import Rounds
 from gossip.operators.units import ledger_state
@@ -32,6 +35,9 @@ from gossip.schemas.memory import LedgerState
 from gossip.schemas.results import Mark, Result, UnitResult
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import PlanReport, ScanUnit
+
+if TYPE_CHECKING:
+    from gossip.flows.parts.fetching import TemporaryMirrors
 
 _LEDGER_AHEAD = (
     "gossip: the ledger says what is done, so after a crash out.findings may lack the findings of the last commit; if "
@@ -46,7 +52,7 @@ class ScanOut:
     findings: KeyedStream[Finding]
     """Each occurrence of a secret, keyed by its occurrence id."""
     losses: KeyedStream[Loss]
-    """Content that could not be scanned, keyed by the target's name. If no step reads them, they go to stderr."""
+    """Content that could not be scanned, by the name of its target or organisation. Unread losses go to stderr."""
     results: KeyedStream[object]
     """The findings together with the record of what was scanned. Only a `LakeSink` can take them."""
 
@@ -67,13 +73,30 @@ class TargetSource(FixedPartitionedSource[object, Snapshot | None]):
         self.recorded = False
         """Whether a `LakeSink` writes the ledger, which then says what is done."""
         schedule, self._rounds = run.schedule()
-        config, worker = run.assembled.config, run.assembled.worker
+        config, worker = run.assembled.worker.config, run.assembled.worker
+        self._mirrors: TemporaryMirrors | None = None
+        if run.unfetched is not None:
+            from gossip.flows.parts import fetching
+
+            self._mirrors = fetching.TemporaryMirrors(config.targets, run.unfetched)
+            worker = replace(worker, sources=self._mirrors.open)
+        self._rounds.on_scanned = self._release
+        self._unbuilt, self._lock = set[str](), threading.Lock()
+        """The partitions that the running execution has not built yet."""
         # A lower `min_confidence` or a shorter baseline wants the findings that were left out before.
         scope = f"{worker.scope} {run.reporting()}"
         self.progress = ProgressSink(config, self._rounds, scope)
         self._of_lake = replace(worker, rounds=self._rounds)
         self.worker = replace(self._of_lake, ledger=self._known, scope=scope)
         self._planners = PlannerSource(self.worker, schedule)
+
+    def _release(self, index: int) -> None:
+        """Delete the temporary mirror of a target that has been scanned, since an organisation may have thousands."""
+        run, target = self.run, self.worker.config.targets[index]
+        if self._mirrors is not None:
+            self._mirrors.release(index)
+        elif run.assembled.session is None and run.organisations and run.poller and run.poller.is_mirrored(target):
+            shutil.rmtree(target.location, ignore_errors=True)
 
     def _known(self, target: int) -> LedgerState:
         if self.recorded:
@@ -98,7 +121,14 @@ class TargetSource(FixedPartitionedSource[object, Snapshot | None]):
 
     def build_part(self, step_id: str, for_part: str, resume_state: Snapshot | None) -> _TargetPartition:
         """The planner of one partition."""
-        return _TargetPartition(for_part, self._planners.build_part(step_id, for_part, resume_state), self._rounds)
+        with self._lock:
+            if self._mirrors is not None and for_part not in self._unbuilt:  # an execution begins
+                self._planners, self._unbuilt = PlannerSource(self.worker, self._mirrors.start()), set(PLANNERS)
+            self._unbuilt.discard(for_part)
+        planner = self._planners.build_part(step_id, for_part, resume_state)
+        if for_part == PLANNERS[0] and self.run.organisations is not None:
+            return _ListingPartition(for_part, planner, self._rounds, self.run)
+        return _TargetPartition(for_part, planner, self._rounds)
 
 
 class _TargetPartition(StatefulSourcePartition[object, Snapshot | None]):
@@ -131,6 +161,23 @@ class _TargetPartition(StatefulSourcePartition[object, Snapshot | None]):
         return self._planner.snapshot()
 
 
+class _ListingPartition(_TargetPartition):
+    """The planner that also follows the organisations, and emits each loss of their listings when it begins."""
+
+    def __init__(self, name: str, planner: PacedPartition[Any], rounds: Rounds, run: Scan) -> None:
+        super().__init__(name, planner, rounds)
+        assert run.organisations is not None
+        self._organisations, self._poller, self._lost = run.organisations, run.poller, set[str]()
+
+    def next_batch(self) -> list[object]:
+        """The planner's next items, and the new losses."""
+        if self._started is None and not (self._poller and self._organisations.step(self._poller, self._rounds)):
+            return super().next_batch()
+        losses = self._organisations.losses
+        before, self._lost = self._lost, {loss.where for loss in losses}
+        return [*super().next_batch(), *(loss for loss in losses if loss.where not in before)]
+
+
 @operator
 def scan(step_id: str, up: Stream[Any], run: Scan) -> ScanOut:
     """Open, decode and scan the units of a `TargetSource`, and attribute the matches in histories to their commits.
@@ -140,29 +187,31 @@ def scan(step_id: str, up: Stream[Any], run: Scan) -> ScanOut:
     Raises MisuseError unless `up` is the stream of a `TargetSource` of `run`.
     """
     source = _source_of(up, run)
-    targets = run.assembled.config.targets
-    planners = [planner_of(target) for target in targets]
+    targets = source.worker.config.targets
+    planner = cache(lambda index: planner_of(targets[index]))
     if peers().processes > 1:
         compare("compare", up.flow(), run.compared(), end_with)
     results: Stream[Result | Mark] = steps.scan("scan", up, source.worker)
     started = op.filter_map("started", up, lambda item: (item.planner, item) if isinstance(item, Started) else None)
 
-    noted = op.map("note", results, lambda item: (planners[item.target], without_findings(item)))
+    noted = op.map("note", results, lambda item: (planner(item.target), without_findings(item)))
     op.output("progress", op.merge("to_progress", started, noted), source.progress)
 
     def reported(item: Result | Mark) -> tuple[str, list[Finding]] | None:
         found = [] if isinstance(item, Mark) else list(filter(run.reports, item.findings))
-        return (planners[item.target], found) if found else None
+        return (planner(item.target), found) if found else None
 
-    def lost(item: Result | Mark) -> list[tuple[str, Loss]]:
+    def lost(item: Result | Mark | Loss) -> list[tuple[str, Loss]]:
+        if isinstance(item, Loss):
+            return [unread((item.where, item))]
         losses = () if isinstance(item, Mark) else item.losses
         return [unread((targets[item.target].name, loss)) for loss in losses]
 
-    unread = UnreadLosses()
+    unread, unlisted = UnreadLosses(), op.filter("unlisted", up, lambda item: isinstance(item, Loss))
     new = new_findings("new", op.merge("to_new", started, op.filter_map("reported", results, reported)))
     source.out = out = ScanOut(
         op.key_on("findings", new, lambda finding: finding.occurrence_id),
-        op.flat_map("losses", results, lost),
+        op.flat_map("losses", op.merge("to_losses", unlisted, results), lost),
         op.filter_map("results", results, lambda item: ("results", _copy(item)) if source.recorded else None),
     )
     unread.stream = out.losses

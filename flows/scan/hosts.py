@@ -20,6 +20,7 @@ from gossip.flows.run.scan import Scan
 from gossip.flows.scan.options import ScanOptions
 from gossip.flows.scan.settings import open_session, use_stores
 from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.naming import is_organisation
 from gossip.operators.compare import Settings, compare
 from gossip.operators.failures import reported
 from gossip.schemas.errors import GossipError, MisuseError
@@ -57,6 +58,8 @@ def flow(
         options["tenant_key"] = tenant_key_of(tenant_key_file)
     elif state is not None or tenant_key_file is not None:
         raise MisuseError(f"tenant_key= goes without state= and tenant_key_file=; give a file, or set {KEY_VARIABLE}")
+    if any(is_organisation(str(path)) for path in paths):
+        raise MisuseError("this flow takes no org:// name; use `gossip scan`, with --share on several machines")
     config = scan_config(paths, **options)
     for target in config.targets:
         if is_waiting(target):
