@@ -176,6 +176,9 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
         head, record = self._heads(mark.target), mark.record
         if head is not None:
             shard = self._shard_of(record.target_id)
+            if hasattr(head, "record_images") and not head.record_images(shard.images(record), record.version):
+                record.version = ""  # the next scan compares again
+                return
             files = getattr(head, "current_files", None)
             find = self._value_paths(files, searched_commit(shard.last_head(record))) if files else None
             seen = list(shard.seen(record.target_id))

@@ -20,6 +20,7 @@ from gossip.engine.limits import SEARCHED_BYTES_MAX, SEGMENT_BYTES
 from gossip.operators.selection import WITHOUT_PATHS
 from gossip.operators.worker import Tools
 from gossip.schemas.errors import GossipError
+from gossip.schemas.finding import LOCATION
 from gossip.schemas.observer import CONFIRM, READ
 from gossip.schemas.protocols import BEFORE, Document, Lineage, Opened, Skip
 from gossip.schemas.results import UnitResult
@@ -28,7 +29,7 @@ from gossip.schemas.summary import Loss, Totals
 from gossip.schemas.units import RedactedMatch, ScanUnit
 
 if TYPE_CHECKING:
-    from gossip.engine.decode.content import Gap, Left, Text
+    from gossip.engine.decode.content import Content, Gap, Left, Text
     from gossip.engine.detect.delta import DeltaDetector
 
 
@@ -61,7 +62,7 @@ def scan_unit(tools: Tools, unit: ScanUnit) -> UnitResult:
 
 def _filtered_out(tools: Tools, unit: ScanUnit, opened: Opened, result: UnitResult) -> bool:
     """Return whether a document is excluded or above the size limit, and count it if so."""
-    if isinstance(opened, Loss) or unit.kind == BEFORE:
+    if isinstance(opened, Loss) or unit.kind == BEFORE or (isinstance(opened, Document) and opened.layer):
         return False
     selection, target = tools.selection, unit.target
     decided = hasattr(tools.source(target), "select") or tools.config.targets[target].kind in WITHOUT_PATHS
@@ -162,7 +163,7 @@ def _scan_contents(
     tools: Tools, detector: Detector | DeltaDetector, unit: ScanUnit, document: Document, name: str, result: UnitResult
 ) -> None:
     """Scan all texts of a document, and account for everything else in it as a loss or as left out."""
-    from gossip.engine.decode.content import Gap, Text, contents
+    from gossip.engine.decode.content import Gap, Text
     from gossip.engine.detect.document import DocumentMatches
 
     counted, found = _Counted(document.chunks), DocumentMatches(tools.detector)
@@ -170,8 +171,13 @@ def _scan_contents(
     unread: list[Gap | Left] = []
     scanned = 0
     try:
-        for item in contents(name, counted, tools.policy, time.monotonic, document.seekable):
-            members[item.container] = None
+        for item in _contents(tools, document, name, counted):
+            if not isinstance(item, Text) and item.reason == EXCLUDED:
+                result.totals.skipped[EXCLUDED] += 1
+                continue
+            # A layer may have millions of files, so only those that a rule for paths matches are kept.
+            if not document.layer or tools.detector.path_findings(inside("", item.container).encode(errors="replace")):
+                members[item.container] = None
             if isinstance(item, Text):
                 scanned += 1
                 # A text with several readings needs all rules: one rule's match may duplicate another's in another
@@ -193,6 +199,16 @@ def _scan_contents(
     _members_by_path(tools, unit, document, filter(None, members), result)
     if document.path is not None:
         _by_path(tools, unit.target, document, result)
+
+
+def _contents(tools: Tools, document: Document, name: str, chunks: Iterable[bytes]) -> Iterator[Content]:
+    if document.layer:
+        from gossip.engine.decode.layers import LayerReader
+
+        return LayerReader(tools.policy, time.monotonic, tools.selection).contents(name, chunks)
+    from gossip.engine.decode.content import contents
+
+    return contents(name, chunks, tools.policy, time.monotonic, document.seekable)
 
 
 def _scan_text(tools: Tools, detector: Detector | DeltaDetector, text: Text) -> Scanned:
@@ -313,6 +329,9 @@ def _place(
     place = document.place()
     for redacted in redacted_matches:
         finding = tools.finding(target, redacted, place)
+        if finding is not None and document.within:
+            location = "; ".join(filter(None, (document.within, finding.location)))
+            finding = finding._replace(facts=tuple((dict(finding.facts) | {LOCATION: location}).items()))
         if finding is not None:
             result.findings.append(finding)
 

@@ -30,6 +30,10 @@ _BEFORE_MACHINE = lazy.regex(rf"@(?=(?:{_ADDRESS}|[\w.-]+(?=:\d))(?::\d+)?(?:/|\
 _BEFORE_DOMAIN = lazy.regex(r"@(?=[\w.-]+\.[a-z]{2,}/)", re.IGNORECASE)
 _TOKEN = lazy.regex(r"(?=.*[0-9A-Z])(?:[\w-]{20,}|[A-Za-z0-9+/=]{32,})")
 _GITHUB_TOKEN = lazy.regex(r"gh[opsu]_\w{20}|github_pat_")
+_BEFORE_DIGEST = lazy.regex(r"@(?=sha(?:256|512):[0-9a-f]{6})")
+"""The `@` in the name of a container image. It ends no login, because a port has at most five digits."""
+_IMAGE_OPTIONS = lazy.regex(r"(?:[?&](?:tags|platform|with)=[\w.,:/*?!%\[\]-]*+)+")
+_IMAGES = frozenset({"oci", "oci+http", "oci+https"})
 _WEB = frozenset({"http", "https"})
 _BUCKETS = frozenset({"abfs", "abfss", "adl", "az", "gcs", "gs", "s3", "s3a", "s3n"})
 _NAMED = frozenset("abfs abfss adl az git+ssh hdfs oci sftp ssh wasb wasbs webhdfs".split())
@@ -124,6 +128,7 @@ def _login_end(scheme: str, rest: str) -> int:
     By RFC 3986 it is the last one before the first `/`, `?` or `#`. But people paste passwords that hold these, and
     paths hold `@` too. A later `@` ends the login if what follows it is more like a host than what came first.
     """
+    rest = _BEFORE_DIGEST.sub("/", rest)
     authority = _AUTHORITY.findall(rest)[0]
     at: int = authority.rfind("@")
     host = authority[at + 1 :]
@@ -156,7 +161,8 @@ def _cleaned(word: str, *, message: bool) -> str:
     if _may_hold_login(before) and message:  # this URL is the value of a parameter of a mistyped one
         return _mistyped(body.replace("://", "%3A%2F%2F")) + closing
     user = public_part(scheme[1], url.login) if message and url.login else ""
-    place = f"{url.place}{_shown(url.query)}"
+    harmless = scheme[1].lower() in _IMAGES and _IMAGE_OPTIONS.fullmatch(url.query)
+    place = url.place + (url.query if harmless else _shown(url.query))
     if scheme[1].lower() in _WEB:
         place = _NO_PORT.sub(r"\1:...", place)
     if message and url.login is None and body.startswith(("/", "\\"), scheme.end()) and scheme[1] != "file":
@@ -166,7 +172,7 @@ def _cleaned(word: str, *, message: bool) -> str:
 
 def _mistyped(word: str) -> str:
     """Return a word without `://` without what would be a login if it were a URL."""
-    at = _last(_BEFORE_HOST, word, -1)
+    at = _last(_BEFORE_HOST, _BEFORE_DIGEST.sub("/", word), -1)
     scheme = _MISTYPED_SCHEME.search(word, 0, max(at, 0))
     if scheme is not None and ":" not in word[: scheme.start()]:
         login = split_url("https", word[scheme.end() :]).login

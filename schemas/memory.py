@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import NamedTuple, Protocol
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from gossip.schemas.coverage import Amount, StoredTotals
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import UnitRecord
 from gossip.schemas.protocols import Head, Seen
+
+if TYPE_CHECKING:
+    from gossip.schemas.images import ImageTable
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +100,9 @@ class Shard(Protocol):
 
     def reopen(self, record: UnitRecord, head: Head) -> list[Finding]:
         """Note in a `head` mark which fixed secrets are back, and return a finding of each. Then `add` the mark."""
+
+    def images(self, record: UnitRecord) -> ImageTable:
+        """Return the stored blobs of a record's target, which is a repository of container images."""
 
     def last_head(self, record: UnitRecord) -> str:
         """Return the version of the last `head` unit of a record's target; empty if the rules have changed since."""

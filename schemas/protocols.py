@@ -57,6 +57,10 @@ class Document:
     """Set if the whole content is in memory."""
     size: int | None = None
     """Its size in bytes, if that is known before `chunks` is read."""
+    layer: bool = False
+    """Whether it is a blob of a container image. Limits and path options then apply to each file in it."""
+    within: str = ""
+    """What it is a part of, such as `layer 2 of app:1`. The `location` of its findings begins with this."""
 
 
 @dataclass(frozen=True, slots=True)

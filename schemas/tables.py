@@ -16,6 +16,7 @@ from gossip.schemas.finding_tables import FINDINGS_COLUMNS, SECRETS_COLUMNS
 from gossip.schemas.repository_table import REPOSITORIES_COLUMNS
 from gossip.schemas.target_changes import TARGET_CHANGES_COLUMNS
 
+IMAGES = "images"
 OCCURRENCES = "occurrences"
 LEDGER = "ledger"
 RUNS = "runs"
@@ -198,8 +199,26 @@ LIVENESS_COLUMNS: tuple[Column, ...] = (
     Column("rests_until", "timestamp", "End of the pause in requests that the endpoint asked for, if any."),
 )
 
+IMAGES_COLUMNS: tuple[Column, ...] = (
+    Column("tenant", "string", "Name of the tenant.", True),
+    Column("target_id", "string", "Stable id of the target.", True),
+    Column("target", "string", "The target as named by the run that wrote the row.", True),
+    Column("seq", "int64", "Number of the commit, from 1. The latest row for a blob of an image applies.", True),
+    Column("repository", "string", "Path of the repository in its registry, such as `team/app`.", True),
+    Column("tag", "string", "The tag, or the digest by which the image was named.", True),
+    Column("platform", "string", "Such as `linux/amd64`; empty if the content has none.", True),
+    Column("manifest", "string", "Digest of the manifest that names the blob.", True),
+    Column("digest", "string", "Digest of the blob, which is the `path` of its findings.", True),
+    Column("kind", "string", "`layer`, `configuration`, `annotations`, `attestation` or `referrer`.", True),
+    Column("position", "int64", "Number of the layer in its manifest, from 1; else 0.", True),
+    Column("bytes", "int64", "Size of the blob in the registry; 0 if it is not known.", True),
+    Column("present", "bool", "False if the tag was deleted, or has moved to another manifest.", True),
+    Column("seen_at", "timestamp", "When a scan saw the change.", True),
+)
+
 TABLES = MappingProxyType(
     {
+        IMAGES: IMAGES_COLUMNS,
         LEDGER: LEDGER_COLUMNS,
         LIVENESS: LIVENESS_COLUMNS,
         OCCURRENCES: OCCURRENCES_COLUMNS,

@@ -44,6 +44,7 @@ if TYPE_CHECKING:
 
     from gossip.connectors.lake.location import Location
     from gossip.schemas.finding import Finding
+    from gossip.schemas.images import ImageTable
     from gossip.schemas.memory import Announcer, Outbox, Unreported
     from gossip.schemas.protocols import Head
     from gossip.schemas.rows import Columns
@@ -324,6 +325,12 @@ class LakeShard:
         """Drop the cached state of a target; the next round reads what it needs again."""
         self._targets.pop(target_id, None)
         self.commits.written.forget(self._units.pop(target_id, []))
+
+    def images(self, record: UnitRecord) -> ImageTable:
+        """The rows of a record's target in the table `images`."""
+        from gossip.connectors.lake.images import LakeImages
+
+        return LakeImages(self._memory.location, self._memory.context.tenant, record.target_id, record.target)
 
     def last_head(self, record: UnitRecord) -> str:
         """The version of the last `head` mark of a record's target; empty if the rules have changed since."""

@@ -177,6 +177,9 @@ def check_protocol(place: Place) -> None:
             how = f"install what fsspec needs for it: {err}"
             raise MisuseError(f"{place.shown}: the library that reads {name}:// is not installed; {how}") from err
         except ValueError as err:
+            if name.startswith("docker"):
+                advice = "name a container image like oci://docker.io/alpine:3, or scan the file of `docker save`"
+                raise MisuseError(f"{place.shown}: {advice}") from err
             raise MisuseError(
                 f"{place.shown}: nothing here reads {name}://; use a path, a Git URL, s3://, gs://, az://, https://, "
                 "sftp://, github://, or install a connector (docs/use/connectors.md)"

@@ -39,6 +39,10 @@ _SENTENCES: Final = MappingProxyType(
             "1 folder of a repository was scanned without its history; scan its root",
             "{:,} folders of repositories were scanned without history; scan their roots",
         ),
+        "foreign-layer": (
+            "1 foreign layer is stored outside its registry, and was not read",
+            "{:,} foreign layers are stored outside their registries, and were not read",
+        ),
         "held": (
             "1 secret that was there before is left out; --whole-files reports it",
             "{:,} secrets that were there before are left out; --whole-files reports them",
@@ -62,6 +66,14 @@ _SENTENCES: Final = MappingProxyType(
         "no-size": (
             "1 input of unknown size was scanned without regard to --max-file-size",
             "{:,} inputs of unknown size were scanned without regard to --max-file-size",
+        ),
+        "no-tag": (
+            "1 repository has no tag that matches; ?tags=* chooses all tags",
+            "{:,} repositories have no tag that matches; ?tags=* chooses all tags",
+        ),
+        "other-platform": (
+            "1 tag has no image for the chosen platform",
+            "{:,} tags have no image for the chosen platform",
         ),
         "reopened": (
             "1 secret that was marked as fixed is open again; findings show says why",

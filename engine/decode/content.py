@@ -36,7 +36,7 @@ from gossip.engine.decode.plain import Policy, has_format, needs_no_conversion
 from gossip.engine.structure.entry import Span
 from gossip.schemas.summary import MEDIA
 
-__all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary"]
+__all__ = ["Content", "Gap", "Left", "Policy", "Text", "contents", "is_binary", "member_contents"]
 
 
 def contents(
@@ -51,6 +51,13 @@ def contents(
     Each item must be consumed before the next one is requested.
     """
     return _Reader(policy, clock).file(_File(name), chunks, seekable)
+
+
+def member_contents(
+    name: str, chunks: Iterable[bytes], policy: Policy, clock: Callable[[], float], held_bytes_max: int
+) -> Iterator[Content]:
+    """Like `contents`, for a member that counts as a document of its own. The limit is for zips and binary programs."""
+    return _Reader(policy, clock, held_bytes_max).file(_File(name, (name,)), chunks)
 
 
 def _needs_conversion(data: bytes) -> bool:
@@ -78,7 +85,8 @@ class _File(NamedTuple):
 class _Reader:
     """Reads one stored document, and bounds what the files embedded in it may expand to."""
 
-    def __init__(self, policy: Policy, clock: Callable[[], float]) -> None:
+    def __init__(self, policy: Policy, clock: Callable[[], float], held_bytes_max: int = 0) -> None:
+        self._held_bytes_max = held_bytes_max
         self._policy = policy
         self._clock = clock
         self._room = EMBEDDED_BYTES_FLOOR
@@ -100,18 +108,20 @@ class _Reader:
         if not (self._policy.archives and may_precede_zip(head)):
             yield from self._leaf(file, head, whole)
             return
-        data = gather(whole, INPUT_BYTES_MAX) if seekable is None else whole
+        # A large script is nearly always the launcher of the zip behind it, and a large program hardly ever.
+        limit = INPUT_BYTES_MAX if head.startswith(b"#!") else self._held_bytes_max or INPUT_BYTES_MAX
+        data = gather(whole, limit) if seekable is None else whole
         if isinstance(data, bytes):
             whole, seekable = iter((data,)), lambda: BytesIO(data)
         elif seekable is None:
-            yield from self._large_program(file, head, data)
+            yield from self._large_program(file, head, data, limit)
             return
         if file.depth < EMBEDDED_DEPTH_MAX and ends_like_zip(_tail(seekable)):
             yield from self._archive("zip-behind", file._replace(depth=file.depth + 1), whole, seekable)
         else:
             yield from self._leaf(file, head, whole)
 
-    def _large_program(self, file: _File, head: bytes, whole: Iterator[bytes]) -> Iterator[Content]:
+    def _large_program(self, file: _File, head: bytes, whole: Iterator[bytes], limit: int) -> Iterator[Content]:
         """Yield the contents of a streamed program that is too large to hold, and a gap if it ends in a zip."""
         tail = bytearray()
 
@@ -125,7 +135,7 @@ class _Reader:
         yield from self._leaf(file, head, chunks)
         deque(chunks, 0)
         if ends_like_zip(bytes(tail)):
-            detail = f"a zip behind a program of more than {INPUT_BYTES_MAX} bytes is read only from a file"
+            detail = f"a zip behind a program of more than {limit} bytes is read only from a file"
             yield Gap("archive-too-large", file.container, detail)
 
     def _archive(
@@ -135,8 +145,10 @@ class _Reader:
 
         workbooks: dict[Container, dict[str, bytes]] = {}
         stream: BinaryIO = ChunkStream(whole) if seekable is None else seekable()  # type: ignore[assignment]
+        held = self._held_bytes_max if kind == "zip" else 0  # unlike a 7z, a larger zip can be read forward
+        limits = ArchiveLimits(held_bytes_max=held) if held else ArchiveLimits()
         with stream:
-            for item in expand(kind, file.name, stream, ArchiveLimits(), self._clock):
+            for item in expand(kind, file.name, stream, limits, self._clock):
                 container = (*file.container, *item.path)
                 yield from self._workbooks(workbooks, file, container)
                 if not isinstance(item, Member):

@@ -57,7 +57,8 @@ class HeadVersion:
             values += "-on-disk"  # the files of the commit are not searched
         files = self._files.hexdigest() if self._any else ""
         staged, refs = getattr(self._head, "staged", ""), getattr(self._head, "refs_version", "")
-        return " ".join(filter(None, (commit, asked, values, staged, files, refs, self._owners))) or "empty"
+        listed = getattr(self._head, "listed", "")  # a new tag of an image may bring no new unit
+        return " ".join(filter(None, (commit, asked, values, staged, files, refs, listed, self._owners))) or "empty"
 
 
 def searched_commit(version: str) -> str:

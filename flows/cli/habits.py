@@ -28,7 +28,7 @@ _SCANS = _per_word({"detect git": "", "dir directory file filesystem": "--no-git
 _COMMAND_ADVICE = _per_word(
     {
         "audit": "`gossip scan . --state ~/.gossip` keeps findings, and `gossip findings --state ~/.gossip` lists them",
-        "docker": "scan the saved image: `docker save IMAGE | gossip scan -`",
+        "docker": "use `gossip scan oci://REGISTRY/IMAGE:TAG`, or `docker save IMAGE | gossip scan -`",
         "gcs": "name the bucket: `gossip scan gs://BUCKET`",
         "github": "name the organisation: `gossip scan org://github.com/NAME`",
         "gitlab": "name the group: `gossip scan org://gitlab.com/NAME`",

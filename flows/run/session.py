@@ -14,6 +14,7 @@ from gossip.engine.incremental.policies import sheet_of
 from gossip.flows.run.detector import policy_of
 from gossip.flows.run.keys import given_key
 from gossip.flows.run.tables import update_tables
+from gossip.flows.targets.sources import IMAGE
 from gossip.schemas.errors import GossipError, MisuseError
 from gossip.schemas.ledger import RunRecord, ShardContext, new_run_id
 from gossip.schemas.rows import encodable
@@ -78,6 +79,10 @@ class Session:
         )
         self.memory.shown = self.memory.shown._replace(min_confidence=config.min_confidence)
         self._keep_identities()
+        if any(target.kind == IMAGE for target in config.targets):
+            from gossip.connectors.images.cache import CACHE
+
+            CACHE.state = state.folder
 
     def _keep_identities(self) -> None:
         """Let signed links that an earlier version has scanned keep their ids, so that their triage decisions hold."""

@@ -28,6 +28,7 @@ from gossip.flows.scan.settings import (
     with_organisations,
 )
 from gossip.flows.targets.mirrors import is_waiting
+from gossip.flows.targets.naming import with_tags_joined
 from gossip.flows.targets.sources import OpenedSources
 from gossip.schemas.config import ScanConfig
 from gossip.schemas.errors import GossipError
@@ -175,6 +176,7 @@ def _scan(
 
 def _say_repeated(config: ScanConfig, options: ScanOptions) -> None:
     repeated = len(options.names) - len(config.targets)
+    repeated -= len(set(options.names)) - len(set(with_tags_joined(options.names)))  # other tags are no repetition
     if repeated and not options.quiet:
         say(f"gossip: {repeated} of {len(options.names)} targets are named more than once; each is scanned once\n")
 

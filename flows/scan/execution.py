@@ -15,6 +15,7 @@ from gossip.flows.process.stdio import say
 from gossip.flows.process.tuning import settle_heap, usable_cpus
 from gossip.flows.run.report import DirectWriter, RunReport
 from gossip.flows.targets.naming import STDIN
+from gossip.flows.targets.sources import IMAGE
 from gossip.flows.targets.urls import is_elsewhere
 from gossip.operators.units import has_history, ledger_answer
 from gossip.schemas.observer import ENUMERATE, OUTPUT
@@ -178,6 +179,8 @@ def processes_for(scan: Scan) -> int:
     cpus, targets, incremental = usable_cpus(), scan.config.targets, scan.session is not None
     if cpus == 1 or any(target.location == STDIN for target in targets):
         return 1
+    if len(targets) == 1 and targets[0].kind == IMAGE and "*" not in targets[0].location:
+        return 1  # each process would need the memory for a layer, and one layer is often most of an image
     if scan.once.arrivals or any(map(is_elsewhere, targets)) or (incremental and len(targets) > LEDGER_TARGETS_MAX):
         return cpus
     with scan.worker.observer.phase(ENUMERATE):

@@ -15,6 +15,7 @@ from gossip.flows.run.config import scan_config
 from gossip.flows.run.keys import tenant_key_of
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import by_target_name, is_organisation
+from gossip.flows.targets.sources import IMAGE
 from gossip.flows.targets.urls import is_elsewhere, use_storage_options
 from gossip.schemas.errors import MisuseError
 
@@ -74,7 +75,7 @@ def use_stores(config: ScanConfig, options: ScanOptions) -> None:
     from gossip.flows.run.lake_names import storage_options
 
     used = use_storage_options(config, storage_options(options.storage_options))
-    if (used or any(map(is_waiting, config.targets))) and not options.quiet:
+    if (used or any(is_waiting(target) or target.kind == IMAGE for target in config.targets)) and not options.quiet:
         from gossip.flows.targets.waits import say_waits
 
         say_waits()

@@ -47,18 +47,24 @@ def lines_of_scan(
     # A user who has pressed Ctrl-C does not wait for downloads.
     stopped = "interrupted" in summary.losses
     targets = (target for target in config.targets if not (stopped and is_elsewhere(target)))
-    return LineReader(config, Targets.of_run(targets), secrets)
+    return LineReader(config, Targets.of_run(targets), secrets, findings)
 
 
 class LineReader:
     """The `SourceLines` of some targets."""
 
-    def __init__(self, config: ScanConfig, targets: Targets, secrets: Iterable[tuple[str, str]]) -> None:
+    def __init__(
+        self, config: ScanConfig, targets: Targets, secrets: Iterable[tuple[str, str]], findings: Iterable[Finding] = ()
+    ) -> None:
         """`secrets` are hashes and previews. These secrets are also masked where no rule matches them."""
         self._config, self._targets = config, targets
         self._hashes = Hashes(TenantKey(config.tenant_key))
         for secret_hash, preview in secrets:
             self._hashes.add(secret_hash, secret_bytes(preview) or 0)
+        self._members: dict[str, set[str]] = {}
+        """By path, the members that have `findings`. Those of an image's layer are all read in one download."""
+        for finding in (one for one in findings if one.container_path):
+            self._members.setdefault(finding.path, set()).add(finding.container_path[0])
         self._document: tuple[str, ...] = ()
         self._readings: dict[int, DocumentLines | None] = {}
         """The last document, in each way in which it has been opened."""
@@ -73,14 +79,15 @@ class LineReader:
         ways = product(file_names(place), self._targets.sources(place), raw_paths(place.path))
         for way, (name, source, path) in enumerate(ways):
             if way not in self._readings:
-                self._readings[way] = self._read(source, path, place.object_id, name)
+                self._readings[way] = self._read(source, path, place, name)
             if (lines := self._readings[way]) and (excerpt := lines.line(place)):
                 return excerpt
         return None
 
-    def _read(self, source: RereadSource, path: bytes, object_id: str, name: str) -> DocumentLines | None:
+    def _read(self, source: RereadSource, path: bytes, place: SecretPlace, name: str) -> DocumentLines | None:
         with suppress(GossipError, OSError):
-            return DocumentLines(contents_of(source, path, object_id, name), self._detectors, self._hashes)
+            texts = contents_of(source.reopen(path, place.object_id), name, self._members.get(place.path, ()))
+            return DocumentLines(texts, self._detectors, self._hashes)
         return None
 
     @cached_property

@@ -23,6 +23,19 @@ def is_organisation(name: str) -> bool:
     return name.lower().startswith(("org://", "org+http://", "org+https://"))
 
 
+def with_tags_joined(paths: Iterable[str]) -> list[str]:
+    """Return `paths`, in which the names of several tags of one image have become the same name. Raises MisuseError."""
+    from gossip.flows.targets.urls import is_image
+
+    given = list(paths)
+    if not (images := list(filter(is_image, given))):
+        return given
+    from gossip.flows.targets.images import joined_names
+
+    joined = joined_names(images)
+    return [joined.get(path, path) for path in given]
+
+
 def distinct(paths: Iterable[str]) -> list[str]:
     """Return `paths` without those that repeat an earlier one, in another spelling or through a link.
 
@@ -32,7 +45,7 @@ def distinct(paths: Iterable[str]) -> list[str]:
     if len(given) == 1:
         return given
     seen, first = set[str](), []
-    for path in given:
+    for path in with_tags_joined(given):
         keys = _keys(path)
         if seen.isdisjoint(keys):
             first.append(path)
@@ -56,9 +69,9 @@ def by_target_name(targets: Iterable[Target], listed: Iterable[Listed]) -> dict[
 def _entry_keys(name: str) -> list[str]:
     """Return the keys of a name, and those of the location that its target has, which lacks a login."""
     from gossip.flows.targets.sources import has_connector
-    from gossip.flows.targets.urls import is_url, url_target
+    from gossip.flows.targets.urls import is_image, is_url, url_target
 
-    if not is_url(name):
+    if not is_url(name) or is_image(name):
         return _keys(name)
     if has_connector(name.partition("://")[0].lower()):
         return _keys(url_target(name, 0).location)
@@ -70,10 +83,14 @@ def _entry_keys(name: str) -> list[str]:
 def _keys(path: str) -> list[str]:
     """Return the keys of a target. Two spellings of it have at least one of them in common."""
     from gossip.connectors.git.remote.urls import is_remote, normal_url
-    from gossip.flows.targets.urls import is_url, without_signature
+    from gossip.flows.targets.urls import is_image, is_url, without_signature
 
     if path == STDIN:
         return [path]
+    if is_image(path):
+        from gossip.flows.targets.images import group_of
+
+        return [f"image {group_of(path)}"]
     if is_url(path):
         return [f"url {without_signature(path).rstrip('/')}"]
     if not is_remote(path):
@@ -138,6 +155,16 @@ def _check_login(name: str) -> None:
         raise MisuseError(f"{shown}: Git takes a login only between https:// and the host; leave it out elsewhere")
 
 
+def _refuse_bare_image(name: str, mode: str) -> None:
+    """Raise MisuseError for the name of an image without `oci://`."""
+    if ":" in name and "://" not in name and not os.path.lexists(name) and mode != "staged":
+        from gossip.flows.targets.images import image_advice
+
+        # Git would take `app@sha256:...` and `host:5000/app:1` for SSH addresses.
+        if advice := image_advice(name):
+            raise MisuseError(f"{name}: no such file or folder{advice}")
+
+
 def _target(name: str, index: int, mode: str, options: dict[str, str], *, exact: bool) -> Target:
     from gossip.connectors.git.detect import is_repository
     from gossip.connectors.git.refs.selection import OPTION, OPTION_EXCLUDED
@@ -146,6 +173,7 @@ def _target(name: str, index: int, mode: str, options: dict[str, str], *, exact:
 
     if name == STDIN:
         return Target("stdin", STDIN, STDIN, index=index)
+    _refuse_bare_image(name, mode)
     if is_remote(name):
         from gossip.flows.targets.mirrors import remote_target
 

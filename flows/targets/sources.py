@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from gossip.schemas.protocols import Source
     from gossip.schemas.units import Target
 
+IMAGE = "oci_image"
+"""The kind of `oci://` targets. No scheme has this name, so a plugin for `oci://` keeps its URLs."""
+
 SOURCES = MappingProxyType(
     {
         "content": "gossip.connectors.content.source:ContentSource",
@@ -26,6 +29,7 @@ SOURCES = MappingProxyType(
         "kafka://": "gossip.connectors.kafka.source:TopicSource",
         "lost": "gossip.connectors.git.remote.lost:LostSource",
         "objects": "gossip.connectors.objects.source:ObjectSource",
+        IMAGE: "gossip.connectors.images.source:ImageSource",
         "pushed": "gossip.connectors.git.modes.push:PushedSource",
         "stdin": "gossip.connectors.files.stdin:StdinSource",
     }

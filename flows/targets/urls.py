@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from gossip.flows.targets.sources import ORGANISATION_SCHEMES, has_connector
+from gossip.flows.targets.sources import IMAGE, ORGANISATION_SCHEMES, has_connector
 from gossip.schemas.credentials import split_url, without_credentials
 from gossip.schemas.units import Target
 
@@ -27,6 +27,15 @@ def is_url(text: str) -> bool:
     return has_scheme(text) and not is_remote(text)
 
 
+def is_image(text: str) -> bool:
+    """Return whether `text` names container images."""
+    if not text.lower().startswith(("oci://", "oci+http://", "oci+https://")):
+        return False
+    from gossip.flows.targets.images import has_other_meaning
+
+    return not has_other_meaning(text)
+
+
 def url_target(text: str, index: int, *, exact: bool = False) -> Target:
     """Return the target for a URL. Credentials are removed from it and kept in this process. Raises MisuseError.
 
@@ -44,6 +53,11 @@ def url_target(text: str, index: int, *, exact: bool = False) -> Target:
         from gossip.connectors.content.target import content_target
 
         return content_target(text, index)
+    if is_image(text):
+        from gossip.connectors.images.names import parse_name
+
+        parse_name(text)  # it refuses a name with a login
+        return Target(IMAGE, text, text, index=index)
     if has_connector(scheme):
         return Target(scheme, text, without_credentials(text), index=index)
     from gossip.connectors.objects.access import remember_login
@@ -67,7 +81,7 @@ def without_signature(text: str) -> str:
 def alike(names: Iterable[str]) -> set[str]:
     """Return the URLs that differ from another one only in what looks like a token. It may select different files."""
     groups: defaultdict[str, list[str]] = defaultdict(list)
-    for name in names:
+    for name in (one for one in names if not is_image(one)):
         if ("?" in name or "#" in name) and is_url(name) and not has_connector(name.partition("://")[0].lower()):
             from gossip.connectors.objects.names import parse_url
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import cache
@@ -28,10 +28,10 @@ from gossip.flows.targets.copies import has_copy
 from gossip.flows.targets.mirrors import MIRRORS_FOLDER, temporary_folder
 from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.sources import open_source
-from gossip.flows.targets.urls import is_elsewhere, is_url, url_target
+from gossip.flows.targets.urls import is_elsewhere, is_image, is_url, url_target
 from gossip.schemas.errors import GossipError, RetryableError
 from gossip.schemas.live import NOT_READ, SecretPlace
-from gossip.schemas.protocols import Document, RereadSource, Source, close_source
+from gossip.schemas.protocols import Document, Opened, RereadSource, Source, close_source
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import Target
 
@@ -138,6 +138,10 @@ class Targets:
 def _key(name: str) -> str:
     if is_organisation(name):
         return name.partition("?")[0]
+    if is_image(name):
+        from gossip.flows.targets.images import group_of
+
+        return group_of(name)
     return (repository_key(name) or normal_url(name)) if is_remote(name) else name
 
 
@@ -297,6 +301,7 @@ class Reader:
     def _in_document(self, targets: Targets, sought: list[Sought]) -> Iterator[tuple[Sought, Reading]]:
         place, left = sought[0].place, set(sought)
         places = [one.place for one in sought]
+        members = {name for one in places for name in one.container_path[:1]}
 
         def lost(loss: Loss) -> None:
             (self._absent if loss.kind in _GONE else self._failed).update(places)
@@ -306,9 +311,11 @@ class Reader:
         for rereader, name, source, path in combinations:
             first = rereader is self._rereaders[0]
             wanted = [one for one in sought if one in left and (first or one.place.decode_path)]
+            if not wanted:
+                continue
             try:
-                texts = contents_of(source, path, place.object_id, name, lost)
-                for one, reading in rereader.read(texts, wanted) if wanted else ():
+                texts = contents_of(source.reopen(path, place.object_id), name, members, lost)
+                for one, reading in rereader.read(texts, wanted):
                     left.remove(one)
                     yield one, reading
             except (GossipError, OSError) as err:
@@ -317,15 +324,21 @@ class Reader:
 
 def file_names(place: SecretPlace) -> tuple[str, ...]:
     """Return the names to try. A compressed member is named after its file, whose name a history scan did not know."""
+    if place.path.startswith(("sha256:", "sha512:")) and not place.object_id:  # a blob of an image
+        return (place.path,)
     return (place.path.rpartition("/")[2], "")[:: -1 if place.object_id else 1]
 
 
 def contents_of(
-    source: RereadSource, path: bytes, object_id: str, name: str, lost: Callable[[Loss], None] = lambda _loss: None
+    reopened: Iterable[Opened], name: str, members: Collection[str], lost: Callable[[Loss], None] = lambda _loss: None
 ) -> Iterator[Content]:
-    """Open a document again, and yield its contents as they are read under the file name `name`."""
-    for opened in source.reopen(path, object_id):
-        if isinstance(opened, Document):
+    """Yield the contents of a document under the file name `name`. Of an image's layer, only `members` are read."""
+    for opened in reopened:
+        if isinstance(opened, Document) and opened.layer:
+            from gossip.engine.decode.layers import LayerReader
+
+            yield from LayerReader(_EVERYTHING, time.monotonic).contents(name, opened.chunks, members)
+        elif isinstance(opened, Document):
             yield from contents(name, opened.chunks, _EVERYTHING, time.monotonic, opened.seekable)
         elif isinstance(opened, Loss):
             lost(opened)

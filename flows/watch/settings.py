@@ -29,7 +29,7 @@ from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings
 from gossip.flows.targets.labels import Listed, checked_labels
 from gossip.flows.targets.lists import read_list
 from gossip.flows.targets.mirrors import is_waiting
-from gossip.flows.targets.naming import STDIN, distinct, is_organisation
+from gossip.flows.targets.naming import STDIN, distinct, is_organisation, with_tags_joined
 from gossip.flows.targets.urls import url_target
 from gossip.operators.rounds import INTERVAL_SECONDS, INTERVAL_SECONDS_MIN
 from gossip.operators.server_pool import SERVER_LIMIT
@@ -227,6 +227,7 @@ def load_settings(path: str, *, tenant_key: bytes | None = None, given: WatchOpt
     organisations = [_organisation(path, file, entry, one) for entry, one in given_names if is_organisation(one.name)]
     options, listed = _resolved([pair for pair in given_names if not is_organisation(pair[1].name)], base)
     names, absent = distinct(options), [one.name for one in listed if one.absent]
+    options |= reversed(list(zip(with_tags_joined(options), options.values(), strict=True)))  # the first entry counts
     if not given_names:
         raise MisuseError(f"{path}: its lists are empty, and a watch needs at least one target")
     if not (names or organisations):

@@ -14,6 +14,7 @@ from gossip.connectors.lake.sql import (
     target_changes,
 )
 from gossip.schemas.tables import (
+    IMAGES,
     LEDGER,
     LIVENESS,
     OCCURRENCES,
@@ -26,6 +27,7 @@ from gossip.schemas.tables import (
 
 ROWS_OF = MappingProxyType(
     {
+        IMAGES: "image_rows",
         LEDGER: "ledger_rows",
         OCCURRENCES: "occurrence_rows",
         RUNS: "run_rows",
@@ -53,6 +55,7 @@ VIEWS = (
     ("finding_groups", findings.GROUPS_VIEW),
     ("findings", findings.FINDINGS_VIEW),
     ("secrets", findings.SECRETS_VIEW),
+    ("images", coverage.IMAGES_VIEW),
     ("ledger", coverage.LEDGER_VIEW),
     ("runs", "SELECT * FROM run_rows"),
     ("target_reports", coverage.REPORTS_VIEW),

@@ -81,3 +81,11 @@ def provisional_id(name: str) -> str:
 def listing_id(name: str) -> str:
     """Return the id under which the failures of an organisation's listing are stored."""
     return sha256((LISTING + name).encode()).hexdigest()
+
+
+IMAGES_VIEW = """
+SELECT * EXCLUDE (seq, present) FROM image_rows
+QUALIFY present AND seq = max(seq) OVER (
+  PARTITION BY tenant, target_id, repository, tag, platform, manifest, digest, kind, position)
+"""
+"""The blobs that each tag of a container image had when it was last scanned."""

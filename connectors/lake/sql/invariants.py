@@ -141,6 +141,7 @@ TEXT_COLUMNS: tuple[tuple[str, str, str], ...] = (
     ("triage_rows", "reason", "finding_id"),
     ("triage_rows", "author", "finding_id"),
     ("liveness_rows", "endpoint", "secret_hash"),
+    ("image_rows", "target", "target_id"),
     ("liveness_rows", "reason", "secret_hash"),
     ("liveness_rows", "array_to_string(facts, ' ')", "secret_hash"),
     ("run_rows", "array_to_string(targets, ' ')", "run_id"),

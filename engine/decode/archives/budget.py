@@ -8,6 +8,8 @@ from gossip.engine.decode.archives.model import ArchiveLimits
 
 ENTRY, ARCHIVE, ROOT = 0, 1, 2
 """The scope of a fault: how much it aborts."""
+HEADER_BYTES_MAX = 16 << 20
+"""One header is held in memory, so it has this limit even where all together may be larger."""
 
 
 class Fault(Exception):
@@ -111,6 +113,8 @@ class Layer:
     def metadata(self, count: int) -> None:
         """Count header bytes before they are read. Raises Fault for this archive if there are too many."""
         self._metadata += count
+        if count > HEADER_BYTES_MAX:
+            raise Fault("too-large", f"more than {HEADER_BYTES_MAX} bytes of headers", ARCHIVE)
         if self._metadata > self.limits.metadata_bytes_max:
             raise Fault("too-large", f"more than {self.limits.metadata_bytes_max} bytes of headers", ARCHIVE)
 

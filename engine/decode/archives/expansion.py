@@ -44,16 +44,16 @@ def _reader(kind: str) -> _Reader:
 
 
 def expand(
-    kind: str, name: str, stream: BinaryIO, limits: ArchiveLimits, clock: Callable[[], float]
+    kind: str, name: str, stream: BinaryIO, limits: ArchiveLimits, clock: Callable[[], float], *, nested: bool = True
 ) -> Iterator[Member | Problem]:
     """Yield the files in the archive `stream`, and a Problem for whatever is unreadable. `kind` is `archive_kind`'s.
 
     A seekable stream is read from its beginning, with random access if the format needs it; any other is read forward.
     Bad content never raises. A Gossip error from the stream itself propagates, and an OSError becomes a Problem.
-    `clock` returns monotonic seconds.
+    `clock` returns monotonic seconds. Without `nested`, an archive inside is yielded as a file.
     """
     budget = Budget(limits, clock)
-    yield from _Expansion(budget).archive(kind, name, root_source(stream, budget), _Place((), (), 1))
+    yield from _Expansion(budget, nested=nested).archive(kind, name, root_source(stream, budget), _Place((), (), 1))
 
 
 class _Place:
@@ -148,8 +148,8 @@ class _Feed:
 class _Expansion:
     """One run of `expand`."""
 
-    def __init__(self, budget: Budget) -> None:
-        self._budget = budget
+    def __init__(self, budget: Budget, *, nested: bool) -> None:
+        self._budget, self._nested = budget, nested
 
     def archive(self, kind: str, name: str, source: Source, place: _Place) -> Iterator[Member | Problem]:
         """Yield all files and problems of one archive."""
@@ -199,9 +199,10 @@ class _Expansion:
         """Yield one entry as a file or, if it is an archive, yield its contents."""
         name = entry.name
         inner = archive_kind(name, head) if entry.may_nest else None
-        if inner is None:
-            yield Member(feed.path, feed.chunks())
-        elif kind in SINGLE and inner in {"tar", "cpio"}:
+        same_level = kind in SINGLE and inner in {"tar", "cpio"}
+        if inner is None or not (same_level or self._nested):
+            yield Member(feed.path, feed.chunks(), entry.size)
+        elif same_level:
             inside = _Place(place.path, feed.path, place.depth, counted=False)
             yield from self.archive(inner, name, Source(feed.pull, self._budget), inside)
         elif place.depth >= self._budget.limits.depth_max:

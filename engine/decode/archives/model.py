@@ -39,6 +39,8 @@ class Member:
     """The content, in chunks of at most 1 MiB. Read it before requesting the next member. An error ends the iterator
     and is yielded as a Problem after the member.
     """
+    size: int | None = None
+    """The size of the content, if it is known in advance."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +106,7 @@ class Entry:
     """Returns the compressed size of the content, so far or in total. None if the content is not compressed."""
     may_nest: bool = True
     """False for a comment, which is no archive even if it begins like one."""
+    size: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -148,7 +148,7 @@ def _member(source: Source, layer: Layer, header: Header, coming: _Next) -> Iter
         else:
             extra, stored, total, spans = sparse
             chunks = _sparse_content(source, spans, total, stored or size - (source.position - start))
-        yield Entry(label, chunks)
+        yield Entry(label, chunks, size=size)
     done = source.position - start
     source.skip(max(_padded(size) + extra - done, 0))
 

@@ -1,0 +1,70 @@
+"""The contents of a blob of a container image, which is read once from its start to its end.
+
+A layer is a whole file system, so the limits of an archive do not fit it. It has far higher ones, and each file in it
+is a stored document with the usual limits. One file that exceeds them thus costs no other file.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from collections.abc import Callable, Collection, Iterable, Iterator
+from typing import BinaryIO, NamedTuple, cast
+
+from gossip.engine.decode.archives import ArchiveLimits, ChunkStream, Member, archive_kind, expand
+from gossip.engine.decode.chunks import peek
+from gossip.engine.decode.content import Content, Gap, Left, Policy, contents, member_contents
+from gossip.schemas.selection import EVERYTHING, EXCLUDED, OVERSIZED, Selection
+
+LAYER_BYTES_MAX = 256 << 30
+LAYER_LIMITS = ArchiveLimits(
+    entries_max=1 << 24,
+    entry_bytes_max=LAYER_BYTES_MAX,
+    archive_bytes_max=LAYER_BYTES_MAX,
+    root_bytes_max=LAYER_BYTES_MAX,
+    ratio_max=2048,  # more than gzip can reach: images hold large files of zeros, such as `lastlog`
+    ratio_floor_bytes=8 << 30,
+    metadata_bytes_max=16 << 30,
+    seconds_max=math.inf,  # it would include the download, and waits for rate limits
+)
+HELD_BYTES_MAX = 16 << 20
+"""Most bytes that are held of a zip or a program. Layers have many large ones, and each worker reads one."""
+_KINDS = ("gzip", "tar", "zstd")
+
+
+class LayerReader(NamedTuple):
+    """Reads blobs. `selection` applies to the files of a layer."""
+
+    policy: Policy
+    clock: Callable[[], float]
+    selection: Selection = EVERYTHING
+
+    def contents(self, name: str, chunks: Iterable[bytes], only: Collection[str] = ()) -> Iterator[Content]:
+        """Yield the contents of a blob. If `only` names files of the layer, reading ends after the last of them."""
+        head, whole = peek(chunks)
+        kind, left = archive_kind(name, head), set(only)
+        if kind is None or kind not in _KINDS:
+            yield from contents(name, whole, self.policy, self.clock)
+        else:
+            stream = cast("BinaryIO", ChunkStream(whole))
+            for item in expand(kind, name, stream, LAYER_LIMITS, self.clock, nested=False):
+                if not isinstance(item, Member):
+                    yield Gap(f"archive-{item.reason}", item.path, item.detail)
+                elif not item.path:  # it only began like an archive
+                    yield from contents(name, item.chunks, self.policy._replace(archives=False), self.clock)
+                elif not only or item.path[0] in left:
+                    yield from self._file(item)
+                    left.discard(item.path[0])
+                    if only and not left:
+                        return
+        deque(whole, 0)  # the source checks the digest at the end
+
+    def _file(self, member: Member) -> Iterable[Content]:
+        name = member.path[0]
+        if member.size == 0 and name.rpartition("/")[2].startswith(".wh."):
+            return ()  # it marks a deletion, and the rules for paths would take it for the deleted file
+        if self.selection.excludes(name.removeprefix("./").lstrip("/").encode()):
+            return (Left(EXCLUDED, member.path),)
+        if self.selection.oversized(member.size):
+            return (Left(OVERSIZED, member.path, f"{member.size:,} bytes"),)
+        return member_contents(name, member.chunks, self.policy, self.clock, HELD_BYTES_MAX)
