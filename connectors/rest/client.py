@@ -190,8 +190,8 @@ class Client:
             sent = self._access.authorization() if self._access else ""
             response, raw = self._exchange(request, url, sent)
             if raw is not None:
-                # Azure DevOps asks for a pause before it begins to refuse requests.
-                if "retry-after" in response.headers and (seconds := seconds_asked(response.headers)):
+                # Azure DevOps asks for a pause before it refuses requests, and GitHub says when a quota is used up.
+                if seconds := seconds_asked(response.headers):
                     connections_to(self.server).hold(seconds, judged(RateLimitError("the rate limit", seconds, "")))
                 break
             if (limit := self._limit(response)) is not None:

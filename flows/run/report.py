@@ -84,12 +84,10 @@ class RunReport:
         self.roles: tuple[str, ...] = ()
         """If there are any, only findings in files with these roles are reported."""
         self._min_confidence = config.min_confidence
-        self._reporters = list(reporters)
-        self._watcher = watcher
+        self._reporters, self._watcher = list(reporters), watcher
         self.health: HealthRecorder | None = None
         self.members: MemberCounts | None = None
-        self._known = known
-        self._new = new
+        self._known, self._new = known, new
         self._changes: dict[int, list[Finding]] = {
             target.index: [] for target in config.targets if new is not None and is_change(target)
         }
