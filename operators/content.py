@@ -126,13 +126,11 @@ def _scan_document(tools: Tools, batch: _Batch, unit: ScanUnit, document: Docume
     data = None if lineage is None else lineage.data
     # Content that is plain even as a dotenv file is plain under every name, so most blobs are looked at only once.
     plain = data is not None and is_plain(name or ".env", data, tools.policy)
-    if data is not None and not plain and not name and tools.policy.archives and needs_name(data):
-        from gossip.engine.decode.documents.registry import extract
-
-        if not all(tools.detector.quiet(part.text) for part in extract("dotenv", "", data).parts):
+    if data is not None and not plain and not name and tools.policy.archives:
+        plain = is_plain("", data, tools.policy)
+        if (plain or needs_name(data)) and not _is_quiet_as_dotenv(tools, data):
             _scan_under_both_names(tools, unit, replace(document, chunks=(data,)), result)
             return
-        plain = is_plain("", data, tools.policy)
     if lineage is not None and data is not None and not tools.config.whole_blobs:
         if plain:
             batch.add(document, lineage, data)
@@ -144,6 +142,12 @@ def _scan_document(tools: Tools, batch: _Batch, unit: ScanUnit, document: Docume
         if document.object_id:  # this is reported for blobs only
             result.totals.whole["content"] += 1
     _scan_contents(tools, batch.detector, unit, document, name, result)
+
+
+def _is_quiet_as_dotenv(tools: Tools, data: bytes) -> bool:
+    from gossip.engine.decode.documents.registry import extract
+
+    return all(tools.detector.quiet(part.text) for part in extract("dotenv", "", data).parts)
 
 
 def _scan_under_both_names(tools: Tools, unit: ScanUnit, document: Document, result: UnitResult) -> None:

@@ -14,4 +14,5 @@ def test_bare_entries_are_read_like_any_other(monkeypatch):
     texts = [b"".join(Random(seed).choices(PIECES, k=20)) for seed in range(3000)] + [b"A = 1\n" * 600]
     quick = [extract("dotenv", "", text) for text in texts]
     monkeypatch.setattr(dotenv, "_BARE_LINES", re.compile(rb"(?!)"))
+    monkeypatch.setattr(dotenv, "_SPACED_LINES", re.compile(rb"(?!)"))
     assert quick == [extract("dotenv", "", text) for text in texts]

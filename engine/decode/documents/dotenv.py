@@ -17,6 +17,8 @@ _QUOTED = {
 _COMMENT = re.compile(rb"(?:^|[ \t])#")
 _BARE_LINES = re.compile(rb"""(?:[ \t]*+[\w.-]++[ \t]*+=[ \t]*+[^\s#'"]*+\r?\n){1,256}""")
 """Entries that need only their white space removed. Source code can have thousands, as in an enumeration."""
+_SPACED_LINES = re.compile(rb"""(?:[ \t]*+[\w.-]++ = [^\s#'"=][^\n#=]*+\n){1,256}""")
+"""Entries that need only the white space at their ends and around `=` removed, like most assignments in code."""
 
 
 def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
@@ -36,6 +38,10 @@ def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
         if bare := _BARE_LINES.match(data, position):
             entries.append(bare[0].translate(None, b" \t\r"))
             position = bare.end()
+            continue
+        if spaced := _SPACED_LINES.match(data, position):
+            entries.append(b"\n".join(map(bytes.strip, spaced[0].replace(b" = ", b"=").split(b"\n"))))
+            position = spaced.end()
             continue
         line_end = data.find(b"\n", position)
         line_end = size if line_end < 0 else line_end
