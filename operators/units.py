@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 
 from gossip.operators.content import scan_unit
 from gossip.operators.selection import WITHOUT_PATHS
-from gossip.operators.worker import Worker
+from gossip.operators.worker import Tools, Worker
 from gossip.schemas.errors import GossipError
 from gossip.schemas.git_messages import MESSAGES, UNREACHABLE_MESSAGES
 from gossip.schemas.observer import CONTENT
@@ -155,11 +155,15 @@ def unreadable(name: str, err: Exception) -> Loss:
     return Loss("unreadable", name, reason.removeprefix(f"{name}: "))
 
 
+def _scan_messages(tools: Tools, unit: ScanUnit) -> UnitResult:
+    from gossip.operators.git_messages import scan_messages  # only a scan of commits needs it
+
+    return scan_messages(tools, unit)
+
+
 def _scan(worker: Worker, unit: ScanUnit) -> UnitResult:
     if unit.kind in _MESSAGE_KINDS:
-        from gossip.operators.git_messages import scan_messages  # only a scan of commits needs it
-
-        return scan_messages(worker.tools, unit)
+        return _scan_messages(worker.tools, unit)
     if unit.kind in _PATHLESS_KINDS and _has_family(worker.config.targets[unit.target]):
         from gossip.operators.forks import scan_for_family
 

@@ -58,6 +58,8 @@ class Scan:
     Every process of a cluster builds its own, with the same arguments.
     """
 
+    organisations: FlowOrganisations | None = None
+
     def __init__(  # noqa: PLR0913 - one keyword for each option
         self,
         targets: PathName | Iterable[PathName],
@@ -104,7 +106,6 @@ class Scan:
         self._known = None if baseline is None else known_secrets(os.fspath(baseline))
         if self._known is not None:
             self._known.check_key(config.tenant_key)
-        self.organisations: FlowOrganisations | None = None
         config = self._identified(config, names, organisations, opened)
         names = self.organisations.names if self.organisations else names
         self._held = ExitStack()

@@ -23,7 +23,7 @@ def test_lines_of_a_list(tmp_path, encoding, end):
     """Encodings and line ends do not matter, and a path that exists is never split."""
     (tmp_path / "exists day=1").touch()
     (tmp_path / "list").write_bytes(end.join(["# team=x", "", *LINES]).encode(encoding))
-    assert read_list(str(tmp_path / "list"), str(tmp_path)) == [(*one, "list", False) for one in LINES.values()]
+    assert read_list(str(tmp_path / "list"), str(tmp_path)) == [Listed(*one, "list") for one in LINES.values()]
 
 
 @pytest.mark.parametrize(
@@ -64,8 +64,8 @@ def test_labels_in_a_watch_file(tmp_path):
     (tmp_path / "app1").mkdir()
     (tmp_path / "watch.yaml").write_text("targets: [{file: list, labels: {team: core, tier: '1'}}]")
     assert load_settings(str(tmp_path / "watch.yaml")).listed == (
-        (URL, {"team": "web", "tier": "1"}, "list", False),
-        (str(tmp_path / "app1"), {"team": "core", "tier": "1"}, "list", False),
+        Listed(URL, {"team": "web", "tier": "1"}, "list"),
+        Listed(str(tmp_path / "app1"), {"team": "core", "tier": "1"}, "list"),
     )
 
 
