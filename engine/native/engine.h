@@ -66,5 +66,6 @@ PyObject *matcher(PyObject *self, PyObject *args);
 PyObject *searched(PyObject *self, PyObject *args);
 PyObject *shannon_bits(PyObject *self, PyObject *args);
 PyObject *sifted(PyObject *self, PyObject *args);
+PyObject *simple_entries(PyObject *self, PyObject *args);
 PyObject *summation(PyObject *self, PyObject *args);
 PyObject *with_shortcut(PyObject *self, PyObject *args);

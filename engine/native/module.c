@@ -30,6 +30,7 @@ static PyMethodDef functions[] = {
     {"searched", searched, METH_VARARGS, NULL},
     {"shannon_bits", shannon_bits, METH_VARARGS, NULL},
     {"sifted", sifted, METH_VARARGS, NULL},
+    {"simple_entries", simple_entries, METH_VARARGS, NULL},
     {"summation", summation, METH_VARARGS, NULL},
     {"with_shortcut", with_shortcut, METH_VARARGS, NULL},
     {NULL, NULL, 0, NULL},

@@ -11,6 +11,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
+from gossip.engine.decode.documents.dotenv import simple_entries
 from gossip.engine.detect.confirm import Reach, sifted
 from gossip.engine.detect.prefilter import Bounds, Searcher, line_memory, searched
 from gossip.engine.detect.windows import HIT_BITS, extended_stretch, hit_collector
@@ -280,6 +281,16 @@ def check_has_sign(data: bytes) -> None:
             answers(has_sign, text, tuple(chosen))
 
 
+def check_simple_entries(data: bytes) -> None:
+    """Assignments with any byte in any place, read from every position."""
+    rng, lines = Random(data), bytearray(b" a.B-1_\t= f(x, 'y') \r\nk=v\n" * 2)
+    for byte in data[:3]:
+        lines[rng.randrange(len(lines))] = rng.choice((byte, rng.choice(b" \t\n\v\f\r#='\"")))
+    for text in (data[:100], bytes(lines)):
+        for position in range(len(text) + 2):
+            answers(simple_entries, text, position)
+
+
 CHECKS = {
     "extended_stretch": check_extended_stretch,
     "has_sign": check_has_sign,
@@ -288,6 +299,7 @@ CHECKS = {
     "searched": check_searched,
     "shannon_bits": check_shannon_bits,
     "sifted": check_sifted,
+    "simple_entries": check_simple_entries,
     "summation": check_summation,
     "with_shortcut": check_with_shortcut,
 }

@@ -57,6 +57,7 @@ def test_every_twin_is_compared() -> None:
         ("searched", 400),
         ("shannon_bits", 200),
         ("sifted", 5000),
+        ("simple_entries", 1000),
         ("summation", 60),
         ("with_shortcut", 5000),
     ],

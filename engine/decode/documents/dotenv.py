@@ -6,6 +6,7 @@ import re
 
 from gossip.engine.decode.documents.limits import DOTENV_QUOTED_LINES_MAX, SETTINGS_BYTES_MAX
 from gossip.engine.decode.documents.parts import Output
+from gossip.engine.native import in_c
 
 _ESCAPES = {b"n": b"\n", b"r": b"\r", b"t": b"\t"}
 _ESCAPE = re.compile(rb"\\(?!(?:e|033|x1[bB]|u001[bB])\[)(.)", re.DOTALL)
@@ -15,10 +16,7 @@ _QUOTED = {
     b'"': re.compile(rb'"([^"\\]*+(?:\\.[^"\\]*+)*)"', re.DOTALL),
 }
 _COMMENT = re.compile(rb"(?:^|[ \t])#")
-_BARE_LINES = re.compile(rb"""(?:[ \t]*+[\w.-]++[ \t]*+=[ \t]*+[^\s#'"]*+\r?\n){1,256}""")
-"""Entries that need only their white space removed. Source code can have thousands, as in an enumeration."""
-_SPACED_LINES = re.compile(rb"""(?:[ \t]*+[\w.-]++ = [^\s#'"=][^\n#=]*+\n){1,256}""")
-"""Entries that need only the white space at their ends and around `=` removed, like most assignments in code."""
+_SIMPLE = re.compile(rb"""[ \t]*+([\w.-]++)[ \t]*+=[ \t]*+([^\s#'"][^\n#]*+)\n""")
 
 
 def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
@@ -33,18 +31,12 @@ def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
         data = data[:SETTINGS_BYTES_MAX]
         out.cut()
     entries = []
-    position, size = (3 if data.startswith(b"\xef\xbb\xbf") else 0), len(data)
-    while position < size:
-        if bare := _BARE_LINES.match(data, position):
-            entries.append(bare[0].translate(None, b" \t\r"))
-            position = bare.end()
-            continue
-        if spaced := _SPACED_LINES.match(data, position):
-            entries.append(b"\n".join(map(bytes.strip, spaced[0].replace(b" = ", b"=").split(b"\n"))))
-            position = spaced.end()
-            continue
+    position = 3 if data.startswith(b"\xef\xbb\xbf") else 0
+    while position < len(data):
+        simple, position = simple_entries(data, position)
+        entries.append(simple)
         line_end = data.find(b"\n", position)
-        line_end = size if line_end < 0 else line_end
+        line_end = len(data) if line_end < 0 else line_end
         equals = data.find(b"=", position, line_end)
         key = data[position:equals].strip() if equals >= 0 else b"#"
         if key.startswith(b"#"):
@@ -56,6 +48,19 @@ def extract_dotenv(data: bytes, out: Output, _name: str) -> None:
         if key:
             entries.append(key + b"=" + value + b"\n")
     out.add(b"".join(entries))
+
+
+@in_c
+def simple_entries(data: bytes, position: int) -> tuple[bytes, int]:
+    """Read the lines from `position` on that have a plain key and neither a quoted value nor a comment.
+
+    Returns their entries, and the position after them. Source code can have thousands of such assignments.
+    """
+    entries = []
+    while found := _SIMPLE.match(data, position):
+        entries.append(b"%s=%s\n" % (found[1], found[2].rstrip()))
+        position = found.end()
+    return b"".join(entries), position
 
 
 def _value(data: bytes, start: int, line_end: int) -> tuple[bytes, int]:

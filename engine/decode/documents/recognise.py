@@ -82,9 +82,10 @@ _BY_XML_ROOT = {
 }
 
 _SETTINGS_SAMPLE_BYTES = 1024
-_LINES = lazy.regex(rb"(?m)^[ \t]*[^\s#]")
-_VARIABLES = lazy.regex(rb"(?m)^[ \t]*(?:export[ \t]+)?[A-Z_][A-Z0-9_]*=")
-_SETTINGS = lazy.regex(rb"(?m)^[ \t]*(?:export[ \t]+)?\w+[ \t]*=")
+# These begin with a line break and not with `^`, which `re` would try at every position.
+_LINES = lazy.regex(rb"\n[ \t]*[^\s#]")
+_VARIABLES = lazy.regex(rb"\n[ \t]*(?:export[ \t]+)?[A-Z_][A-Z0-9_]*=")
+_SETTINGS = lazy.regex(rb"\n[ \t]*(?:export[ \t]+)?\w+[ \t]*=")
 _QUOTED_LINES = lazy.regex(rb"""=(?:"[^"\n]*\n[^"]*"?|'[^'\n]*\n[^']*'?)""")
 
 _OFFICE = lazy.regex(
@@ -195,9 +196,9 @@ def _setting(name: str, head: bytes) -> str | None:
     if (b"_auth" in head or b"_password" in head) and _NPMRC.search(head):
         return "npmrc"
     pattern = _SETTINGS if name and is_dotenv_name(name) else _VARIABLES
-    if not pattern.match(head) or b"\n[" in head:
+    if not pattern.match(b"\n" + head) or b"\n[" in head:
         return None
-    text = _QUOTED_LINES.sub(b"=", head[:_SETTINGS_SAMPLE_BYTES])
+    text = b"\n" + _QUOTED_LINES.sub(b"=", head[:_SETTINGS_SAMPLE_BYTES])
     # A shell script or a makefile may begin with variables too, but most of its lines are something else.
     return "dotenv" if 3 * len(pattern.findall(text)) >= 2 * len(_LINES.findall(text)) else None
 
