@@ -193,10 +193,11 @@ def _mailbox(name: str, head: bytes) -> str | None:
 
 
 def _setting(name: str, head: bytes) -> str | None:
-    if (b"_auth" in head or b"_password" in head) and _NPMRC.search(head):
+    # The search for one byte is many times as fast as that for several.
+    if b"_" in head and (b"_auth" in head or b"_password" in head) and _NPMRC.search(head):
         return "npmrc"
     pattern = _SETTINGS if name and is_dotenv_name(name) else _VARIABLES
-    if not pattern.match(b"\n" + head) or b"\n[" in head:
+    if not pattern.match(b"\n" + head) or (b"[" in head and b"\n[" in head):
         return None
     text = b"\n" + _QUOTED_LINES.sub(b"=", head[:_SETTINGS_SAMPLE_BYTES])
     # A shell script or a makefile may begin with variables too, but most of its lines are something else.
