@@ -156,6 +156,9 @@ class Memory(Protocol):
     def known(self, target_id: str, shard: int) -> LedgerState:
         """Return the ledger's state for a target. Raises GossipError."""
 
+    def unconfirmed(self, target_id: str) -> dict[str, str]:
+        """Return the paths with present findings that a change of rules retracts, each with the location of one."""
+
     def refresh(self) -> None:
         """Refresh before the next queries, so that they see the commits of other processes."""
 

@@ -10,12 +10,12 @@ from typing import NamedTuple
 
 from blake3 import blake3
 
-from gossip.connectors.images.manifests import ATTESTATIONS, FOREIGN, MANIFEST, SCHEMA_1, Descriptor
+from gossip.connectors.images.manifests import ATTESTATIONS, ENCRYPTED, FOREIGN, MANIFEST, SCHEMA_1, Descriptor
 from gossip.connectors.images.names import DIGEST, NO_PLATFORM, REPOSITORY, TAG, ImageName
 from gossip.connectors.images.registry import ImageRepository, repositories_of
 from gossip.connectors.objects.failures import NotThereError
 from gossip.schemas.errors import GossipError, PermanentError
-from gossip.schemas.images import ANNOTATIONS, ATTESTATION, CONFIGURATION, REFERRER, ImageBlob
+from gossip.schemas.images import ANNOTATIONS, ATTESTATION, CONFIGURATION, LAYER, REFERRER, ImageBlob
 from gossip.schemas.summary import Loss
 
 MANIFESTS_MAX = 10_000
@@ -36,8 +36,11 @@ class _Manifest(NamedTuple):
 class ImageListing:
     """The blobs of a name at one moment. Making it sends the requests, and raises nothing."""
 
-    def __init__(self, name: ImageName) -> None:
-        self.name = name
+    def __init__(self, name: ImageName, *, tags_only: bool = False) -> None:
+        """With `tags_only`, manifests are read only if the choice of platforms depends on them."""
+        self.name, self._tags_only = name, tags_only and not name.platforms
+        self.images: list[tuple[str, str, str]] = []
+        """The repository, the tag and the digest of each chosen image."""
         self.blobs: list[ImageBlob] = []
         self.losses: list[Loss] = []
         self.notes = Counter[str]()
@@ -46,7 +49,6 @@ class ImageListing:
         self.described: dict[str, Descriptor] = {}
         """By digest, a blob as its manifest names it."""
         self._referrers: dict[tuple[str, str], list[str]] = {}
-        self._images = 0
         paths = [] if name.is_prefix else [name.repository]
         with self._losing(name.url(name.repository)):
             paths = paths or repositories_of(name)
@@ -54,7 +56,7 @@ class ImageListing:
             with self._losing(name.url(path)):
                 self._add_repository(ImageRepository(name, path))
         self.notes += Counter(one.kind for one in self.described.values() if one.kind == FOREIGN)
-        if self._images or self.blobs or len({loss.detail for loss in self.losses}) > 1:
+        if self.images or len({loss.detail for loss in self.losses}) > 1:
             self.error = None
         elif self.error is None:
             what = "platform" if self.notes[OTHER_PLATFORM] else f"tag ({', '.join(name.tags)})" if paths else "prefix"
@@ -90,7 +92,10 @@ class ImageListing:
             with self._losing(repository.url(tag)):
                 if tag not in named and not TAG.fullmatch(tag):
                     raise PermanentError("the registry lists this tag, but its name is not valid")
-                self._add_tag(repository, tag, named=tag in named)
+                if self._tags_only:
+                    self.images.append((repository.path, tag, repository.digest(tag) or repository.resolve(tag)[0]))
+                else:
+                    self._add_tag(repository, tag, named=tag in named)
 
     def _tags(self, repository: ImageRepository) -> set[str]:
         try:
@@ -122,7 +127,7 @@ class ImageListing:
         is_image = (one.kind not in (ANNOTATIONS, REFERRER) and one.platform != NO_PLATFORM for one in blobs)
         if not others or any(is_image) or len(self.losses) > losses:
             self.blobs += blobs
-            self._images += 1
+            self.images.append((repository.path, tag, root))
         elif named:
             raise NotThereError(f"there is no image for this platform, only for {', '.join(sorted(others))}")
         else:
@@ -142,6 +147,7 @@ class ImageListing:
             elif one.kind not in (MANIFEST, ATTESTATIONS):
                 self.described[one.digest] = one
                 kind = one.kind if one.kind == SCHEMA_1 else manifest.kind or one.kind
+                kind = LAYER if kind == ENCRYPTED else kind
                 yield ImageBlob(path, tag, manifest.platform, manifest.digest, one.digest, kind, one.position, one.size)
 
     def _below(self, repository: ImageRepository, manifest: _Manifest, found: list[Descriptor]) -> Iterator[_Manifest]:

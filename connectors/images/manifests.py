@@ -12,10 +12,16 @@ from gossip.schemas.images import ANNOTATIONS, ATTESTATION, CONFIGURATION, LAYER
 
 MANIFEST, ATTESTATIONS, FOREIGN, SCHEMA_1 = "manifest", "attestations", "foreign-layer", "schema-1"
 """The kinds of descriptors beside those of blobs. The first two are entries of an index."""
+ENCRYPTED = "encrypted"
+"""The kind of the descriptor of a layer that cannot be read without a key."""
 _PLATFORM = re.compile(r"[\w.-]{1,32}(?:/[\w.-]{1,32}){1,2}", re.ASCII)
 _EMPTY = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"
 """The digest of `{}`, which artefacts name as their configuration and which a registry need not store."""
-_STANDARD_KEYS = ("org.opencontainers.", "vnd.docker.", "com.docker.", "in-toto.io/")
+_GENERATED_KEY = re.compile(
+    r"org\.opencontainers\.image\.(?:base\.\w+|created|enc\..+|ref\.name|revision|source|url|version)"
+    r"|(?:vnd\.docker\.reference|com\.docker\.official-images)\..+|in-toto\.io/predicate-type"
+)
+"""The annotations that build tools write by themselves."""
 
 
 class Descriptor(NamedTuple):
@@ -41,7 +47,7 @@ def descriptors_of(body: Any, digest: str) -> list[Descriptor]:
         found = [_child(one, platforms) for one in children]
         found += [_descriptor(CONFIGURATION, body["config"])] if body.get("config") else []
         found += [_descriptor(_kind(one), one)._replace(position=number) for number, one in enumerate(layers, 1)]
-        if any(map(_has_own_text, (body, *children, *layers))):
+        if any(map(_has_own_text, (body, body.get("config") or {}, *children, *layers))):
             found.append(Descriptor(ANNOTATIONS, digest))
     except (AttributeError, LookupError, OverflowError, TypeError) as err:
         raise ValueError(digest) from err
@@ -62,7 +68,10 @@ def _descriptor(kind: str, item: Any) -> Descriptor:
 
 
 def _kind(layer: Any) -> str:
-    return FOREIGN if layer.get("urls") else ATTESTATION if "in-toto" in str(layer.get("mediaType")) else LAYER
+    if layer.get("urls"):
+        return FOREIGN
+    media_type = str(layer.get("mediaType"))
+    return ENCRYPTED if media_type.endswith("+encrypted") else ATTESTATION if "in-toto" in media_type else LAYER
 
 
 def _child(item: Any, platforms: dict[str, str]) -> Descriptor:
@@ -76,4 +85,4 @@ def _child(item: Any, platforms: dict[str, str]) -> Descriptor:
 def _has_own_text(item: Any) -> bool:
     """Whether annotations are worth requesting the manifest again to scan it, which Docker Hub counts as a pull."""
     pairs = (item.get("annotations") or {}).items()
-    return any(not key.startswith(_STANDARD_KEYS) or without_credentials(str(text)) != text for key, text in pairs)
+    return any(not _GENERATED_KEY.fullmatch(key) or without_credentials(str(text)) != text for key, text in pairs)

@@ -43,9 +43,15 @@ class ImageName:
 
     def __str__(self) -> str:
         """Return a text from which `parse_name` makes an equal name."""
-        options = {"tags": self.tags, "platform": self.platforms, "with": ("referrers",) * self.referrers}
-        query = "&".join(f"{key}={','.join(values)}" for key, values in options.items() if values)
-        return f"{self.url(self.repository)}?{query}"
+        return f"{self.url(self.repository)}?{self._query(self.tags)}"
+
+    def of_tag(self, repository: str, tag: str) -> str:
+        """Return the name of one of the images, with the other options of this name."""
+        return f"{self.url(repository, tag)}?{self._query(())}".removesuffix("?")
+
+    def _query(self, tags: tuple[str, ...]) -> str:
+        options = {"tags": tags, "platform": self.platforms, "with": ("referrers",) * self.referrers}
+        return "&".join(f"{key}={','.join(values)}" for key, values in options.items() if values)
 
     @property
     def api(self) -> str:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing
 from functools import cached_property
 from itertools import chain
@@ -11,7 +12,7 @@ from typing import NamedTuple
 
 from gossip.connectors.images.head import ImageHead
 from gossip.connectors.images.listing import ImageListing
-from gossip.connectors.images.manifests import SCHEMA_1
+from gossip.connectors.images.manifests import ENCRYPTED, SCHEMA_1
 from gossip.connectors.images.names import DIGEST, image_of, parse_name
 from gossip.connectors.images.registry import ImageRepository
 from gossip.connectors.objects.failures import NotThereError
@@ -25,6 +26,10 @@ from gossip.schemas.units import Place, PlanReport, ScanUnit, Target
 KIND = "blob"
 NAMES_MAX = 5
 """Most images, and most platforms, that the location of a finding names."""
+DELETED = "deleted-blob"
+"""The note for a blob with findings that changed rules cannot scan again."""
+_LOCATION = re.compile(r"(\w+)(?: \d+)? of ([\w./-]+)[^;]*")
+"""Matches a text of `_location`, with its kind and its first repository."""
 
 
 class _Payload(NamedTuple):
@@ -43,6 +48,7 @@ class ImageSource:
 
     def __init__(self, target: Target) -> None:
         self._index, self._name = target.index, parse_name(target.location)
+        self._earlier: Mapping[str, str] = {}
         usual_policy()  # a wrong retry deadline is misuse, and not a loss
 
     @property
@@ -59,6 +65,13 @@ class ImageSource:
             raise self._listing.error
         return self._listing
 
+    def plan_also(self, locations: Mapping[str, str]) -> None:
+        """Add blobs of earlier scans to the plan. `locations` has the location of a finding for each digest.
+
+        A change of rules retracts the findings of the whole repository, and not only those of the chosen tags.
+        """
+        self._earlier = locations
+
     def plan(self) -> Iterator[ScanUnit | PlanReport]:
         """Yield a unit for each blob. The largest come first, so that the workers end at about the same time."""
         listing, uses = self._listed(), defaultdict[str, list[ImageBlob]](list)
@@ -68,8 +81,22 @@ class ImageSource:
         for blob in blobs:
             kind, location = listing.described[blob.digest].kind, _location(uses[blob.digest])
             yield ScanUnit(self._index, KIND, (blob.repository, blob.digest, kind, blob.bytes, location), blob.bytes)
-        size, notes = sum(blob.bytes for blob in blobs), tuple(listing.notes.items())
-        yield PlanReport(self._index, len(blobs), 0, size, tuple(listing.losses), notes=notes)
+        earlier = [self._earlier_blob(digest) for digest in sorted(self._earlier.keys() - uses.keys())]
+        units = [ScanUnit(self._index, KIND, tuple(one), 0) for one in earlier if one]
+        yield from units
+        size = sum(blob.bytes for blob in blobs)
+        notes = tuple((listing.notes + Counter({DELETED: earlier.count(None)})).items())
+        yield PlanReport(self._index, len(blobs) + len(units), 0, size, tuple(listing.losses), notes=notes)
+
+    def _earlier_blob(self, digest: str) -> _Payload | None:
+        """Return a blob of an earlier scan, or None if the registry has deleted it."""
+        if found := _LOCATION.match(self._earlier[digest]):
+            repository = ImageRepository(self._name, found[2])
+            if not repository.lacks("blobs", digest):
+                return _Payload(repository.path, digest, LAYER, location=found[0])
+            if found[1] not in (LAYER, CONFIGURATION) and not repository.lacks("manifests", digest):
+                return _Payload(repository.path, digest, ANNOTATIONS, location=found[0])
+        return None
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | PlanReport]:
         """Same as `plan`; the ledger has the digests that were scanned."""
@@ -118,6 +145,10 @@ class ImageSource:
         name, path = repository.url(blob.digest), blob.digest.encode()
         if blob.kind == SCHEMA_1:  # as the loss of a unit, it is permanent and does not keep the target incomplete
             yield Loss("unsupported", name, f"the {blob.location} has schema 1; push it again with a current Docker")
+            return
+        if blob.kind == ENCRYPTED:
+            advice = "scan a copy made with `skopeo copy --decryption-key`"
+            yield Loss("unsupported", name, f"{blob.location}: it is encrypted; {advice}")
             return
         readers = {ANNOTATIONS: repository.manifest, CONFIGURATION: repository.configuration}
         with closing(readers.get(blob.kind, repository.blob)(blob.digest, blob.size)) as pieces:

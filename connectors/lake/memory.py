@@ -22,6 +22,7 @@ from gossip.engine.incremental.policies import LedgerRow, Running, Standing, sta
 from gossip.engine.incremental.records import Records, shard_of
 from gossip.engine.incremental.reopening import FixedSecret, LastScan, Row, fixed_secrets, reopenings
 from gossip.engine.incremental.target import SECRET_COLUMNS, TargetMemory, known_secrets
+from gossip.engine.incremental.unconfirmed import UNCONFIRMED_COLUMNS, unconfirmed
 from gossip.engine.owners.events import OWNED_COLUMNS, owned_events
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import (
@@ -141,6 +142,11 @@ class LakeMemory:
     def occurrences(self, target_id: str) -> set[str]:
         """The ids of a target's committed occurrences, of all policies."""
         return {name for (name,) in self.found(target_id, shard_of(target_id, self.shards), ("occurrence_id",))}
+
+    def unconfirmed(self, target_id: str) -> dict[str, str]:
+        """Return the paths with present findings that a change of rules retracts, each with the location of one."""
+        shard = shard_of(target_id, self.shards)
+        return unconfirmed(self.found(target_id, shard, UNCONFIRMED_COLUMNS), self.stands(target_id, shard)[0])
 
     def seen(self, target_id: str, shard: int, buffered: Columns) -> Iterator[Seen]:
         """Yield each occurrence of a target once, the newest first, with its last known presence."""

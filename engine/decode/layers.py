@@ -30,6 +30,7 @@ LAYER_LIMITS = ArchiveLimits(
 HELD_BYTES_MAX = 16 << 20
 """Most bytes that are held of a zip or a program. Layers have many large ones, and each worker reads one."""
 _KINDS = ("gzip", "tar", "zstd")
+_EMPTY_TAR = bytes(1024)
 
 
 class LayerReader(NamedTuple):
@@ -53,11 +54,18 @@ class LayerReader(NamedTuple):
                 elif not item.path:  # it only began like an archive
                     yield from contents(name, item.chunks, self.policy._replace(archives=False), self.clock)
                 elif not only or item.path[0] in left:
-                    yield from self._file(item)
+                    yield from self._unpacked(item) if item.path == (name,) else self._file(item)
                     left.discard(item.path[0])
                     if only and not left:
                         return
         deque(whole, 0)  # the source checks the digest at the end
+
+    def _unpacked(self, member: Member) -> Iterable[Content]:
+        """Return the contents of a compressed blob without files. It has no path for the selection to apply to."""
+        head, whole = peek(member.chunks)
+        if head == _EMPTY_TAR:
+            return ()
+        return member_contents(member.path[0], whole, self.policy, self.clock, HELD_BYTES_MAX)
 
     def _file(self, member: Member) -> Iterable[Content]:
         name = member.path[0]

@@ -63,7 +63,7 @@ def targets(ctx: click.Context, /, **values: Any) -> None:
 @click.option("-f", "--format", "fmt", type=click.Choice(FORMATS), help="Show the fields too. Default: one URL a line.")
 @click.option("-o", "--output", metavar="FILE", help="Write to FILE; .jsonl and .csv choose these formats.")
 def expand(names: tuple[str, ...], fmt: str | None, output: str | None) -> None:
-    """Print the repositories that each org:// NAME stands for, without scanning them.
+    """Print the repositories of each org:// NAME, or the tags of each oci:// NAME, without scanning them.
 
     The exit code is 3 if a listing is incomplete, or names a repository that cannot be fetched.
     """

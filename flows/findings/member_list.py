@@ -1,4 +1,4 @@
-"""`gossip targets expand`: prints what the names of organisations stand for."""
+"""`gossip targets expand`: prints what the names of organisations and images stand for."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ from gossip.flows.findings.query import default_format, write_answer
 from gossip.flows.process.stdio import say
 from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.organisations import Expansion, checked_expansion, listings_of
+from gossip.flows.targets.urls import is_image
 from gossip.flows.targets.waits import say_waits
 from gossip.schemas.credentials import without_credentials
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import Repository
-from gossip.schemas.summary import ANONYMOUS, EXIT_CLEAN, EXIT_INCOMPLETE
+from gossip.schemas.summary import ANONYMOUS, EXIT_CLEAN, EXIT_INCOMPLETE, Loss
 
 _FIELDS = ("host", *(name for name in Repository._fields if name != "api"))
 _TABLE_FIELDS = ("path", "visibility", "fork", "archived", "language", "size", "pushed")
+_TAG_FIELDS = ("name", "host", "repository", "tag", "digest")
+_UNKNOWN = "not the name of an organisation or of images, such as org://github.com/acme or oci://HOST/app?tags=*"
 
 
 class _Rows(NamedTuple):
@@ -37,22 +40,44 @@ class _Rows(NamedTuple):
 
 
 def list_members(names: Sequence[str], fmt: str | None, output: str | None) -> int:
-    """Write the targets of the names, or in a format the fields of their repositories. Returns the exit code."""
+    """Write the repositories or tags of the names, or in a format their fields. Returns the exit code."""
     for name in names:
-        if not is_organisation(name):
-            advice = organisation_advice(name) or "not the name of an organisation, such as org://github.com/acme"
-            raise MisuseError(f"{name}: {advice}")
+        if not (is_organisation(name) or is_image(name)):
+            raise MisuseError(f"{name}: {organisation_advice(name) or _UNKNOWN}")
+    if len(set(map(is_image, names))) > 1:
+        raise MisuseError("organisations and images have different fields; list them separately")
     if fmt is None and os.path.splitext(output or "")[1].lower() not in ("", ".txt", ".list"):
         fmt = default_format(output)
     if fmt == "parquet":
         raise MisuseError(f"{output}: a listing is written as .txt, .jsonl or .csv")
     say_waits()
+    if is_image(names[0]):
+        return _list_tags(names, fmt, output)
     expansion = checked_expansion(names, (), listings_of(names))
     write_answer(_rows(expansion, fmt), fmt or "lines", output)
     remarks = [f"{one.name}: {ANONYMOUS}" for one in expansion.listings if one.anonymous and one.repositories]
-    for remark in (*remarks, *(f"{loss.where}: {loss.detail}" for loss in expansion.losses)):
+    return _end(expansion.losses, remarks)
+
+
+def _list_tags(names: Sequence[str], fmt: str | None, output: str | None) -> int:
+    from gossip.connectors.images.listing import ImageListing
+    from gossip.connectors.images.names import parse_name
+
+    records, losses = dict[str, dict[str, Any]](), list[Loss]()
+    for text, name in {text: parse_name(text) for text in names}.items():
+        listing = ImageListing(name, tags_only=True)
+        losses += [Loss(listing.error.loss_kind, text, str(listing.error))] if listing.error else listing.losses
+        for repository, tag, digest in listing.images:
+            one = name.of_tag(repository, tag)
+            records[one] = dict(zip(_TAG_FIELDS, (one, name.host, repository, tag, digest), strict=True))
+    write_answer(_Rows(_TAG_FIELDS if fmt else ("name",), list(records.values())), fmt or "lines", output)
+    return _end(losses)
+
+
+def _end(losses: Sequence[Loss], remarks: Sequence[str] = ()) -> int:
+    for remark in (*remarks, *(f"{loss.where}: {loss.detail}" for loss in losses)):
         say(f"gossip: {visible(remark)}\n")
-    return EXIT_INCOMPLETE if expansion.losses else EXIT_CLEAN
+    return EXIT_INCOMPLETE if losses else EXIT_CLEAN
 
 
 def _rows(expansion: Expansion, fmt: str | None) -> _Rows:

@@ -8,6 +8,8 @@ import json
 import subprocess
 from dataclasses import replace
 
+import pytest
+
 from gossip.connectors.lake.location import find_location
 from gossip.connectors.lake.views import query
 from tests.support.archives import zipped, zst
@@ -109,6 +111,45 @@ def test_a_state_follows_tags(mock, tmp_path):
     assert rows(state, "SELECT tag, position, platform, digest FROM images") == [
         (tag, at, "linux/amd64", blob.digest) for tag in "12" for at, blob in enumerate((CONFIG, BASE, TWO))
     ]
+
+
+@pytest.mark.parametrize(("repository", "jobs"), [("app", "1"), ("*", "2")])
+def test_changed_rules_keep_the_findings_of_other_tags(mock, tmp_path, repository, jobs):
+    """Only their blobs with findings are read again, and only once. A deleted one is noted."""
+    state, rules, deleted = tmp_path / "state", tmp_path / "rules.toml", layer({"deleted": TOKENS[3]})
+    mock.push("app:1", first := image(ONE, deleted, layer({"clean": "text"}), annotations={"a": TOKENS[4]}))
+    mock.push("app:2", image(TWO))
+
+    def run(tag, regex):
+        rules.write_text(f"[[rules]]\nid = 'own'\nregex = '{regex}'\n")
+        ran = scan(mock.url(f"{repository}:{tag}"), "--rules", str(rules), "--state", str(state), "-j", jobs)
+        return places(ran.findings), ran.summary["notes"], ran.summary["losses"], mock.downloaded()
+
+    run("1", "ghp_[0-9A-Za-z]{36}")
+    del mock.stored["app", deleted.digest]
+    read = dict.fromkeys(["2", *(one.digest for one in (CONFIG, TWO, ONE, first))], 1)
+    assert run("2", r"ghp_\w{36}") == ([("two", "layer 1 of app:2")], {"deleted-blob": 1}, {}, read)
+    assert run("2", r"ghp_\w{36}") == ([], {}, {}, {})
+    present = rows(state, "SELECT first_path FROM findings WHERE state = 'present'")
+    assert present == sorted((one.digest,) for one in (ONE, TWO, first))
+
+
+def test_the_tags_of_a_name_are_printed(mock):
+    """Each line keeps the options of its name, and no manifest is downloaded unless a platform is chosen."""
+    first, second = two_tags(mock)
+    mock.push("app:arm", arm := image(platform="linux/arm64"))
+    ran = gossip("targets", mock.url("app?tags=[12]"), first)
+    assert (ran.code, ran.out.decode().split(), mock.downloaded()) == (0, [first, second], {})
+    ran = gossip("targets", mock.url("*?tags=*&platform=linux/arm64"), "-f", "jsonl")
+    fields = {"host": f"127.0.0.1:{mock.port}", "repository": "app", "tag": "arm", "digest": arm.digest}
+    assert json.loads(ran.out) == {"name": mock.url("app:arm?platform=linux/arm64"), **fields}
+    ran = gossip("targets", mock.url("app?tags=1,3"), none := mock.url("app?tags=v*"))
+    assert (ran.code, ran.out.decode().split()) == (3, [first])
+    assert ran.error_lines == [
+        f"gossip: {mock.url('app:3')}: nothing there; check the name",
+        f"gossip: {none}: the registry has no image with this tag (v*)",
+    ]
+    assert gossip("targets", first, f"org+http://127.0.0.1:{mock.port}/acme?kind=gitea").code == 2
 
 
 def test_the_list_downloads_a_layer_once_for_all_its_lines(mock, tmp_path):

@@ -10,7 +10,7 @@ from gossip.engine.decode import layers
 from gossip.engine.decode.content import Policy, Text
 from gossip.schemas.selection import EVERYTHING, Selection
 from tests.support.archives import gz, zipped, zst
-from tests.support.registry import layer
+from tests.support.registry import Blob, layer
 
 
 def read(blob, selection=EVERYTHING, *, archives=True, clock=lambda: 0.0):
@@ -50,3 +50,9 @@ def test_paths_and_sizes_select_the_files_of_a_layer():
     """A leading `./` does not count."""
     blob, selection = layer({"./usr/a": "1", "b": "12345", "c": "1234"}), Selection(b"usr/a".__eq__, 4)
     assert read(blob, selection) == [("./usr/a", "excluded"), ("b", "oversized"), ("c", b"1234")]
+
+
+def test_an_empty_layer_is_no_skipped_file():
+    """Many images have one. Other compressed content is still read, whatever the path options say."""
+    assert read(Blob("", gz(bytes(1024)))) == []
+    assert [text for _, text in read(Blob("", gz(b"text")), Selection(lambda _path: True, None))] == [b"text"]

@@ -112,6 +112,20 @@ def test_what_cannot_be_read_is_named_and_the_rest_is_read(mock):
     ]
 
 
+def test_an_encrypted_layer_is_a_loss(mock):
+    """It would otherwise pass as a binary file."""
+    mock.push("app:1", image(A, layer({"b": "b"}, suffix="+gzip+encrypted")))
+    advice = "scan a copy made with `skopeo copy --decryption-key`"
+    assert read(mock) == [*WHOLE, f"unsupported: layer 2 of app:1: it is encrypted; {advice}"]
+
+
+@pytest.mark.parametrize(("key", "more"), [("created", []), ("description", ["annotations of app:1"])])
+def test_annotations_that_people_write_are_read(mock, key, more):
+    """Those that build tools generate are not worth another pull."""
+    mock.push("app:1", image(A, annotations={f"org.opencontainers.image.{key}": "text"}))
+    assert read(mock) == [*more, *WHOLE]
+
+
 def test_digests_are_checked(mock):
     """This holds for manifests and for blobs."""
     mock.push("app:1", image(A))
