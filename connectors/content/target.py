@@ -24,6 +24,8 @@ EXPIRING_PARTS = frozenset({"logs", "artefacts"})
 """The parts that the option `since` limits, and that hosts delete after some time."""
 FETCHED = "fetched"
 """The option that says that a fetch or a poll updates the local copy before each plan."""
+LOGIN_OF = "login_of"
+"""The option that has the path of the organisation whose typed login a target uses. Workers know it from the start."""
 NOT_LISTED = "an org:// name cannot be used here; use gossip scan, gossip watch or gossip.dataflow"
 
 _logins: dict[tuple[str, str], Login | None] = {}
@@ -73,19 +75,15 @@ def content_target(text: str, index: int) -> Target:
     """Return the target for a name. Its login is kept in this process. Raises MisuseError."""
     name = parse_name(text)
     if name.login is not None:
-        _logins.update(dict.fromkeys(_login_keys(name), name.login))
+        _logins[name.web, name.path] = name.login
     return Target(KIND, name.shown, name.shown, index=index)
 
 
 def name_of(target: Target) -> Name:
     """Return the parsed name of a target, with its login."""
     name = parse_name(target.name)
-    return replace(name, login=next(filter(None, map(_logins.get, [*_login_keys(name), (name.web, "")])), None))
-
-
-def _login_keys(name: Name) -> list[tuple[str, str]]:
-    """The second key serves a repository that a watch has listed after its workers were forked."""
-    return [(name.web, name.path), (name.web, name.path.partition("/")[0])]
+    paths = name.path, target.option(LOGIN_OF, name.path)
+    return replace(name, login=next(filter(None, (_logins.get((name.web, path)) for path in paths)), None))
 
 
 def instance_of(name: Name, address: Address) -> bytes:

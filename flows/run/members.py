@@ -26,6 +26,8 @@ class MemberCounts:
         self, expansion: Expansion, targets: Sequence[Target], summary: Summary, found: Catalogued | None = None
     ) -> None:
         self._listings, self._summary = expansion.listings, summary
+        self.shared = False
+        """Whether other machines have some of the targets. A repository then counts where its first one is scanned."""
         self._has_content: dict[str, bool] = {}
         """For each target that was planned, by its name."""
         self._targets = defaultdict[str, list[str]](list)
@@ -57,7 +59,8 @@ class MemberCounts:
         names = self._targets[repository.url]
         if any(name in self._summary.unread for name in (repository.url, *names)):
             return "lost"
-        if (repository.unreadable and not names) or not all(name in self._has_content for name in names):
+        needed = names[:1] if self.shared else names
+        if (repository.unreadable and not names) or not all(name in self._has_content for name in needed):
             return "not reached"
         # Hosts update these two fields late, so every repository is fetched, and the scan has the last word.
         seems_empty = repository.empty or (repository.size == 0 and not repository.fork) or not names

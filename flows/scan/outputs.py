@@ -78,6 +78,7 @@ def with_members(report: RunReport, scan: Scan, options: ScanOptions, found: Cat
         from gossip.flows.run.members import MemberCounts
 
         report.members = MemberCounts(options.expansion, scan.config.targets, report.summary, found)
+        report.members.shared = options.share is not None
     return report
 
 

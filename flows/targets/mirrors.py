@@ -115,11 +115,14 @@ def fetch(
     A selected ref that is missing raises MisuseError only if the target is `alone` in its scan.
     """
     from gossip.connectors.git.remote.mirror import Mirror
+    from gossip.connectors.git.remote.wikis import RENAMED_SINCE_LISTED, leads_to_code
 
     if stop.is_set():
         return "the scan was stopped"
     if advice := organisation_advice(remote.url):
         return advice
+    if leads_to_code(remote):
+        return RENAMED_SINCE_LISTED
     mirror = Mirror(remote, folder, RefSelection.of(target), progress=partial(show, target.name), cancelled=stop.is_set)
     try:
         mirror.refresh(borrowing_of(target))
