@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.rest.connections import REQUESTS_AT_ONCE
 from gossip.engine.retry import Backoff
 from gossip.flows.following.members import Organisation
-from gossip.flows.following.pace import listing_pause
+from gossip.flows.following.pace import paces_of
 from gossip.flows.following.relisting import Update
 from gossip.operators.server_pool import ServerPool
 from gossip.schemas.errors import GossipError
@@ -122,6 +122,5 @@ class Lister:
         return max(min(one.organisation.interval, retry), self._floor(one))
 
     def _floor(self, one: _Schedule) -> float:
-        host = one.organisation.name.host
-        names = (each.organisation.name for name, each in self._schedules.items() if name in self._last)
-        return listing_pause((name, self._last[name.shown]) for name in names if name.host == host)
+        names = (each.organisation.name for each in self._schedules.values())
+        return paces_of(names, self._last)[one.organisation.name.host].listing

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from gossip.connectors.state.last_listings import read_listing, write_listing
 from gossip.flows.following.members import Members, Organisation, members_beside
-from gossip.flows.following.pace import PAUSE_SECONDS_MAX, code_rest, content_rest
+from gossip.flows.following.pace import PAUSE_SECONDS_MAX, paces_of
 from gossip.flows.following.relisting import Update, lasting_facts
 from gossip.flows.targets.organisations import losses_of
 from gossip.schemas.health import OVERDUE_INTERVALS
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from gossip.schemas.units import Target
 
 LATE_SECONDS = 5.0
-"""A listing saves polls for three intervals and this many seconds."""
+"""A listing saves polls for three of the pauses between listings, and this many seconds."""
 OVERDUE_SECONDS = 2 * PAUSE_SECONDS_MAX
 OVERDUE = "no listing has ended for over half an hour; the server is slow, or its rate limit is used up"
 
@@ -40,6 +40,7 @@ class Listings:
         self._followed_at: dict[str, float] = {}
         self._listed_at: dict[str, float] = {}
         self._pushed: dict[str, float | None] = {}
+        self._paces = paces_of((), {})
         self._advised: object = None
         self._expanded: object = None
         self._version = 0
@@ -90,6 +91,7 @@ class Listings:
     def advise(self, targets: TargetList, rounds: Rounds, now: float) -> None:
         """Tell the planners which members were pushed to, and which need fewer polls."""
         by_name = {one.name.shown: one for one in reversed(self.organisations) if one.name.shown in self.current}
+        self._paces = paces_of((one.name for one in by_name.values()), self.current)
         reliable = {name for name, one in by_name.items() if self._is_reliable(one, now)}
         if (key := (rounds, len(targets.changes), reliable, self._expanded)) != self._advised:
             self._advised = key
@@ -97,23 +99,24 @@ class Listings:
 
     def _is_reliable(self, one: Organisation, now: float) -> bool:
         age = now - self._listed_at.get(one.name.shown, -math.inf)
-        return age <= OVERDUE_INTERVALS * one.interval + LATE_SECONDS and not self.current[one.name.shown].losses
+        pause = max(one.interval, self._paces[one.name.host].listing)
+        return age <= OVERDUE_INTERVALS * pause + LATE_SECONDS and not self.current[one.name.shown].losses
 
     def _advise(
         self, targets: TargetList, rounds: Rounds, by_name: Mapping[str, Organisation], reliable: set[str]
     ) -> None:
         repositories = {(name, one.id): one for name in by_name for one in self.current[name].repositories}
-        content = {name: content_rest(one.name, self.current[name]) for name, one in by_name.items()}
+        paces = {name: self._paces[one.name.host] for name, one in by_name.items()}
         # The ref of a pull request moves without a push to its repository.
         with_pulls = {one.url for (name, _), one in repositories.items() if "pull-refs" in by_name[name].name.parts}
         before, self._pushed, wall = self._pushed, {}, time.time()
         for target in targets.current():
             name, repository_id = self.members.origins.get(target.name, ("", ""))
             if (repository := repositories.get((name, repository_id))) is None:
-                rounds.let_rest(target.index, 0 if target.kind == "git" else content.get(name, 0))
+                rounds.let_rest(target.index, 0 if target.kind == "git" or name not in paces else paces[name].content)
                 continue
             rests = name in reliable and repository.url not in with_pulls
-            rounds.let_rest(target.index, code_rest(by_name[name].name, repository, wall) if rests else 0)
+            rounds.let_rest(target.index, paces[name].code_rest(by_name[name].name, repository, wall) if rests else 0)
             self._pushed[target.name] = repository.pushed
             if before.get(target.name, repository.pushed) != repository.pushed:
                 rounds.hint(target.index)

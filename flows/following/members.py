@@ -6,8 +6,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from gossip.connectors.content.target import LOGIN_OF
 from gossip.connectors.git.remote.urls import Remote, parse_remote
 from gossip.connectors.hosts.names import Name
+from gossip.flows.targets.copies import has_copy
 from gossip.flows.targets.labels import Listed
 from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import distinct, targets_of
@@ -87,4 +89,5 @@ def _target(organisation: Organisation, entry: Listed, index: int) -> Target:
     # The branches of a wiki or a snippet have nothing to do with those of the code.
     options = dict(target.options) | (dict(organisation.git_options) if entry.repository else {})
     options |= {"interval": repr(organisation.interval)} if organisation.interval else {}
+    options |= {LOGIN_OF: organisation.name.path} if organisation.name.login and has_copy(target) else {}
     return replace(target, index=index, options=tuple(sorted(options.items())))

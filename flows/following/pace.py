@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from gossip.connectors.hosts.api import host_of
@@ -16,13 +18,17 @@ _HOURLY_REQUESTS = {"github.com": (5000, 60), "gitlab.com": (5000, 5000), "bitbu
 """The lowest rate limits of hosts, with and without a login. Other servers usually have no hourly limit."""
 _LISTINGS_SHARE, _CONTENT_SHARE = 0.25, 0.5
 _PAGE = 100
+_ALWAYS_POLLED, _POLL_SECONDS = 50, 3.0
+"""A listing may miss a push, so polls are left out only where they cost much. Each repository at a host beyond this
+number adds these seconds to the time between two polls.
+"""
 
 
 class _Trust(NamedTuple):
     """How far the time of the last push that a kind of host lists can be relied on."""
 
     rest: float
-    """The seconds between two polls while that time stays the same."""
+    """The most seconds between two polls while that time stays the same."""
     lag: float
     """The seconds after that time in which another push may leave it unchanged."""
 
@@ -35,29 +41,47 @@ _TRUST = {
 }
 
 
-def listing_pause(listed: Iterable[tuple[Name, Listing]]) -> float:
-    """Return the shortest pause between two listings, given all that are made at one host."""
-    seconds = 0.0
-    for name, listing in listed:
-        pages = (len(listing.repositories) + len(listing.filtered)) // _PAGE + 1
-        parts = () if name.kind == "github" else host_of(name.kind).attached  # its wikis are looked for with Git
-        attached = len(listing.repositories) * len(name.parts.intersection(parts))
-        seconds += (1 + pages + attached) * _request_seconds(name, listing)
-    return min(seconds / _LISTINGS_SHARE, PAUSE_SECONDS_MAX)
+class Pace(NamedTuple):
+    """The shortest times between two requests of a kind at one host, in seconds."""
+
+    listing: float = 0.0
+    content: float = 0.0
+    """Polls of a repository's issues and the like, which are API requests."""
+    code: float = 0.0
+    """Polls of a repository for which no listing shows a push."""
+
+    def code_rest(self, name: Name, repository: Repository, now: float) -> float:
+        """Return the time for which a repository needs no poll unless a listing shows a push. `now` is a Unix time."""
+        trust = _TRUST.get(name.kind)
+        if trust is None or repository.pushed is None or now - repository.pushed <= trust.lag:
+            return 0.0
+        return min(self.code, trust.rest)
 
 
-def code_rest(name: Name, repository: Repository, now: float) -> float:
-    """Return the time for which a repository needs no poll unless a listing shows a push. `now` is a Unix time."""
-    trust = _TRUST.get(name.kind)
-    if trust is None or repository.pushed is None:
-        return 0.0
-    return trust.rest if now - repository.pushed > trust.lag else 0.0
+def paces_of(names: Iterable[Name], listings: Mapping[str, Listing]) -> defaultdict[str, Pace]:
+    """Return the pace at each host. Its organisations count together, because they share its limits."""
+    by_host = defaultdict(list)
+    for shown, name in {one.shown: one for one in names if one.shown in listings}.items():
+        by_host[name.host].append((name, listings[shown]))
+    return defaultdict(Pace, {host: _pace(listed) for host, listed in by_host.items()})
 
 
-def content_rest(name: Name, listing: Listing) -> float:
-    """Return the shortest time between two polls of a repository's issues and the like, which are API requests."""
-    lists = sum(len(host_of(name.kind).content.get(part, ())) for part in name.parts)
-    return min(len(listing.repositories) * lists * _request_seconds(name, listing) / _CONTENT_SHARE, PAUSE_SECONDS_MAX)
+def _pace(listed: Sequence[tuple[Name, Listing]]) -> Pace:
+    listing = sum(_listing_requests(*one) * _request_seconds(*one) for one in listed) / _LISTINGS_SHARE
+    content = sum(_content_requests(*one) * _request_seconds(*one) for one in listed) / _CONTENT_SHARE
+    code = max(0, sum(len(one.repositories) for _, one in listed) - _ALWAYS_POLLED) * _POLL_SECONDS
+    return Pace(min(listing, PAUSE_SECONDS_MAX), min(content, PAUSE_SECONDS_MAX), code)
+
+
+def _listing_requests(name: Name, listing: Listing) -> int:
+    pages = math.ceil((len(listing.repositories) + len(listing.filtered)) / _PAGE)
+    reads = 2 * pages if pages > 1 else 1  # several pages are read twice if the host gives no total
+    parts = () if name.kind == "github" else host_of(name.kind).attached  # its wikis are looked for with Git
+    return 1 + reads + len(listing.repositories) * len(name.parts.intersection(parts))
+
+
+def _content_requests(name: Name, listing: Listing) -> int:
+    return len(listing.repositories) * sum(len(host_of(name.kind).content.get(part, ())) for part in name.parts)
 
 
 def _request_seconds(name: Name, listing: Listing) -> float:

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import pytest
 
+from gossip.connectors.content import target as content
 from gossip.connectors.hosts.names import parse_name
 from gossip.connectors.share.folder import FolderStore
 from gossip.connectors.share.listings import SharedListings, agreed_listings
 from gossip.connectors.state.last_listings import read_listing, write_listing
 from gossip.flows.following import lister, pace, relisting
+from gossip.flows.following.listings import Listings
 from gossip.flows.following.members import Organisation, members_beside
 from gossip.flows.targets.labels import Listed
 from gossip.flows.watch.settings import load_settings
+from gossip.operators.rounds import Rounds
+from gossip.operators.target_list import TargetList
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import Attached, Listing, Repository
 from gossip.schemas.summary import Loss
@@ -50,14 +54,56 @@ def test_a_lost_login_removes_no_member(monkeypatch):
     assert relist(ACME, last) == relist(ACME, kept) == relisting.Update(kept, failed=True)
 
 
-def test_the_pace_depends_on_the_host():
+def pace_of(count, *texts, anonymous=False):
+    """The pace for some names at one host, each with a number of repositories."""
+    listing = LISTING._replace(repositories=(APP,) * count, anonymous=anonymous)
+    (found,) = pace.paces_of(map(parse_name, texts), dict.fromkeys(texts, listing)).values()
+    return found
+
+
+def test_the_pace_depends_on_the_host_and_the_size():
     """The figures are those of the manual."""
-    large, github = LISTING._replace(repositories=(APP,) * 2000), parse_name("org://github.com/acme")
-    cases = [(ACME.name, large), (github, large), (github, large._replace(anonymous=True))]
-    assert [round(pace.listing_pause([one])) for one in cases] == [0, 63, 900]
+    github = "org://github.com/acme"
+    paces = [pace_of(50, NAME), pace_of(2000, NAME), pace_of(2000, github), pace_of(2000, github, anonymous=True)]
+    assert [tuple(map(round, one)) for one in paces] == [(0, 0, 0), (0, 0, 5850), (118, 0, 5850), (900, 0, 5850)]
     names = [parse_name(f"org://git.example/a?kind={kind}") for kind in ("github", "gitea", "gitlab", "azure")]
-    rests = [[pace.code_rest(name, APP, age) for age in (1, 3000, 9000)] for name in names]
+    rests = [[paces[1].code_rest(name, APP, age) for age in (1, 3000, 9000)] for name in names]
     assert rests == [[0, 3600, 3600], [0, 600, 600], [0, 0, 600], [0, 0, 0]]
+    one, two = pace_of(30, f"{github}?with=issues"), pace_of(30, f"{github}?with=issues", f"{github}2?with=issues")
+    assert two == (2 * one.listing, 2 * one.content, 30)
+
+
+def test_only_a_recent_and_complete_listing_saves_polls():
+    """On GitHub this one is made every 6 seconds, although the interval is shorter."""
+    name = "org://github.com/acme"
+    organisations, listings = [Organisation(parse_name(name), Listed(name, {}, ""), 1.0)], Listings(None)
+    first, *others = (APP._replace(id=str(n), url=f"https://github.com/acme/{n}.git") for n in range(60))
+    listing = Listing(name, "github.com", (first, *others))
+    listings.follow(organisations, 0)
+    listings.take(relisting.Update(listing), 0)
+    targets, rounds = TargetList(listings.beside((), organisations).targets), Rounds(60)
+
+    def advised(now, **changed):
+        if changed:
+            listings.take(relisting.Update(listing._replace(**changed)), now)
+        listings.advise(targets, rounds, now)
+        return rounds.rest(1), rounds.hinted(0), rounds.hinted(1)
+
+    assert [advised(now) for now in (0, 20, 30)] == [(30, 0, 0), (30, 0, 0), (0, 0, 0)]
+    assert advised(31, losses=(Loss("unreadable", name, "why"),)) == (0, 0, 0)
+    assert advised(32, repositories=(first._replace(pushed=1), *others)) == (30, 1, 0)
+
+
+@pytest.mark.parametrize("path", ["", "ACME", "former"])
+def test_a_typed_login_reaches_later_members(path, tmp_path, monkeypatch):
+    """A worker knows only the logins from before the listing."""
+    name, file = f"org://git.example/{path}?kind=gitea&with=issues", tmp_path / "watch.yaml"
+    file.write_text(f"targets: ['{name.replace('://', '://ada:sesame@')}']")
+    monkeypatch.setattr(content, "_logins", logins := {})
+    organisations, in_worker = load_settings(str(file)).organisations, dict(logins)
+    targets = members_beside((), organisations, {name: LISTING._replace(name=name)}).targets
+    monkeypatch.setattr(content, "_logins", in_worker)
+    assert [content.name_of(one).login for one in targets] == [("ada", "sesame")] * 2
 
 
 def test_one_machine_lists_for_all_until_it_stops(tmp_path, monkeypatch):

@@ -103,6 +103,22 @@ def test_a_target_is_planned_when_it_has_changed() -> None:
     assert fake.rounds.current(0) == 2
 
 
+def test_polls_that_a_listing_saves() -> None:
+    """A hint causes a poll at once, and another one in case the server was late."""
+    fake, times = _Fake("10"), []
+    fake.rounds.let_rest(0, 35)
+    fake.batches()
+    fake.rounds.end(0)
+    for second in range(110):
+        fake.now = second
+        if fake.now == 55:
+            fake.rounds.hint(0)
+        fake.polls.clear()
+        fake.batches()
+        times += [fake.now] * len(fake.polls)
+    assert times == [10, 50, 55, 65, 105]
+
+
 def test_a_slow_look_keeps_nobody_waiting() -> None:
     """Other targets of the planner are planned while one is looked at; the planner is asked again soon."""
     fake = _Fake("10", "10")
