@@ -17,6 +17,7 @@ from gossip.connectors.git.remote.mirror import Mirror
 from gossip.connectors.git.remote.mirror_folder import mark_watched
 from gossip.connectors.git.remote.pushed import PushedCommits
 from gossip.connectors.git.remote.urls import Login, Remote
+from gossip.connectors.git.remote.wikis import RENAMED_SINCE_LISTED, leads_to_code
 from gossip.flows.targets.copies import has_copy, with_copy
 from gossip.flows.targets.forks import KeptLenders
 from gossip.flows.targets.ids import item_if_readable
@@ -28,6 +29,7 @@ from gossip.operators.selection import selected, selection_of
 from gossip.operators.server_pool import SERVER_LIMIT
 from gossip.operators.shared import SharedLog
 from gossip.operators.target_list import TargetList, target_from
+from gossip.schemas.errors import PermanentError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -123,6 +125,10 @@ class Poller:
         mirror = self._mirror(target)
         if self._changes:
             mark_watched(mirror.path)
+        if leads_to_code(mirror.remote):
+            if self._changes and mirror.exists:
+                return b"renamed", ()  # the next listing replaces this target
+            raise PermanentError(f"{target.name}: {RENAMED_SINCE_LISTED}")
         mirror.refresh(borrowing_of(target))
         return mirror.fingerprint, tuple(mirror.losses)
 

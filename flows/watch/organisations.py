@@ -15,9 +15,11 @@ from gossip.flows.following.listings import Listings
 from gossip.flows.following.relisting import Relisting, Update
 from gossip.flows.process.child import end_child, start_child
 from gossip.flows.service.log import log, log_failure
+from gossip.flows.targets.ids import item_named
 from gossip.flows.watch.pushes.unlisted import ListingRequests
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from multiprocessing.connection import Connection
     from multiprocessing.process import BaseProcess
 
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from gossip.flows.service.loop import Service
     from gossip.flows.watch.settings import WatchSettings
     from gossip.schemas.summary import Loss
+    from gossip.schemas.units import Target
 
 RESTART_SECONDS = 3.0
 _STEP_SECONDS = 0.1
@@ -55,6 +58,18 @@ class Organisations:
             remotes={**settings.remotes, **members.remotes},
             listed=(*settings.listed, *(one._replace(repository=None) for one in members.listed)),
         )
+
+    def differ(self, before: Iterable[Target], after: Iterable[Target]) -> bool:
+        """Return whether a change in the lake matters to the running targets.
+
+        The rename of a member reaches the lake before its listing arrives. Until then it goes on as it is.
+        """
+        old, new, members = set(before), set(after), self.listings.members.origins
+
+        def keys(targets: set[Target]) -> set[object]:
+            return {(one.name, item_named(one)) if one.name in members else one for one in targets}
+
+        return keys(old - new) != keys(new - old)
 
     @property
     def unknown(self) -> bool:

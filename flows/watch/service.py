@@ -294,13 +294,13 @@ class Watch(Service):
             self._change_targets(found, config, restart=not same)
 
     def _follow_catalog(self) -> None:
-        before = self._catalog.current.config, self._health.retired
+        before, retired = self._catalog.current.config, self._health.retired
         try:
             config = self._identified(self._settings)
         except GossipError as err:
             log(f"the changes of targets could not be read: {err}", "warning")
             return
-        if (config, self._health.retired) != before:
+        if self._health.retired != retired or self._organisations.differ(before.targets, config.targets):
             self.say("targets were renamed, retired or resumed")
             self._change_targets(self._settings, config)
 
