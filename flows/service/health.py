@@ -87,6 +87,8 @@ class TargetHealth(HealthRecorder):
         for name, error in errors.items() - before.items():
             one = self.known.get(name, Health())._replace(listed_in=WATCH_LIST, left=False, elsewhere=False)
             self._keep(name, one.failed(self._wall(), error[:ERROR_CHARS_MAX]))
+        if errors != before:
+            self.save()  # the lake already has the failure, so `gossip status` would show it as a target that has left
 
     def tick(self, now: float) -> None:
         """Collect the polls and write the file and the lake, each when it is due. `now` is monotonic."""

@@ -1,7 +1,8 @@
 """The organisations of a shared scan. The first machine lists them, and all scan the repositories of that listing.
 
 The progress of a shard is a position among its targets, so a share cannot take further ones. If its listing was
-incomplete, and the host says more after it has ended, the same command goes on in a successor with a derived name.
+incomplete or had no login, and the host says more after it has ended, the same command goes on in a successor with a
+derived name.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
+from gossip.connectors.hosts.api import Api
 from gossip.connectors.hosts.listing import checked_name
 from gossip.connectors.lake.status import has_run
 from gossip.connectors.share.listings import agreed_listings, read_listings
@@ -22,6 +24,7 @@ from gossip.flows.scan.settings import config_of_scan
 from gossip.flows.service.log import log
 from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.organisations import losses_of
+from gossip.schemas.errors import GossipError
 
 if TYPE_CHECKING:
     from gossip.connectors.lake.location import Location
@@ -46,10 +49,10 @@ def with_shared_listings(options: ScanOptions, lake: Location) -> ScanOptions:
     """Return the options with the share that counts and its members. Raises GossipError."""
     assert options.share is not None
     with keeping_misuse():
-        share, stored, retry = run_in_child(partial(_latest, lake, options.share))
+        share, stored, ended = run_in_child(partial(_latest, lake, options.share))
         if stored is not None:
             _check_names(options, lake, stored)
-        own = listings_for(options) if stored is None or retry else ()
+        own = listings_for(options) if stored is None or (ended and _may_see_more(options, stored)) else ()
         if stored is not None and _adds_to(stored, own):
             share, stored = successor_of(share), None
         if stored is None:
@@ -62,12 +65,12 @@ def with_shared_listings(options: ScanOptions, lake: Location) -> ScanOptions:
 
 
 def _latest(lake: Location, share: str) -> tuple[str, Listings | None, bool]:
-    """Return the last successor of a share, its listings, and whether it has ended although they were incomplete."""
+    """Return the last successor of a share, its listings, and whether it has ended and they may lack something."""
     store = store_of(lake, folder_of(share))
     manifest, listings = read_manifest(store), read_listings(store)
     if manifest is not None and listings is None:
         raise other_targets(store)
-    if listings is None or not any(map(_is_incomplete, listings)):
+    if listings is None or not any(one.anonymous or _is_incomplete(one) for one in listings):
         return share, listings, False
     later = _latest(lake, successor_of(share))
     return later if later[1] else (share, listings, manifest is not None and has_run(lake, manifest.id))
@@ -82,10 +85,26 @@ def _is_incomplete(listing: Listing) -> bool:
     return bool(losses_of(listing)) or not (listing.repositories or listing.filtered or listing.attached)
 
 
+def _may_see_more(options: ScanOptions, stored: Listings) -> bool:
+    """Whether the stored listings are incomplete, or were made without a login that this machine has."""
+    anonymous = {one.name for one in stored if one.anonymous}
+    names = (one for one in map(checked_name, filter(is_organisation, options.targets)) if one.shown in anonymous)
+    try:
+        return any(map(_is_incomplete, stored)) or any(Api(one).access.authorization() for one in names)
+    except GossipError as err:
+        log(str(err), "warning")
+        return False
+
+
 def _adds_to(stored: Listings, own: Listings) -> bool:
     """Whether new listings make up for something that the stored ones lack."""
-    before = {one.name: one for one in stored if _is_incomplete(one)}
-    return any(_urls(one) - _urls(before[one.name]) or not _is_incomplete(one) for one in own if one.name in before)
+    before = {one.name: one for one in stored}
+    return any(_improves(before[one.name], one) for one in own)
+
+
+def _improves(old: Listing, new: Listing) -> bool:
+    lacked = _is_incomplete(old) or (old.anonymous and not new.anonymous)
+    return lacked and bool(_urls(new) - _urls(old) or not _is_incomplete(new))
 
 
 def _urls(listing: Listing) -> set[str]:

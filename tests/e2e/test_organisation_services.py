@@ -62,20 +62,15 @@ def test_a_watch_follows_an_organisation_of_gitea(gitea, rules, tmp_path):
     assert found == [(gitea.url(f"{owner}/shop"), "web", "pci")]
 
 
-def test_a_watch_saves_polls_and_outlasts_its_host(server, rules, tmp_path):
-    """Without a complete listing, members are polled at every interval again."""
+def test_a_watch_outlasts_its_host(server, rules, tmp_path):
+    """The members of a small organisation are polled at every interval, whatever the listings say."""
     config, arguments = tmp_path / "watch.yaml", ("-j1", "--metrics", ":0")
     config.write_text(f"interval: 200ms\nrules: {rules}\ntargets: ['{server.name}']\n")
     server.push("app", 1)
-    seen = {}
-
-    def rests(_):
-        return server.listings - seen.setdefault(len(server.requests), server.listings) >= 3
-
     with Watching(tmp_path / "w", config, *arguments) as watch:
-        watch.until(lambda w: w.paths == ["1"] and rests(w))
-        server.push("app", 2)
-        watch.until(lambda w: w.paths == ["1", "2"] and rests(w))
+        watch.until(lambda w: w.paths == ["1"] and server.listings > 9)
+        server.push("app", 2, listed=False)
+        watch.until(lambda w: w.paths == ["1", "2"])
         server.hidden = {"app"}
         server.push("app", 3, listed=False)
         watch.until(lambda w: w.paths == ["1", "2", "3"] and w.heard("counts 1 repositories and lists 0"))
@@ -140,3 +135,18 @@ def test_a_shared_scan_keeps_its_listing_and_makes_up_for_losses(server, rules, 
     assert status["organisations"] == [{"name": server.name, "listed": 1, "filtered": 0, "losses": losses}]
     assert status["continued_as"] == "all.retry-2"
     assert [path for path in lake.rglob("*") if path.is_file() and b"sesame" in path.read_bytes()] == []
+
+
+def test_a_shared_scan_without_targets_and_a_later_login(server, rules, tmp_path):
+    """A finished share is listed again only by a machine that has the login that the first one lacked."""
+    name, words = f"{server.name}&pushed=1d", ("--share", "all", "--lake", str(tmp_path / "lake"), "--rules", rules)
+
+    def scan(target):
+        ran = gossip("scan", target, *words, "-j1", "-f", "jsonl")
+        return ran.code, [one["path"] for one in ran.findings], server.listings
+
+    server.push("idle", 1)
+    assert scan(name) == (0, [], 1)
+    server.push("app", 2)
+    server.items["app"]["updated_at"] = "2999-01-01T00:00:00Z"
+    assert [scan(name), scan(name.replace("://", "://ada:sesame@"))] == [(0, [], 1), (1, ["2"], 2)]
