@@ -41,4 +41,7 @@ def scan_for_family(worker: Worker, unit: ScanUnit) -> UnitResult:
 
 
 def _blobs(worker: Worker, target: int) -> ScannedBlobs:
-    return cast("FamilySource", worker.tools.source(target)).scanned_blobs(worker.scope)
+    # A rescan names its rules by their positions, and the policy does not depend on their order.
+    policy, rules = worker.scope.partition(" ")[0], worker.tools.detector.rule_set.rules
+    scope = " ".join((policy, *(rule.id for rule in rules)))
+    return cast("FamilySource", worker.tools.source(target)).scanned_blobs(scope)

@@ -89,6 +89,7 @@ def forge(tmp_path, monkeypatch):
     monkeypatch.setenv("GOSSIP_TENANT_KEY", "5a" * 32)
     (tmp_path / "rules.toml").write_text(RULES)
     with FamilyForge(tmp_path / "served") as server:
+        monkeypatch.setenv("GOSSIP_GIT_HOSTS", "127.0.0.1=gitea")  # so that scans by URL have links too
         yield server
 
 
@@ -139,3 +140,17 @@ def stored(state):
     # A secret that is in no commit counts as introduced when it was first seen.
     rows = [{**row, "introduced": None} if row["introduced"] == row["first_seen"] else row for row in rows]
     return sorted(str({k: v for k, v in row.items() if not k.endswith(("_seen", "labels"))}) for row in rows)
+
+
+@needs("bytewax")
+def test_a_rescan_with_one_rule_does_not_count_for_another_at_its_position(forge, tmp_path):
+    """The order of the rules is no part of the policy. Each member is scanned again with the rule that it lacks."""
+    add_commits(forge.create("app"), [{b"a": b"GSPTOKEN000001Q\n", b"b": b"GSPLATER000002Q\n"}])
+    forge.create("fork", "app")
+    found = []
+    for name, first, second in (("app", TOKEN_RULES, LATER_RULE), ("fork", LATER_RULE, TOKEN_RULES)):
+        for rules in (first, first + second):
+            (tmp_path / "rules.toml").write_text(rules)
+            ran = scan(f"{forge.name}&name={name}", "--rules", "rules.toml", "--state", "state", "-j1", cwd=tmp_path)
+            found.append([one["path"] for one in ran.findings])
+    assert found == [["a"], ["b"], ["b"], ["a"]]
