@@ -14,16 +14,20 @@ ANCESTORS_MAX = 32
 LENDERS_KEPT_MAX = 8
 
 
-def family_options(listing: Listing) -> dict[str, dict[str, str]]:
-    """Return the target options by repository id. One without forks has them too, since it may get some later."""
-    parents = {one.id: one.parent_id for one in (*listing.filtered, *listing.repositories)}
+def family_options(*listings: Listing) -> dict[str, dict[str, str]]:
+    """Return the target options by repository URL. One without forks has them too, since it may get some later.
+
+    A family may be spread over the listings.
+    """
+    listed = ((its.host, one) for its in listings for one in (*its.filtered, *its.repositories))
+    parents = {(host, one.id): one.parent_id for host, one in listed if one.parent_id}
     options = {}
-    for one in listing.repositories:
+    for host, one in ((its.host, one) for its in listings for one in its.repositories):
         ids = [one.id]
-        while (parent := parents.get(ids[-1])) and parent not in ids and len(ids) <= ANCESTORS_MAX:
+        while (parent := parents.get((host, ids[-1]))) and parent not in ids and len(ids) <= ANCESTORS_MAX:
             ids.append(parent)
-        keys = (blake3(ascii((listing.host, each)).encode()).hexdigest(8) for each in ids)
-        options[one.id] = {"ancestry": " ".join(keys)}
+        keys = (blake3(ascii((host, each)).encode()).hexdigest(8) for each in ids)
+        options[one.url] = {"ancestry": " ".join(keys)}
     return options
 
 

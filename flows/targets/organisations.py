@@ -50,11 +50,13 @@ def expanded(names: Sequence[str], listed: Sequence[Listed], listings: Iterable[
     """Replace the organisations among `names` by their members, which inherit their labels. Sends no request."""
     by_name, entries = {one.name: one for one in listings}, {one.name: one for one in reversed(listed)}
     members: list[Listed] = []
+    families = family_options(*by_name.values())
     for text in dict.fromkeys(filter(is_organisation, names)):
         name = checked_name(text)
         for one in members_of(name, by_name[name.shown], entries.get(text, Listed(text, {}, ""))):
             server = {SERVER: name.kind + name.root} if is_remote(one.name) else {}
-            members.append(one._replace(options={**one.options, **server}))
+            family = families[one.repository.url] if one.repository else {}
+            members.append(one._replace(options={**one.options, **server, **family}))
     members = combined(members, names)
     return Expansion(
         (*(name for name in names if not is_organisation(name)), *(one.name for one in members)),
@@ -91,12 +93,11 @@ def _lost_if_empty(listing: Listing) -> Listing:
 
 def members_of(name: Name, listing: Listing, entry: Listed) -> Iterator[Listed]:
     """Yield the targets of one organisation, with the labels of its `entry`."""
-    families = family_options(listing)
     listed_in = entry.listed_in or f"org://{name.host}/{name.path}"
     for one in listing.repositories:
         labels = {**_labels(one), **entry.labels}
         if not name.parts.isdisjoint(("code", "pull-refs")) and not one.unreadable:
-            options = {**families[one.id], **pull_options(name)}
+            options = pull_options(name)
             yield Listed(
                 _git_name(name, one.url), labels, listed_in, repository=one, member_of=one.url, options=options
             )

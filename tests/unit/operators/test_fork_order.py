@@ -14,7 +14,7 @@ from gossip.schemas.units import Target
 
 def targets_of(*parents):
     """Targets whose ids are their indexes, given the id of each one's parent."""
-    listed = tuple(Repository(str(at), "", "", parent_id=str(parent)) for at, parent in enumerate(parents))
+    listed = tuple(Repository(str(at), "", str(at), parent_id=str(parent)) for at, parent in enumerate(parents))
     options = family_options(Listing("", "host", listed))
     return [Target("git", one.id, one.id, tuple(options[one.id].items()), int(one.id)) for one in listed]
 
@@ -76,3 +76,11 @@ def test_a_share_keeps_one_mirror_of_a_few_families():
     many = LENDERS_KEPT_MAX + 1
     kept = KeptLenders(targets_of(*[""] * many, *range(many)))
     assert [*map(kept.unneeded_after, range(many))] == [*[set()] * LENDERS_KEPT_MAX, {0}]
+
+
+def test_a_family_may_be_spread_over_organisations():
+    """Each of three owners has forked the repository of the one before."""
+    chain = [Repository(own, "", own, parent_id=parent) for own, parent in (("a", ""), ("b", "a"), ("c", "b"))]
+    apart = family_options(*(Listing("", "host", (one,)) for one in chain))
+    assert apart == family_options(Listing("", "host", tuple(chain)))
+    assert [len(one["ancestry"].split()) for one in apart.values()] == [1, 2, 3]
