@@ -26,13 +26,14 @@ class Member(NamedTuple):
     identity: str
     aliases: list[str]
     chosen: bool = True
-    """False if it is not scanned. It is then followed only if it already has a target."""
+    """False if it is not scanned. It is then followed only if it has a target, or has taken the name of one."""
 
 
 def with_targets(records: Records, members: Iterable[Member], catalog: Catalog) -> Records:
     """Give each new member the target that its name stands for, or a new one if another repository has that."""
     rows, owners = dict(records), _owners(records, catalog)
-    new = (one for one in members if one.chosen and one.part not in records[one.key].parts)
+    unknown = (one for one in members if one.part not in records[one.key].parts)
+    new = (one for one in unknown if one.chosen or owners[catalog.target_id(one.aliases)])
     for one in sorted(new, key=lambda one: catalog.is_former_name(one.aliases)):
         target_id = catalog.target_id(one.aliases)
         part, row = Part(target_id, catalog.mirrors.get(target_id, one.identity)), rows[one.key]

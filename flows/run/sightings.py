@@ -21,6 +21,7 @@ from gossip.schemas.repository_table import Key, Recorded, Records
 REQUESTS_MAX = 500
 """The most missing repositories to ask for after one listing. The others wait for the next one."""
 _CONFIRMATIONS_MAX = 3
+_PUBLIC = "public"
 _LAST_TIME = 253_402_300_799
 
 
@@ -39,6 +40,11 @@ class Named(NamedTuple):
     def organisation(self) -> str:
         """The value for `listed_in`, which no filter changes."""
         return quote(self.name.path.lower())
+
+    def should_have(self, row: Recorded) -> bool:
+        """Whether the listing would have a repository if nothing had changed at the host."""
+        visible = row.visibility == _PUBLIC or not self.listing.anonymous
+        return visible and row.host == self.host and self.organisation in row.listed_in
 
     def everything(self) -> dict[Key, Repository]:
         """Return the listed repositories, whatever the filters."""
@@ -68,7 +74,7 @@ def _requested(api: Api, one: Repository) -> Repository | None:
     try:
         return repository_of(api.name, api.host.by_id(api, one))
     except NotThereError:
-        if api.access.anonymous:  # it may only have become private
+        if api.access.anonymous and one.visibility != _PUBLIC:  # it may only be hidden
             raise
         return None
 
@@ -86,9 +92,10 @@ class Sightings:
         for named, its in listed:
             for key in its:
                 self._listed_in.setdefault(key, set()).add(named.organisation)
-            if not (named.listing.losses or named.listing.anonymous):
-                own = (row for row in records.values() if row.host == named.host and row.key not in its)
-                self._look_for(named, [row for row in own if named.organisation in row.listed_in])
+            if not named.listing.losses:
+                self._look_for(
+                    named, [row for row in records.values() if row.key not in its and named.should_have(row)]
+                )
 
     def _look_for(self, named: Named, lacking: Sequence[Recorded]) -> None:
         again = [row for row in lacking if row.missing_since and not row.gone_since and row.key not in self._lacking_in]
@@ -98,9 +105,13 @@ class Sightings:
         failures = 0
         for row in islice((row for row in again if row.key not in self._seen), REQUESTS_MAX):
             try:
-                found = _requested(api, Repository(row.id, row.path, row.url, api=row.api))
-            except GossipError:  # it stays missing, and the next listing asks again
-                if (failures := failures + 1) == _CONFIRMATIONS_MAX:
+                found = _requested(
+                    api, Repository(row.id, row.path, row.url, visibility=row.visibility or "", api=row.api)
+                )
+            except GossipError as err:  # it stays missing, and the next listing asks again
+                # A few repositories that the host always refuses must not keep the others from being looked up.
+                failures += api.access.anonymous or not err.permanent
+                if failures == _CONFIRMATIONS_MAX:
                     return
                 continue
             if found is None:

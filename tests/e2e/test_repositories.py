@@ -90,6 +90,7 @@ def test_a_scanned_new_name_is_merged_and_the_old_one_is_free(site):
     assert [one["target"] for one in site.scan().findings] == [site.url("app")]
     expected = [(site.url("app"), "open"), (site.url("shop"), "accepted"), (site.url("shop"), "retired")]
     assert site.rows("SELECT target, status FROM secrets") == expected
+    assert site.rows("SELECT targets, target_count FROM spread") == [([site.url("app"), site.url("shop")], 2)]
 
 
 def test_deleted_transferred_and_unreadable_repositories(site):

@@ -1,12 +1,14 @@
 """Views of the repositories that hosts have listed, and of the targets that share a secret."""
 
+from gossip.connectors.lake.sql.target_changes import DUPLICATE_SQL
+
 REPOSITORIES_VIEW = """
 SELECT * EXCLUDE (api, parts, seq) FROM repository_rows
 QUALIFY row_number() OVER (PARTITION BY tenant, host, id ORDER BY seq DESC) = 1
 """
 
 # A finding without a preview, such as a key store, has the hash of its path, which says nothing about its content.
-SPREAD_VIEW = """
+SPREAD_VIEW = f"""
 SELECT tenant, secret_hash, unnest(began), targets, target_ids, target_count, open_count FROM (
   SELECT tenant, secret_hash,
          arg_min(
@@ -18,7 +20,7 @@ SELECT tenant, secret_hash, unnest(began), targets, target_ids, target_count, op
   FROM secrets LEFT JOIN (
     SELECT tenant, target_id, bool_and(fork) AS fork, min(created_at) AS created_at FROM repositories GROUP BY ALL
   ) USING (tenant, target_id)
-  WHERE state <> 'retracted' AND preview <> '' GROUP BY tenant, secret_hash
+  WHERE state <> 'retracted' AND preview <> '' AND NOT ({DUPLICATE_SQL}) GROUP BY tenant, secret_hash
 )
 """
 """One row for each secret, with all its targets and the one in which it began."""

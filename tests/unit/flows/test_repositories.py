@@ -24,7 +24,7 @@ from gossip.flows.run.repositories import gone_from, known_parents, record_listi
 from gossip.flows.targets.ids import item_named
 from gossip.flows.targets.labels import Listed
 from gossip.flows.targets.mirrors import remotes_of
-from gossip.schemas.errors import RetryableError
+from gossip.schemas.errors import PermanentError, RetryableError
 from gossip.schemas.repositories import Attached, Listing, Repository
 from gossip.schemas.summary import Loss
 
@@ -48,6 +48,8 @@ class _World:
 
     def requested(self, _api, one):
         self.asked.append(one.id)
+        if one.id.startswith("blocked"):
+            raise PermanentError("HTTP 451")
         return self.at_host.get(one.id)
 
     def listing(self, **names):
@@ -217,3 +219,29 @@ def test_the_labels_of_a_host_do_not_replace_those_of_a_user(world):
     ]:
         found = catalogued(scan_config([_url("a")]), world.state(), [Listed(_url("a"), labels, listed_in)], forks=False)
         assert found.labels == {_url("a"): expected}
+
+
+def test_a_filtered_repository_does_not_continue_the_one_whose_name_it_took(world):
+    """It may be scanned by its URL, and must then get neither the other's decisions nor its mirror."""
+    world.record(world.listing(a="app"))
+    (before,), (shop, app) = world.targets("app"), world.listing(a="shop", b="app").repositories
+    world.record(Listing(NAME, HOST, (shop,), filtered=(app,)))
+    assert (world.targets("shop"), set(before) & set(*world.targets("app"))) == ([before], set())
+    assert world.rows("FROM targets") == []
+
+
+def test_a_listing_without_a_login_is_complete_for_public_repositories(world):
+    """Whoever scans a public organisation learns of deletions too."""
+    seen = world.listing(a="app", b="public", c="private").repositories
+    world.record(Listing(NAME, HOST, tuple(one._replace(visibility=one.path.split("/")[1]) for one in seen)))
+    for _ in range(2):
+        world.record(world.listing(a="app")._replace(anonymous=True))
+    assert (world.asked, world.gone()) == (["b"], {_url("public")})
+
+
+def test_blocked_repositories_do_not_hide_a_deletion(world):
+    """The host refuses them after every listing, and they are asked for first."""
+    world.record(world.listing(a="app", z="deleted", **{f"blocked{number}": number for number in range(4)}))
+    for _ in range(2):
+        world.record(world.listing(a="app"))
+    assert world.gone() == {_url("deleted")}
