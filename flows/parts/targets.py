@@ -20,6 +20,7 @@ from gossip.flows.parts.settings import Scan, checked_scan
 from gossip.flows.parts.wiring import UnreadLosses, core_steps, readers
 from gossip.flows.process.launcher import end_with, ending_on_error, peers
 from gossip.flows.process.stdio import say
+from gossip.flows.targets.scan_order import ScanOrder
 from gossip.operators import scan as steps
 from gossip.operators.compare import compare
 from gossip.operators.cursors import Recall
@@ -74,12 +75,14 @@ class TargetSource(FixedPartitionedSource[object, Snapshot | None]):
         """Whether a `LakeSink` writes the ledger, which then says what is done."""
         schedule, self._rounds = run.schedule()
         config, worker = run.assembled.worker.config, run.assembled.worker
-        self._mirrors: TemporaryMirrors | None = None
+        self._mirrors: TemporaryMirrors | ScanOrder | None = None
         if run.unfetched is not None:
             from gossip.flows.parts import fetching
 
             self._mirrors = fetching.TemporaryMirrors(config.targets, run.unfetched)
             worker = replace(worker, sources=self._mirrors.open)
+        elif run.organisations is not None and run.poller is None:
+            self._mirrors = ScanOrder(config.targets)
         self._rounds.on_scanned = self._release
         self._unbuilt, self._lock = set[str](), threading.Lock()
         """The partitions that the running execution has not built yet."""
@@ -91,7 +94,7 @@ class TargetSource(FixedPartitionedSource[object, Snapshot | None]):
         self._planners = PlannerSource(self.worker, schedule)
 
     def _release(self, index: int) -> None:
-        """Delete the temporary mirror of a target that has been scanned, since an organisation may have thousands."""
+        """Let the forks of a scanned target begin, and delete its temporary mirror, since there may be thousands."""
         run, target = self.run, self.worker.config.targets[index]
         if self._mirrors is not None:
             self._mirrors.release(index)

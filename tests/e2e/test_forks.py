@@ -1,13 +1,15 @@
 """A fork fetches and scans only what it adds, in every way of running a scan."""
 
 import shutil
+import subprocess
+import sys
 import time
 from random import Random
 
 import pytest
 
 from gossip.flows.targets.mirrors import FETCHES_AT_ONCE
-from tests.support.cli import scan
+from tests.support.cli import gossip, scan
 from tests.support.families import FamilyForge, add_commits, text
 from tests.support.packages import needs
 from tests.support.realgit import git, needs_git
@@ -16,6 +18,17 @@ from tests.support.watching import Watching
 
 pytestmark = needs_git
 FOUND = {("app", "common"), ("app", "later"), ("fork", "common"), ("fork", "own")}
+FLOW = """
+import sys
+from bytewax import operators as op
+from bytewax.dataflow import Dataflow
+from bytewax.testing import run_main
+from gossip.dataflow import LakeSink, Scan, TargetSource, scan
+
+run, flow = Scan([sys.argv[1]], state="state"), Dataflow("forks")
+op.output("lake", scan("scan", op.input("targets", flow, TargetSource(run)), run).results, LakeSink(run))
+run_main(flow)
+"""
 
 
 def grow(path, name, commits):
@@ -34,6 +47,7 @@ def places(findings):
 def forge(tmp_path, monkeypatch):
     """A parent and its fork, each with two commits of its own."""
     monkeypatch.setenv("GOSSIP_TENANT_KEY", "5a" * 32)
+    monkeypatch.setenv("GOSSIP_GIT_HOSTS", "127.0.0.1=gitea")  # so that scans by URL have links too
     with FamilyForge(tmp_path / "served") as server:
         grow(server.create("app"), "common", 200)
         grow(server.create("fork", "app"), "own", 2)
@@ -61,7 +75,7 @@ def test_a_new_fork_on_gitea_whose_parent_is_far_ahead(gitea, forge, tmp_path):
     scan(gitea.name(f"{owner}/app"), "--state", "borrowed", cwd=tmp_path)
     borrowed = scan(gitea.name(f"{owner}/fork"), "--state", "borrowed", cwd=tmp_path)
     plain = scan(gitea.url(f"{owner}/fork"), "--state", "plain", cwd=tmp_path)
-    assert borrowed.findings == plain.findings
+    assert borrowed.plain_findings == plain.plain_findings
     assert places(plain.findings) == {("fork", "common"), ("fork", "own")}
     small, whole = sorted(tmp_path.glob("*/mirrors/*-fork-*/objects/pack/*.pack"))
     assert small.stat().st_size < whole.stat().st_size / 20
@@ -135,3 +149,17 @@ def test_a_machine_of_a_share_fetches_a_family_once(forge, tmp_path):
     """The leases decide which member comes first."""
     ran = scan(forge.name, "--share", "all", "--lake", str(tmp_path / "lake"), "-j2")
     assert (places(ran.findings), len(fetched_in_full(forge)), ran.summary["documents"]) == (FOUND, 1, 205)
+
+
+@needs("bytewax")
+def test_a_dataflow_with_a_state_scans_the_parent_first(forge, tmp_path):
+    """The fork of a fork that fails is scanned too. A later command uses what the flow has recorded."""
+    forge.create("lost", "app")
+    forge.create("last", "lost")
+    shutil.rmtree(forge.path("lost"))
+    subprocess.run([sys.executable, "-c", FLOW, forge.name], cwd=tmp_path, check=True, timeout=300)
+    forge.create("new", "fork")
+    scan(f"{forge.name}&name=new", "--state", "state", "-j1", cwd=tmp_path)
+    rows = gossip("query", "--state", "state", "FROM targets WHERE documents > 0", cwd=tmp_path).records
+    expected = {forge.url(name): count for name, count in (("app", 202), ("fork", 3), ("last", 2), ("new", 2))}
+    assert ({row["target"]: row["documents"] for row in rows}, fetched_in_full(forge)) == (expected, ["app"])
