@@ -8,18 +8,17 @@ from urllib.parse import quote
 
 from gossip.connectors.content.copy import EXPIRED, PRESENT, Item, digest
 from gossip.connectors.hosts.api import Content
-from gossip.connectors.hosts.listing import unix_time
+from gossip.connectors.hosts.listing import WEB_PAGE, unix_time
 from gossip.connectors.rest.pages import Row, filled
 from gossip.schemas.rows import encodable
 
-_WEB_PAGE = re.compile(r"https?://[^/\\@\s]+/")
 _PLACEHOLDER = re.compile(r"\{\+?\w+\}")
 
 
 def item_from(content: Content, row: Row, names: Row, above: Item) -> tuple[Item, bytes]:
     """Return an item and its text. What the row does not say is taken from the item `above` it."""
     links = (_text(row.get("link")), filled(content.link, names))
-    link = next(filter(_WEB_PAGE.match, links), above.link)
+    link = next(filter(WEB_PAGE.match, links), above.link)
     time = unix_time(row.get("date"))
     item = Item(
         key=encodable(filled(content.key, names)),

@@ -50,11 +50,14 @@ class ListReader:
         self._tags, self._counts = list[tuple[str, str]](), list[int]()
         self.time = 0.0
         """The server's time of the first response."""
+        self.status = 0
+        """The status of the last response."""
 
     def send(self, request: Request) -> Response:
         """Send the request for a page."""
         response = self._client.send(request._replace(headers={} if self.time else self._condition))
         self._tags.append((request.url, response.headers.get("etag", "")))
+        self.status = response.status
         if not self.time:
             self.time = time.time()
             with suppress(ValueError, OverflowError):

@@ -80,6 +80,7 @@ class Update:
         self._api, self._address, self._rows, self._now = api, address, rows, now
         self._shared = SharedResponses(api.client)
         self._failures: list[str] = []
+        self._parts: dict[str, bool | None] = {}
         self._committed = time.monotonic()
 
     def run(self, lists: Iterable[TopList]) -> None:
@@ -92,17 +93,18 @@ class Update:
                 updated = self._updated(one, state)
             except GossipError as err:
                 refused = isinstance(err, DeniedError) or (err.permanent and self._api.access.anonymous)
-                if not (refused and self._is_turned_off(one.part)):
+                if not (refused and self._has_part(one.part) is False):
                     self._failures.append(self._reason(err))
             failure = "; ".join(self._failures[:3]) + ("; and others" if self._failures[3:] else "")
             updated = state._replace(failure=failure, tags="[]") if failure else updated._replace(failure="")
             if updated != states.get(one.id):
                 self._rows.put_list(one.id, updated)
 
-    def _is_turned_off(self, part: str) -> bool:
-        with suppress(GossipError):
-            return self._api.host.turned_off(self._api, self._address.api, part)
-        return False
+    def _has_part(self, part: str) -> bool | None:
+        if part not in self._parts:
+            with suppress(GossipError):
+                self._parts[part] = self._api.host.has_part(self._api, self._address.api, part)
+        return self._parts.setdefault(part, None)
 
     def _updated(self, top: TopList, state: ListState) -> ListState:
         content, start = top.content, self._start(top.part)
@@ -116,6 +118,8 @@ class Update:
         reader = ListReader(self._shared, _WHERE, "[]" if due else state.tags)
         self._read(reading, reader, whole=since == start)
         if not reading.pages:
+            if reader.status in content.absent and self._has_part(top.part):
+                raise PermanentError("the server hides it from this login, or has no API for it")
             return state
         if since == start:
             state = state._replace(address=address, listed_at=self._now, pages=reading.pages)
@@ -171,7 +175,9 @@ class Update:
         item_id = below(reading.list_id, item.key or _identity(content, row))
         stored, stored_at = self._rows.put(item_id, reading.number, item, text)
         updated = row.get("updated")
-        stamp = "" if updated is None else ascii((updated, self._address.web))
+        # GitLab changes the time of an issue at most once a minute, however many comments it gets.
+        counts = (row.get(inner.count) for inner in content.each if inner.count)
+        stamp = "" if updated is None else ascii((updated, self._address.web, *counts))
         # Not every edit of a comment changes the item above it, so the weekly listing reads the comments again.
         fresh = item.part in EXPIRING_PARTS or self._is_recent(stored_at, FULL_SECONDS - _DAY)
         known, failures = bool(stamp) and stamp == stored and fresh, len(self._failures)

@@ -75,6 +75,8 @@ class HostAccess:
         if found is None and self._refused:
             origins = ", ".join(dict.fromkeys(self._refused.values()))
             advice = "; ".join(self._unused) or "has it expired, or is it a password instead of a token?"
+            # The refusal may concern only this request, so the next one tries the logins again, but never without any.
+            self._refused = {origin: origin for origin in self._refused.values()}
             raise PermanentError(f"{where}: the server refuses the login from {origins}; {advice}")
         if found is None and self._unused and is_confidential(self.remote):
             raise PermanentError(f"{where}: {self.advice}")

@@ -79,8 +79,11 @@ class Host:
     """For the same parts: gives those of the organisation itself."""
     content: Mapping[str, tuple[Content, ...]] = field(default_factory=dict)
     """The lists of the parts `issues`, `pulls`, `releases`, `logs` and `artefacts`."""
-    turned_off: Callable[[Api, str, str], bool] = lambda _api, _path, _part: False
-    """Tells whether the repository with an `api` path has turned off a part, so that a refusal is no loss."""
+    has_part: Callable[[Api, str, str], bool | None] = lambda _api, _path, _part: None
+    """Tells whether the repository with an `api` path has a part, or None if that is unknown.
+
+    If it has none, a refusal is no loss. If it has one, a list that is `absent` is a loss.
+    """
     located: Callable[[Api, str], str] = lambda _api, url: url
     """Gives a signed URL for a download, if the host names that in a response and not by a redirect."""
 
@@ -132,7 +135,7 @@ class Api:
         try:
             yield
         except DeniedError:
-            if not self.host.turned_off(self, path, part):
+            if self.host.has_part(self, path, part) is not False:
                 raise
 
     def first(self, pages: Pages, **names: Any) -> Row:

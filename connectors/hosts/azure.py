@@ -41,8 +41,8 @@ def _in_projects(read: Callable[[Api, str], Iterator[Any]], api: Api) -> Iterato
     named, failures = azure_scope(api.name).project, []
     yield from read(api, named) if named else ()
     for row in () if named else api.all_rows(_PROJECTS, "name"):
-        try:  # a missing permission may give status 401, after which an Api no longer uses its login
-            yield from read(Api(api.name), str(row["name"]))
+        try:
+            yield from read(api, str(row["name"]))
         except GossipError as err:
             failures.append(f"the project {row['name']} cannot be listed: {str(err).partition(': ')[2]}")
     if failures:

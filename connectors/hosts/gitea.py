@@ -20,21 +20,16 @@ def _visibility(item: Any) -> str:
 
 
 _FIELDS: dict[str, Field] = {
-    "id": "id",
+    **{name: name for name in ("id", "fork", "archived", "topics", "language", "empty")},
     "path": "full_name",
     "url": "clone_url",
     "web": "html_url",
     "api": lambda item: f"/repos/{quote(item['full_name'])}",
-    "fork": "fork",
     "parent_id": "parent.id",
     "visibility": _visibility,
-    "archived": "archived",
-    "topics": "topics",
-    "language": "language",
     "size": lambda item: item.get("size", 0) * 1024,
     "created": "created_at",
     "pushed": "updated_at",
-    "empty": "empty",
     "unreadable": lambda item: SHA256_REASON if item.get("object_format_name") == "sha256" else "",
 }
 _ALL = Pages("/repos/search?sort=id&order=asc&limit=50", _FIELDS, "data", total="x-total-count")
@@ -124,7 +119,16 @@ _ARTEFACTS = _list(
     link="{+web}/actions",
     download="{+api}/actions/artifacts/{id}/zip",
 )
-_SWITCHES = Pages("{+api}", {"releases": "has_releases", "logs": "has_actions", "artefacts": "has_actions"}, None)
+_SWITCHES: dict[str, Field] = {"pulls": "has_pull_requests", "releases": "has_releases", "actions": "has_actions"}
+_SWITCHES["issues"] = lambda item: item.get("has_issues") and not item.get("external_tracker")
+_TASKS = Pages("{+api}/actions/tasks?limit=1", {"id": "id"}, "workflow_runs")
+
+
+def _has_part(api: Api, path: str, part: str) -> bool | None:
+    """Only a repository's owners may list its jobs, but the tasks tell every reader whether there are any."""
+    switches = api.first(Pages("{+api}", _SWITCHES, None), api=path)
+    return switches[part] if part in switches else switches.get("actions") and bool(api.first(_TASKS, api=path))
+
 
 HOST = Host(
     title="Gitea",
@@ -136,5 +140,5 @@ HOST = Host(
     attached={"wiki": _wiki},
     content={"issues": _discussions("issues"), "pulls": _discussions("pulls", _REVIEWS), "releases": (_RELEASES,)}
     | {"logs": (_LOGS,), "artefacts": (_ARTEFACTS,)},
-    turned_off=lambda api, path, part: api.first(_SWITCHES, api=path).get(part) is False,
+    has_part=_has_part,
 )

@@ -50,10 +50,11 @@ def _repositories(api: Api) -> Iterator[Page]:
             return
 
 
-def _turned_off(api: Api, path: str, part: str) -> bool:
+def _has_part(api: Api, path: str, part: str) -> bool | None:
+    """Without a login, no access level is shown."""
     project = _list("{+api}", {"level": f"{_FEATURES.get(part, part)}_access_level"}, None)
     level = api.first(project, api=path).get("level")
-    return level == "disabled" or not (level or api.access.anonymous)  # without a login, no level is shown
+    return False if level == "disabled" or not (level or api.access.anonymous) else None
 
 
 def _wiki(api: Api, repository: Repository) -> Iterator[Attached]:
@@ -141,5 +142,5 @@ HOST = Host(
     owned={"wiki": _group_wikis, "snippets": _personal_snippets},
     content={"issues": _discussions("issues", "issues"), "pulls": _discussions("pulls", "merge_requests")}
     | {"releases": (_RELEASES,), "logs": (_LOGS,), "artefacts": (_ARTEFACTS,)},
-    turned_off=_turned_off,
+    has_part=_has_part,
 )

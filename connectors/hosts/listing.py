@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
@@ -22,6 +23,8 @@ from gossip.schemas.summary import Loss
 REPOSITORIES_MAX = 200_000
 NOT_FOUND = "not-found"
 """The kind of the loss of a name that the host does not know."""
+WEB_PAGE = re.compile(r"https?://[^/\\@\s]+/")
+"""The start of a listed URL that may become a link."""
 _PASSES_MAX = 3
 _TEXTS = ("id", "path", "url", "web", "api", "parent_id", "visibility", "language", "unreadable")
 
@@ -55,7 +58,8 @@ def listing_of(name: Name, parents: Mapping[str, str] = {}) -> Listing:
     chosen, filtered, now = list[Repository](), list[Repository](), time.time()
     for one in found.values():
         (chosen if name.filters.passes(one, _below(api, one.path), now) else filtered).append(one)
-    if len(found) > 1 and "code" in name.parts and not api.access.anonymous:  # the limit without a login is too low
+    limited = api.access.anonymous and name.host == "github.com"  # to 60 requests an hour
+    if len(found) > 1 and name.parts & {"code", "pull-refs"} and not limited:
         chosen = [_with_parent(api, one, parents) for one in chosen]
     attached = _attached(api, chosen, losses) if found or not losses else []
     return Listing(
@@ -93,6 +97,7 @@ def repository_of(name: Name, row: Row) -> Repository:
         texts["url"] = clone_url(name, texts["url"])
     except PermanentError as err:
         texts["url"], texts["unreadable"] = f"{name.web}/{quote(texts['path'])}", texts["unreadable"] or str(err)
+    texts["web"] = texts["web"] if WEB_PAGE.match(texts["web"]) else ""
     topics, size = row.get("topics"), row.get("size")
     return Repository(
         **texts,
@@ -107,14 +112,14 @@ def repository_of(name: Name, row: Row) -> Repository:
     )
 
 
-def clone_url(name: Name, url: str) -> str:
+def clone_url(name: Name, url: str, part: str = "code") -> str:
     """Return a listed URL without its user. Raises PermanentError if it is on another server, which gets no login."""
     try:
         server = server_of(url)
     except ForeignError:
         raise PermanentError("the server lists no HTTP URL to clone it from") from None
     own = server_of(name.web)
-    gists = name.kind == "github" and server == own._replace(host=f"gist.{own.host}")
+    gists = (name.kind, part) == ("github", "snippets") and server == own._replace(host=f"gist.{own.host}")
     if server != own and not gists:
         raise PermanentError(f"its URL is on another server, {server.scheme}://{server.name}; scan it by that URL")
     return f"{server.scheme}://{server.name}" + quote(urlsplit(url).path, safe="/%!$&'()*+,;=:")
@@ -149,7 +154,7 @@ def _attached(api: Api, repositories: list[Repository], losses: list[Loss]) -> l
 
     def add(where: str, listed: Callable[[], Iterable[Attached]]) -> None:
         try:
-            found.extend(one._replace(url=clone_url(name, one.url)) for one in listed())
+            found.extend(one._replace(url=clone_url(name, one.url, one.kind)) for one in listed())
         except GossipError as err:
             losses.append(_loss(name, where, err))
 

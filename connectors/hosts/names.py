@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from difflib import get_close_matches
 from urllib.parse import quote, unquote
 
-from gossip.connectors.git.remote.hosts import HOST, named_hosts
+from gossip.connectors.git.remote.hosts import HOST, hosted_kind, stated_kind
 from gossip.connectors.git.remote.urls import URL_CHARS_MAX, Login, parse_remote
 from gossip.connectors.hosts.filters import FILTERS, Filters, age, filters_of, single
 from gossip.connectors.objects.names import check_login
@@ -139,15 +139,11 @@ def _parts(values: list[str]) -> frozenset[str]:
 def _kind(host: str, given: str) -> str:
     """Return the kind of a host. It is never found out by requests, which would send a login to an unknown API."""
     name = host.rpartition(":")[0] or host
-    kind = _SPELLINGS.get(given, given) or _PUBLIC.get(host) or named_hosts().get(name, "")
+    kind = _SPELLINGS.get(given, given) or _PUBLIC.get(host) or stated_kind(host) or hosted_kind(name)
     if not given and kind == "bitbucket" and host not in _PUBLIC:
         return "bitbucket-dc"
-    implied = {
-        "github": name.endswith(".ghe.com"),
-        "azure": name.endswith(".visualstudio.com"),
-        "gitlab": name == os.environ.get("CI_SERVER_HOST"),
-    }
-    kind = kind or next((one for one, applies in implied.items() if applies), "")
+    if not kind and name == os.environ.get("CI_SERVER_HOST"):
+        return "gitlab"
     if not kind and "." not in name and name == host:
         raise MisuseError(f"begin with the host, as in org://github.com/{name}; a server of your own needs ?kind=")
     if not kind:

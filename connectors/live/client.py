@@ -74,7 +74,7 @@ def _exempts(entry: str, server: Server) -> bool:
 
 
 def _parsed(source: str, address: str) -> Proxy:
-    wrong = MisuseError(f"{source}: verification supports only HTTP proxies, such as http://host:3128")
+    wrong = MisuseError(f"{source}: Gossip supports only HTTP proxies, such as http://host:3128")
     try:
         url = urlsplit(address.strip() if "://" in address else f"http://{address.strip()}")
         port = url.port or _CURL_PORT

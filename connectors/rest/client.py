@@ -27,7 +27,7 @@ from gossip.connectors.objects.failures import (
 )
 from gossip.connectors.objects.requests import Requester
 from gossip.connectors.objects.retry_deadline import VARIABLE, announce, usual_policy
-from gossip.connectors.rest.connections import check_referral, connections_to, server_of
+from gossip.connectors.rest.connections import check_referral, connections_to, explained, server_of
 from gossip.schemas.errors import PermanentError, RetryableError
 
 if TYPE_CHECKING:
@@ -203,7 +203,7 @@ class Client:
     def _exchange(self, request: Request, url: str, login: str) -> tuple[Response, BaseHTTPResponse | None]:
         connections = connections_to(server_of(url))
         headers = {**self._headers, **request.headers} | ({"Authorization": login} if login else {})
-        with connections.permits:
+        with connections.permits, explained(request.where):
             raw = connections.send(request.method, url, headers, request.body)
         response = Response(raw.status, lowered(raw.headers), b"", url)
         if raw.status < 300 and raw.status != 203:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import threading
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from functools import cache
 from urllib.parse import urlsplit
 
@@ -14,9 +16,10 @@ import urllib3
 from gossip.connectors.live.addresses import addresses_of, is_loopback, is_within, spelled_address
 from gossip.connectors.live.client import Proxies, tls_context
 from gossip.connectors.objects.access import CONNECT_SECONDS, READ_SECONDS
-from gossip.connectors.objects.failures import ForeignError, Problem
+from gossip.connectors.objects.failures import CutShortError, ForeignError, Problem, traces_of
 from gossip.engine.live.model import NoResponse
 from gossip.engine.live.routes import Reach, Server
+from gossip.schemas.errors import PermanentError
 
 REQUESTS_AT_ONCE = 4
 """Most requests of one process that wait for a server's response. Hosts penalise clients that send many at once."""
@@ -37,7 +40,8 @@ class Connections:
     """The connections to one server. Safe to use from several threads."""
 
     def __init__(self, server: Server) -> None:
-        self.proxy = Proxies(os.environ).of(server)
+        direct = server.scheme != "https" or is_loopback(server.host)  # then an unusable proxy is no mistake
+        self.proxy = None if direct else Proxies(os.environ).of(server)
         self.permits = threading.BoundedSemaphore(REQUESTS_AT_ONCE)
         self.limit: tuple[float, Problem] | None = None
         """The monotonic time at which the last rate limit ends, and its description."""
@@ -69,6 +73,26 @@ class Connections:
         until = time.monotonic() + seconds
         if self.limit is None or until > self.limit[0]:
             self.limit = until, problem
+
+
+@contextmanager
+def explained(where: str) -> Iterator[None]:
+    """Replace the errors of TLS and of proxies by ones that name the setting to check, or that are retried."""
+    try:
+        yield
+    except (urllib3.exceptions.ProxyError, urllib3.exceptions.SSLError) as err:
+        names, tunnel = traces_of(err).names, re.search(r"Tunnel connection failed: (\d+)", str(err))
+        if "SSLCertVerificationError" in names:
+            message = "the server's certificate is not trusted; name your CA in SSL_CERT_FILE"
+            raise PermanentError(f"{where}: {message}") from err
+        if names & {"SSLEOFError", "SSLZeroReturnError"}:
+            raise CutShortError("the server has closed the connection") from err
+        if tunnel is None:
+            raise
+        if int(tunnel[1]) >= 500:
+            raise CutShortError(f"the proxy cannot reach the server (HTTP {tunnel[1]})") from err
+        message = f"the proxy refuses the connection (HTTP {tunnel[1]}); check https_proxy and no_proxy"
+        raise PermanentError(f"{where}: {message}") from err
 
 
 def connections_to(server: Server, quota: str = "") -> Connections:

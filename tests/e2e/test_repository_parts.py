@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import base64
 import io
+import json
 import shutil
+import subprocess
+import time
 import urllib.request
 import zipfile
 
 import pytest
 
-from tests.support.cli import gossip, scan
+from gossip.connectors.git.remote.urls import Login
+from tests.support.cli import TIMEOUT_SECONDS, command, environment, gossip, scan
 from tests.support.gitea_runner import run_job
+from tests.support.packages import needs
 from tests.support.provider import Desk, Provider, lines_of, tokens
 from tests.support.tracker import Tracker
 from tests.support.watching import Watching
@@ -95,6 +100,39 @@ def test_every_part_on_a_real_gitea(gitea, tmp_path):
         assert expected in text, finding["link"]
 
 
+def member_token(gitea, owner, units):
+    """A token with the documented scopes, of a new member whose team may read some parts of all repositories."""
+    login = Login(f"{owner}-{len(units)}", "Winter80!")
+    user = {"username": login.user, "password": login.password, "email": f"{login.user}@example.org"}
+    gitea.api("POST", "/admin/users", user | {"must_change_password": False})
+    rights = {"units_map": {f"repo.{one}": "read" for one in units}, "includes_all_repositories": True}
+    team = gitea.api("POST", f"/orgs/{owner}/teams", rights | {"name": login.user, "permission": "read"})
+    gitea.api("PUT", f"/teams/{team['id']}/members/{login.user}")
+    body = json.dumps({"name": "scan", "scopes": ["read:repository", "read:organization", "read:issue"]}).encode()
+    headers = {"Content-Type": "application/json", "Authorization": login.basic()}
+    request = urllib.request.Request(f"{gitea.web}/api/v1/users/{login.user}/tokens", body, headers)
+    with urllib.request.urlopen(request) as response:
+        return json.load(response)["sha1"]
+
+
+def test_logins_with_few_rights_on_a_real_gitea(gitea, monkeypatch):
+    """A hidden part is a loss. One that is turned off is not, and nor are the logs of a repository without jobs."""
+    owner = gitea.organisation()
+    gitea.create(f"{owner}/empty")
+    gitea.create(f"{owner}/plain", auto_init=True)
+    gitea.api("PATCH", f"/repos/{owner}/plain", {"has_issues": False, "has_pull_requests": False})
+    fill(gitea, f"{owner}/app")
+
+    def outcome(*units):
+        monkeypatch.setenv("GOSSIP_GIT_TOKEN", member_token(gitea, owner, units) if units else "")
+        ran = scan(gitea.name(owner, "with=all"), "-j1")
+        return len(ran.findings), sorted(one["where"].rpartition("/")[2] for one in ran.summary["losses_named"])
+
+    assert outcome() == (0, [])
+    assert outcome("code", "issues", "pulls", "releases", "wiki", "actions") == (13, ["app (logs)"])
+    assert outcome("code", "releases", "wiki", "actions") == (5, ["app (issues)", "app (logs)", "app (pulls)"])
+
+
 def test_downloads(tracker):
     """Colour codes and archives are read, expired files are noted, and excluded ones are not requested."""
     tracker.repositories = ["app", "shop"]
@@ -158,3 +196,40 @@ def test_a_watch_finds_a_new_comment(tracker, tmp_path):
         tracker.add("issues/comments", 2, 0, body=LINES[1], issue_url=f"{tracker.web}/issues/1")
         watch.until(lambda watch: watch.paths == ["issues/1", "issues/1/comments/2"])
         assert watch.stop() == 0
+
+
+@needs("bytewax")
+def test_a_kill_during_an_update_of_the_copy(tracker, tmp_path):
+    """The next run finds everything, and does not ask again for the reviews that were stored."""
+    for number in (1, 2, 3):
+        tracker.add("pulls", number)
+        tracker.add(f"pulls/{number}/reviews", number, body=LINES[number], comments_count=0)
+
+    def interrupt(request, _usual):
+        if "/2/reviews" in request.path:
+            time.sleep(0.6)  # two such requests make a commit due
+        if "/3/reviews" in request.path:
+            process.kill()
+
+    tracker.odd, arguments = interrupt, (tracker.url("pulls"), "--state", str(tmp_path / "state"), "-j1")
+    with subprocess.Popen(command("scan", *arguments), env=environment()) as process:
+        assert process.wait(TIMEOUT_SECONDS) == -9
+    tracker.odd, tracker.requests = lambda *_: None, []
+    ran = scan(*arguments)
+    assert sorted(one["path"] for one in ran.findings) == [f"pulls/{n}/reviews/{n}" for n in (1, 2, 3)]
+    assert (ran.summary["losses"], "pulls/1/reviews" in tracker.asked()) == ({}, False)
+
+
+def test_content_in_a_shared_scan(tracker, tmp_path):
+    """A later share has no copy, and yet downloads and reports only what is new."""
+
+    def paths(share):
+        ran = scan(tracker.url(), "--share", share, "--lake", str(tmp_path / "lake"), "-j1")
+        return ran.code, sorted((one["path"], one["link"].removeprefix(tracker.web)) for one in ran.findings)
+
+    tracker.add("issues", 1, body=LINES[0])
+    tracker.log(2, LINES[1].encode())
+    assert paths("first") == (1, [("issues/1", "/issues/1"), ("logs/7/1/2", "/actions/jobs/2")])
+    tracker.add("issues", 3, body=LINES[2])
+    tracker.read.clear()
+    assert (paths("second"), tracker.read) == ((1, [("issues/3", "/issues/3")]), [])

@@ -16,6 +16,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from gossip.connectors.git.remote.hosts import hosted_kind
 from gossip.connectors.git.remote.urls import Remote
 from gossip.connectors.objects.failures import RateLimitError
 from gossip.connectors.objects.github_limits import github_limit
@@ -45,8 +46,7 @@ _apps: dict[tuple[str, str, str], App] = {}
 
 def github_api(scheme: str, host: str, root: str) -> str:
     """Return the URL of the API of a GitHub server."""
-    hosted = host == "github.com" or host.endswith(".ghe.com")
-    return f"https://api.{host}" if hosted else f"{scheme}://{host}{root}/api/v3"
+    return f"https://api.{host}" if hosted_kind(host) == "github" else f"{scheme}://{host}{root}/api/v3"
 
 
 def github_path(path: str) -> tuple[str, str]:

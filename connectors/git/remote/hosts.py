@@ -23,6 +23,8 @@ _KINDS = MappingProxyType(
 _NAMED_KINDS = MappingProxyType(_KINDS | {"azure": "azure", "other": ""})
 _WORD = lazy.regex(r"[a-z]+")
 _AZURE = lazy.regex(r"(?:ssh\.)?dev\.azure\.com|[^.]+\.visualstudio\.com")
+_TENANT = lazy.regex(r"[a-z0-9-]+\.(ghe|visualstudio)\.com")
+"""A customer's host at GitHub or Azure DevOps. Deeper names, such as those of tunnels, may lead to anybody's server."""
 _PORT = lazy.regex(r"^([^/]*):\d+/")
 _RESPELLINGS = MappingProxyType(
     {
@@ -103,6 +105,20 @@ def _respelled(text: str, kinds: Iterable[str]) -> str:
 def kind_by_name(name: str) -> str:
     """Return the kind that a word in the name of a host implies, or an empty string."""
     return next((_KINDS[word] for word in _WORD.findall(name) if word in _KINDS), "")
+
+
+def stated_kind(host: str) -> str:
+    """Return the kind that the environment gives a host with its port, or an empty string. Raises MisuseError."""
+    found = HOST.fullmatch(host)
+    kinds = {port: kind for name, port, kind in _named() if found and name == found[1]}
+    return kinds.get(_name_and_port(host)[1], kinds.get("", ""))
+
+
+def hosted_kind(name: str) -> str:
+    """Return `github` or `azure` for the name of a host that these services run, and otherwise an empty string."""
+    if tenant := _TENANT.fullmatch(name):
+        return "github" if tenant[1] == "ghe" else "azure"
+    return {"github.com": "github", "dev.azure.com": "azure"}.get(name, "")
 
 
 def named_hosts() -> dict[str, str]:

@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from urllib.parse import urlsplit
 
-from gossip.connectors.git.remote.hosts import named_hosts
+from gossip.connectors.git.remote.hosts import hosted_kind, stated_kind
 from gossip.connectors.git.remote.urls import Login, Remote
 from gossip.schemas.errors import PermanentError
 
@@ -61,7 +61,7 @@ def own_variables(remote: Remote, environ: Mapping[str, str]) -> dict[str, str]:
     host, kind, found = _host_name(remote), _kind(remote), dict[str, str]()
     if kind == "github" and not f".{host}".endswith(".github.com"):
         found |= dict.fromkeys(("GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"), _ANY_USER)
-    if host in {"github.com", urlsplit(environ.get("GITHUB_SERVER_URL", "")).hostname} or host.endswith(".ghe.com"):
+    if hosted_kind(host) == "github" or host == urlsplit(environ.get("GITHUB_SERVER_URL", "")).hostname:
         found |= dict.fromkeys(("GITHUB_TOKEN", "GH_TOKEN"), _ANY_USER)
     if host in {"gitlab.com", environ.get("CI_SERVER_HOST")}:
         found |= {"GITLAB_TOKEN": "oauth2", "CI_JOB_TOKEN": "gitlab-ci-token"}
@@ -75,12 +75,7 @@ def own_variables(remote: Remote, environ: Mapping[str, str]) -> dict[str, str]:
 
 def _kind(remote: Remote) -> str:
     """Return the kind that the user or the domain states. A word in the name does not count: anyone can choose it."""
-    host = _host_name(remote)
-    if host == "github.com" or host.endswith(".ghe.com"):
-        return "github"
-    if host == "dev.azure.com" or host.endswith(".visualstudio.com"):
-        return "azure"
-    return remote.kind or named_hosts().get(host, "")
+    return hosted_kind(_host_name(remote)) or remote.kind or stated_kind(remote.host)
 
 
 def _host_name(remote: Remote) -> str:

@@ -89,7 +89,7 @@ def test_only_changes_are_requested_until_a_week_has_passed(tracker, tmp_path):
 
 
 def test_an_idle_poll_is_conditional_and_misses_no_second_page(tracker, tmp_path):
-    """Nor does it depend on the chosen parts."""
+    """The tag of a full page is not used."""
     target, statuses, tracker.page_keys = tracker.target(tmp_path, "issues,pulls"), [], 1
     read(tracker, target)
     tracker.odd = lambda _request, usual: statuses.append(usual.status)

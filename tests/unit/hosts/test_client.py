@@ -1,6 +1,8 @@
 """The HTTP client of hosts and registries: logins, redirects, rate limits and downloads."""
 
 import gzip
+import socket
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from random import Random
@@ -144,3 +146,25 @@ def test_referrals(monkeypatch):
         "private.test": ["https://public.test", "https://private.test"],
         "localhost": ["https://public.test", "https://private.test", "https://localhost"],
     }
+
+
+def test_a_proxy_that_is_not_needed_may_be_of_any_kind(monkeypatch):
+    """A server on this machine is reached directly."""
+    monkeypatch.setenv("https_proxy", "socks5://127.0.0.1:1")
+    with Scripted(in_turn(as_json([1]))) as server:
+        assert _get(server) == [1]
+
+
+def test_a_connection_that_ends_in_the_tls_handshake_is_worth_a_retry():
+    """A load balancer does that while it restarts."""
+
+    def hang_up():
+        with listener, listener.accept()[0] as connection:
+            connection.recv(1 << 16)
+
+    listener = socket.create_server(("127.0.0.1", 0))
+    url = f"https://127.0.0.1:{listener.getsockname()[1]}"
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(hang_up)
+        with pytest.raises(RetryableError):
+            Client(url).send(Request("/a", "it"))

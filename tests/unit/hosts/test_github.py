@@ -159,3 +159,12 @@ def test_wikis_and_gists(github, monkeypatch):
     assert list(map(attached, ("acme", "ada", "ada/own", "bob"))) == [["acme/a.wiki.git"], own, [], ["gist/2.git"]]
     monkeypatch.delenv("GH_ENTERPRISE_TOKEN")
     assert list(map(attached, ("acme", "ada"))) == [[], own[::2]]
+
+
+def test_a_server_of_ones_own_is_asked_for_parents_without_a_login(github, monkeypatch):
+    """Only github.com allows too few requests for that."""
+    monkeypatch.delenv("GH_ENTERPRISE_TOKEN")
+    github.add("acme/app", private=False)
+    github.add("acme/fork", private=False, parent="acme/app")
+    *_, parent, fork = listing_of(checked_name(github.name())).repositories
+    assert (fork.path, fork.parent_id) == ("acme/fork", parent.id)

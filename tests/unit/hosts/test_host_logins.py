@@ -55,6 +55,11 @@ def _losses(name):
         ("named.example.org", "", [ENTERPRISE]),
         ("github.example.org", "", []),
         ("notghe.com", "", []),
+        ("example.org#.ghe.com", "", []),
+        ("example.org?.visualstudio.com", "", []),
+        ("anybody.tunnels.api.visualstudio.com", "", []),
+        ("two.example.org:3000", "", []),
+        ("two.example.org:3001", "", [ENTERPRISE]),
         ("git.example.org", "gitea", []),
         ("bitbucket.org", "", [BITBUCKET]),
         ("git.example.org", "bitbucket", []),
@@ -66,7 +71,7 @@ def _losses(name):
 )
 def test_each_token_is_for_its_host(monkeypatch, host, kind, expected):
     """A line end or a byte order mark is no part of a token. No request is sent."""
-    monkeypatch.setenv("GOSSIP_GIT_HOSTS", "named.example.org=github")
+    monkeypatch.setenv("GOSSIP_GIT_HOSTS", "named.example.org=github,two.example.org:3001=github")
     environ = {name: f"\ufeff{name}\r\n" for name, _ in (ENTERPRISE, HUB, BITBUCKET, AZURE)} | {"PATH": ""}
     found = http_logins(parse_remote(f"https://{host}/a/b").on(kind), environ)
     assert list(found) == [(name, Login(user, name)) for name, user in expected]
@@ -96,6 +101,15 @@ def test_logins_in_a_name(github, monkeypatch):
     typed = (TOKEN, f"{TOKEN}:x-oauth-basic", f"ada:{TOKEN}", "ada:%E2%82%AC%0Aword")
     refused = "the server refuses the login from the URL; has it expired, or is it a password instead of a token?"
     assert [_losses(github.name().replace("://", f"://{one}@")) for one in typed] == [[], [], [], [refused]]
+
+
+def test_a_refusal_fails_only_its_own_request(github, mirror):
+    """Azure DevOps sends status 401 for a missing scope, and any host may send it during an outage."""
+    api = Api(checked_name(github.name()))
+    github.odd = lambda path, _query: path == "/other" and BAD_LOGIN
+    with pytest.raises(PermanentError, match="refuses the login"):
+        api.client.send(ONE._replace(url="/other"))
+    assert api.client.send(ONE).status == 200
 
 
 def test_a_helper_is_asked_again_when_its_token_expires(github, mirror, monkeypatch):

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from gossip.connectors.hosts.listing import checked_name, listing_of
+from gossip.connectors.hosts.listing import checked_name, listing_of, repository_of
 from gossip.connectors.hosts.names import parse_name
 from gossip.connectors.rest.client import Client
 from gossip.connectors.rest.pages import Pages, cursor, link, numbered, offset, rows_of, url_at
@@ -183,3 +183,11 @@ def test_every_lost_repository_is_named(monkeypatch):
     ]
     assert (ran.code, ran.summary["organisations"][0]["lost"], other.requests) == (3, 60, [])
     assert (shown.code, shown.out, shown.err.count(b"its URL is on another server")) == (3, b"", 60)
+
+
+def test_listed_addresses_are_not_trusted():
+    """Only gists may be on the host of gists, and a link must be a web page. No request is sent."""
+    row = {"id": 1, "path": "a/b", "url": "https://gist.example.org/a/b.git", "web": "javascript:go()"}
+    one = repository_of(parse_name("org://example.org/a?kind=github"), row)
+    reason = "its URL is on another server, https://gist.example.org; scan it by that URL"
+    assert (one.url, one.web, one.unreadable) == ("https://example.org/a/b", "", reason)

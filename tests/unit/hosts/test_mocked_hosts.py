@@ -6,16 +6,20 @@ from types import SimpleNamespace
 
 import pytest
 
+from gossip.connectors.conformance import contents, planned
+from gossip.connectors.content.source import ContentSource
 from gossip.connectors.git.remote.urls import Login
 from gossip.connectors.hosts.api import Api, host_of
 from gossip.connectors.hosts.listing import checked_name, listing_of, repository_of
 from gossip.connectors.objects.failures import NotThereError
 from gossip.connectors.rest import client, connections
 from gossip.connectors.rest.pages import Page
+from gossip.flows.targets.copies import with_copy
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import Attached, Repository
 from tests.support.hosts.fixture import host, only
 from tests.support.hosts.server import LOGIN_PAGE, Repo, basic
+from tests.support.tracker import members
 
 __all__ = ["host"]
 
@@ -258,3 +262,15 @@ def test_the_wiki_of_a_project(host):
     """It is found by the id of its repository, and a wiki that is published from code is left out."""
     host.fill()
     assert [one.url for one in listed(host, "acme", "with=wiki").attached] == [host.clone_url(host.repos[-1])]
+
+
+@only("gitlab")
+def test_a_comment_that_does_not_change_the_time_of_its_issue(host, tmp_path):
+    """GitLab changes that time at most once a minute."""
+    issue, notes = {"iid": 1, "updated_at": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - 20))}, []
+    host.content |= {"/projects/1/issues": [issue], "/projects/1/issues/1/notes": notes}
+    source = ContentSource(with_copy(members(host.name(None, "with=issues"))[0], str(tmp_path / "mirrors")))
+    for number in (1, 2):
+        notes.append({"id": number, "body": "text"})
+        issue["user_notes_count"] = number
+        assert len(list(contents(source, planned(source)[0]))) == number

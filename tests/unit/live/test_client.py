@@ -207,9 +207,7 @@ def test_what_goes_past_the_proxy(exempt: str, server: Server, proxied: bool) ->
 
 def test_the_proxy_of_git_comes_first_and_socks_is_refused(tmp_path: Path) -> None:
     """The message does not repeat the address."""
-    with pytest.raises(
-        MisuseError, match=r"^all_proxy: verification supports only HTTP proxies, such as http://host:3128$"
-    ):
+    with pytest.raises(MisuseError, match=r"^all_proxy: Gossip supports only HTTP proxies, such as http://host:3128$"):
         Proxies({"all_proxy": "socks5://proxy.example"})
     (tmp_path / ".gitconfig").write_text("[http]\nproxy = git.example:81\n")
     paths, level = pygit2.settings.search_path, pygit2.enums.ConfigLevel.GLOBAL
