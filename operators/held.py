@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 from typing import Any
+from zlib import crc32
 
 from bytewax import operators as op
 from bytewax.dataflow import Stream, operator
@@ -91,7 +92,8 @@ class HeldLogic(StatefulBatchLogic[Matches | Recall | Forget, UnitResult, Snapsh
     def _recalled(self, recall: Recall) -> UnitResult:
         unit, known = recall.unit, None
         if (stored := unpacked(self._resumed, self._worker.scope)) is not None:
-            self._matches = Matches.restored(stored)
+            in_order = stored.get("order") in (None, self._order())  # earlier snapshots do not say
+            self._matches = Matches.restored(stored) if in_order else None
         if self._matches is not None and self._matches.unit_id == unit.id:
             known = UnitResult(unit.target, totals=self._matches.totals, redacted_matches=self._matches.matches)
         result = scanned(self._worker, unit, known)
@@ -105,7 +107,13 @@ class HeldLogic(StatefulBatchLogic[Matches | Recall | Forget, UnitResult, Snapsh
 
     def snapshot(self) -> Snapshot | None:
         """The matches. They are encoded only now, so a scan that ends within one epoch does not pay for it."""
-        return self._resumed if self._matches is None else packed(self._matches.stored(), self._worker.scope)
+        if self._matches is None:
+            return self._resumed
+        return packed({"order": self._order(), **self._matches.stored()}, self._worker.scope)
+
+    def _order(self) -> int:
+        """A checksum of the order of the rules. Matches name their rules by position, which the policy ignores."""
+        return crc32(ascii([rule.id for rule in self._worker.tools.detector.rule_set.rules]).encode())
 
 
 @operator

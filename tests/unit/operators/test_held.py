@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from dataclasses import fields, replace
 from datetime import UTC, datetime
@@ -142,6 +143,17 @@ def test_the_snapshot_of_another_unit_is_ignored(case: Case) -> None:
     assert (case.run(Recall(case.unit)), case.scans) == ([case.result], [case.unit.id])
 
 
+def test_matches_keep_their_rule_if_the_rules_are_reordered(case: Case) -> None:
+    """The policy is the same, but a match names its rule by position."""
+    head, mark, rule = TOKEN_RULES.partition("[[rules]]")
+    other = mark + rule.replace('id = "', 'id = "other-').replace("Q", "Z")
+    case.rules.write_text(TOKEN_RULES + other)
+    case.run(Recall(case.unit))
+    case.rules.write_text(head + other + mark + rule)
+    (result,) = case.run(Recall(case.unit))
+    assert result.redacted_matches == scanned(case.worker(), case.unit).redacted_matches
+
+
 @pytest.mark.parametrize("changed", ["rules", "option", "key"])
 def test_matches_of_another_policy_or_key_are_ignored(case: Case, changed: str) -> None:
     """Rule numbers, matches or hashes would be wrong."""
@@ -202,7 +214,7 @@ def test_secrets_and_losses_are_never_stored(case: Case, changes: dict[str, Any]
 
 
 def test_the_stored_form_of_matches(case: Case) -> None:
-    """Format 1 is written and read as it is given here. Earlier snapshots lack its last three fields."""
+    """Format 1 is written and read as it is given here. Earlier snapshots lack `order`, or the last three fields."""
     snapshot = {
         "format": 1,
         "state": '{"unit":"unit","totals":{"units":1,"documents":2,"bytes":3,"skipped":{"binary":4},'
@@ -218,7 +230,8 @@ def test_the_stored_form_of_matches(case: Case) -> None:
     worker, unit = replace(case.worker(), scope="scope"), replace(case.unit, id="unit")
     record = replace(case.result.record, unit_id="unit")
     case.run(UnitResult(0, totals=TOTALS, redacted_matches=[MATCH], record=record), worker=worker)
-    assert case.kept == {"unit": snapshot}
+    assert case.kept == {"unit": packed({"order": 1802817942, **json.loads(snapshot["state"])}, "scope")}
+    overwrite(case.recovery, STEP, "unit", snapshot)
     (result,) = case.run(Recall(unit), worker=worker)
     assert (result.redacted_matches, result.totals, case.scans) == ([MATCH], TOTALS, [])
     earlier = snapshot["state"].partition(',"name_hash"')[0] + "}}"
