@@ -21,6 +21,8 @@ _HEADING = lazy.regex(rb"(?i)(?:checksums|hashes|digests|encrypted_?data|depende
 _CACHE_HEADING = lazy.regex(rb"(?i)cache\W*\Z|cache@|cache/")
 _CHECKSUM = lazy.regex(rb"[0-9a-f]{40}|[0-9a-f]{64}")
 _LISTED = lazy.regex(rb"""(?m)([\w.-]+)"?: "?(?:[0-9a-f]{40}|[0-9a-f]{64})"?,?\r?$""")
+_CONFFILE = lazy.regex(rb"\n /etc/\S+ [0-9a-f]{32}\Z")
+"""A file with its MD5 sum in the package database of Debian, which most container images have."""
 _OTHERS_MIN = 2
 """A list of checksums has at least this many nearby, under names that do not suggest a secret."""
 _WORD = lazy.regex(rb"[a-z]{3,16}")
@@ -78,6 +80,8 @@ def listed_as_other(data: bytes, start: int, end: int, name: bytes) -> bool:
     """
     meaning, heading = read_name(name), _heading(data[max(0, start - WINDOW_RADIUS_BYTES) : start])
     if _HEADING.search(heading) or (meaning.kind == "any key" and _CACHE_HEADING.search(heading)):
+        return True
+    if end - start == 32 and _CONFFILE.search(data, max(0, start - WINDOW_RADIUS_BYTES), end):
         return True
     if _WORD.fullmatch(data, start, end):
         return data[start:end] in _ACCOUNT.findall(window(data, start, end))
