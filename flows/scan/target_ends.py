@@ -32,7 +32,8 @@ class TargetEnds:
 
     def note(self, result: Result) -> None:
         """Count a result. Without a state, those of different workers come in any order."""
-        target = result.target
+        if self.ended(target := result.target):  # a plan without units is followed by a mark of its end
+            return
         self._units[target] += (result.planned_units if isinstance(result, PlanResult) else 0) - result.totals.units
         self._reports[target] -= isinstance(result, PlanResult | HistoryEnd)
         if isinstance(result, TargetEnd) if self._incremental else self._units[target] == self._reports[target] == 0:
