@@ -12,6 +12,7 @@ from gossip.connectors.report.display import counted
 from gossip.engine.baseline.book import Baseline, Entry, Known, entry, parse, place_key, render
 from gossip.engine.identity import tenant_key_id
 from gossip.engine.usertext import read_text
+from gossip.flows.targets.urls import is_image
 from gossip.schemas.errors import MisuseError
 
 if TYPE_CHECKING:
@@ -70,6 +71,10 @@ class KnownSecrets:
         """Describe what the scan did not see, where unmatched secrets may still be; empty if it saw everything."""
         if summary.losses:
             return "files that could not be scanned"
+        if any(one.filtered or one.anonymous for one in summary.organisations):
+            return "repositories that are filtered out or need a login"
+        if any(is_image(name) and "platform=" in name for name in targets):
+            return "the images of other platforms"
         places = [os.path.realpath(target) for target in targets or (".",)]
         # A baseline inside the scanned folder may cover just that folder; one further up covers more.
         own = any(os.path.realpath(self._where).startswith(os.path.join(place, "")) for place in places)
