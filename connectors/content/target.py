@@ -12,7 +12,7 @@ from typing import NamedTuple
 from urllib.parse import quote, unquote
 
 from gossip.connectors.git.remote.urls import FORGES, Login
-from gossip.connectors.hosts.names import SINCE_SECONDS, Name, parse_name
+from gossip.connectors.hosts.names import PARTS, SINCE_SECONDS, Name, parse_name
 from gossip.engine.findings import item_of
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import Repository
@@ -63,7 +63,7 @@ def content_name(name: Name, address: Address) -> str:
     options = {
         "kind": "" if name.host in FORGES or name.host == "dev.azure.com" else name.kind,
         "root": name.root,
-        "with": ",".join(part for part in CONTENT_PARTS if part in name.parts),
+        "with": ",".join(part for part in PARTS if part in name.parts),
         "since": limited and (f"{name.since:.0f}s" if name.since % 86400 else f"{name.since / 86400:.0f}d"),
     }
     login = "" if name.login is None else ":".join(quote(part, safe="") for part in name.login) + "@"

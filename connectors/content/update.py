@@ -9,7 +9,6 @@ import secrets
 import time
 from collections import defaultdict
 from collections.abc import Iterable
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -19,7 +18,7 @@ from gossip.connectors.content.requests import ListReader, SharedResponses
 from gossip.connectors.content.target import CONTENT_PARTS, EXPIRING_PARTS, Address
 from gossip.connectors.hosts.api import Api, Content, Host
 from gossip.connectors.hosts.listing import unix_time
-from gossip.connectors.objects.failures import DeniedError
+from gossip.connectors.objects.failures import DeniedError, NotThereError
 from gossip.connectors.rest.pages import Row, filled
 from gossip.schemas.errors import GossipError, PermanentError
 
@@ -81,6 +80,8 @@ class Update:
         self._shared = SharedResponses(api.client)
         self._failures: list[str] = []
         self._parts: dict[str, bool | None] = {}
+        self._exists = False
+        """Whether a list has shown that the login sees the repository."""
         self._committed = time.monotonic()
 
     def run(self, lists: Iterable[TopList]) -> None:
@@ -102,9 +103,12 @@ class Update:
 
     def _has_part(self, part: str) -> bool | None:
         if part not in self._parts:
-            with suppress(GossipError):
+            try:
                 self._parts[part] = self._api.host.has_part(self._api, self._address.api, part)
-        return self._parts.setdefault(part, None)
+            except GossipError as err:
+                # If the repository itself is not found, a missing list does not mean that the part is turned off.
+                self._parts[part] = (isinstance(err, NotThereError) and not self._exists) or None
+        return self._parts[part]
 
     def _updated(self, top: TopList, state: ListState) -> ListState:
         content, start = top.content, self._start(top.part)
@@ -117,6 +121,7 @@ class Update:
         reading = _Round(top.id, content, self._address._asdict(), Item(part=top.part, link=self._address.web), since)
         reader = ListReader(self._shared, _WHERE, "[]" if due else state.tags)
         self._read(reading, reader, whole=since == start)
+        self._exists |= reader.status not in content.absent
         if not reading.pages:
             if reader.status in content.absent and self._has_part(top.part):
                 raise PermanentError("the server hides it from this login, or has no API for it")

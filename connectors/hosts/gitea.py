@@ -53,8 +53,8 @@ def _repositories(api: Api) -> Iterator[Page]:
 
 
 def _wiki(api: Api, repository: Repository) -> Iterator[Attached]:
-    """The field `has_wiki` is true even if there is no page, and a fetch then fails like a passing fault."""
-    if api.first(Pages("{+api}/wiki/pages?limit=1", {"title": "title"}, absent=(404,)), api=repository.api):
+    """The field `has_wiki` is true even without a wiki. One whose pages were all deleted still has a history."""
+    if next(api.pages(Pages("{+api}/wiki/pages?limit=1", {}, absent=(404,)), api=repository.api), None):
         url = f"{repository.url.removesuffix('.git')}.wiki.git"
         yield Attached("wiki", url, f"{repository.web}/wiki", repository.id)
 

@@ -8,11 +8,13 @@ from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from gossip.connectors.git.remote.urls import organisation_advice
+from gossip.connectors.hosts.listing import checked_name
 from gossip.connectors.report.display import visible
 from gossip.flows.findings.query import default_format, write_answer
 from gossip.flows.process.stdio import say
 from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.organisations import Expansion, checked_expansion, listings_of
+from gossip.flows.targets.repository_parts import name_with_pull_refs, pull_options
 from gossip.flows.targets.urls import is_image
 from gossip.flows.targets.waits import say_waits
 from gossip.schemas.credentials import without_credentials
@@ -82,13 +84,21 @@ def _end(losses: Sequence[Loss], remarks: Sequence[str] = ()) -> int:
 
 def _rows(expansion: Expansion, fmt: str | None) -> _Rows:
     if fmt is None:
-        return _Rows(("name",), [{"name": one} for one in dict.fromkeys(map(without_credentials, expansion.names))])
+        return _Rows(("name",), [{"name": one} for one in dict.fromkeys(_lines(expansion))])
     records = {
         one.url: {"host": listing.host, **one._asdict(), "created": _time(one.created), "pushed": _time(one.pushed)}
         for listing in expansion.listings
         for one in listing.repositories
     }
     return _Rows(_TABLE_FIELDS if fmt == "table" else _FIELDS, list(records.values()))
+
+
+def _lines(expansion: Expansion) -> Iterator[str]:
+    """Yield the targets as a list can name them."""
+    named = ((checked_name(listing.name), listing.repositories) for listing in expansion.listings)
+    with_pulls = {one: name_with_pull_refs(name, one) for name, its in named if pull_options(name) for one in its}
+    for entry in expansion.listed:
+        yield without_credentials(with_pulls.get(entry.repository, entry.name) if entry.repository else entry.name)
 
 
 def _time(seconds: float | None) -> datetime | None:

@@ -156,7 +156,8 @@ def _sentences(changes: Iterable[TargetChange], members: Iterable[Member], recor
     rows = {one.name: records[one.key] for one in members}
     for one in changes:
         if one.kind == RENAMED and (row := rows[one.target]).former_urls:
-            yield f"{row.former_urls[-1]} is now {row.url}, and keeps its findings and decisions"
+            left = "" if row.listed_in else "; it is outside the organisations that are scanned"
+            yield f"{row.former_urls[-1]} is now {row.url}, and keeps its findings and decisions{left}"
         elif one.kind == RENAMED:
             yield f"{row.url} is not the repository that had this name before, and does not share its decisions"
         elif one.kind == MERGED:

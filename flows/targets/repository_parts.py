@@ -24,6 +24,11 @@ def pull_options(name: Name) -> dict[str, str]:
     return {OPTION_PULLS: " ".join(patterns)} | ({} if "code" in name.parts else {OPTION_ONLY_PULLS: "yes"})
 
 
+def name_with_pull_refs(name: Name, repository: Repository) -> str:
+    """Return a name for the Git target of one repository that, unlike its URL, includes the refs of pull requests."""
+    return content_name(replace(name, parts=name.parts & {"code", "pull-refs"}), Address.of(name, repository))
+
+
 def other_members(
     name: Name,
     listing: Listing,

@@ -1,7 +1,15 @@
 """`gossip scan org://` and `gossip targets NAME`, with a real Gitea."""
 
+from base64 import b64encode
+from random import Random
+
 import pytest
 
+from gossip.flows.targets.copies import with_copy
+from gossip.flows.targets.naming import targets_of
+from gossip.flows.targets.organisations import expanded, listings_of, with_member_options
+from gossip.flows.targets.sources import open_source
+from tests.support import tokens
 from tests.support.cli import gossip, scan
 from tests.support.gitea import USER
 from tests.support.organisation import Organisation
@@ -87,3 +95,57 @@ def test_targets(gitea, made):
     assert (ran.code, sorted(ran.out.decode().splitlines()), ran.err) == (0, made.urls, b"")
     parent, fork = gossip("targets", "-f", "jsonl", gitea.name(made.name, "name=app-03,fork-3")).records
     assert (fork["url"], fork["fork"], fork["parent_id"]) == (made.urls[25], True, parent["id"])
+
+
+def test_repositories_without_issues_in_a_report_for_people(gitea, made):
+    """Such a report reads the targets again, so each is kept or released when it ends."""
+    ran = gossip("scan", "-j2", "-f", "text", gitea.name(made.name, "name=app-1[01]&with=issues"))
+    assert (ran.code, b"Found 2 secrets" in ran.err) == (1, True)
+
+
+def test_a_wiki_whose_only_page_was_deleted(gitea):
+    """Its history still has the secret."""
+    gitea.create(path := f"{gitea.organisation()}/app")
+    page = {"title": "Home", "content_base64": b64encode(tokens.github(Random(1))).decode()}
+    gitea.api("POST", f"/repos/{path}/wiki/new", page)
+    gitea.api("DELETE", f"/repos/{path}/wiki/page/Home")
+    assert [one["path"] for one in scan(gitea.name(path, "with=wiki")).findings] == ["Home.md"]
+
+
+def test_the_printed_targets_stand_for_the_same_content(gitea, made, tmp_path):
+    """A URL cannot say that pull refs are wanted, so such a repository is printed as a name."""
+    name, listed = gitea.name(made.name, "name=app-10&with=all"), str(tmp_path / "list")
+    gossip("targets", name, "-o", listed)
+    assert _without_links(scan("--targets", listed)) == _without_links(scan(name))
+
+
+def test_a_baseline_keeps_what_a_filter_hides(gitea, made, tmp_path):
+    """The secrets of the other repository may still be there."""
+    baseline = tmp_path / "baseline"
+    gossip("baseline", "create", gitea.name(made.name, "name=app-1[12]"), "-b", str(baseline))
+    before = baseline.read_bytes()
+    ran = gossip("baseline", "update", "--prune", gitea.name(made.name, "name=app-12"), "-b", str(baseline))
+    assert (baseline.read_bytes(), b"no entries were removed" in ran.err) == (before, True)
+
+
+def test_a_repository_that_leaves_the_organisation(gitea, tmp_path):
+    """The scan that learns where it went says that it is not scanned any more."""
+    old, new = gitea.organisation(), gitea.organisation()
+    for name in ("a", "b"):
+        gitea.create(f"{old}/{name}", auto_init=True)
+    words = ("scan", gitea.name(old), "--state", str(tmp_path))
+    gossip(*words)
+    gitea.api("POST", f"/repos/{old}/b/transfer", {"new_owner": new})
+    said = (gossip(*words).err + gossip(*words).err).decode()
+    assert f"is now {gitea.url(f'{new}/b')}, and keeps its findings and decisions; it is outside" in said
+
+
+def test_a_repository_that_is_deleted_after_the_listing(gitea, tmp_path):
+    """Its issues are lost, although the server answers as if they were turned off."""
+    gitea.create(path := f"{gitea.organisation()}/app")
+    names = [gitea.name(path, "with=issues")]
+    expansion = expanded(names, (), listings_of(names))
+    (target,) = with_member_options(targets_of(expansion.names, "history", {}), expansion.listed)
+    gitea.api("DELETE", f"/repos/{path}")
+    (report,) = open_source(with_copy(target, str(tmp_path))).plan()
+    assert [(loss.kind, loss.where) for loss in report.losses] == [("unreadable", target.name)]
