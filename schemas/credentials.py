@@ -40,7 +40,7 @@ _NAMED = frozenset("abfs abfss adl az git+ssh hdfs oci sftp ssh wasb wasbs webhd
 """Schemes in which a name before the `@` is not secret: it is an account on the server, or a container."""
 _ORGANISATION = lazy.regex(
     r"org(?:\+https?)?://[^@?#&]*+(?:[?&](?:kind|root|with|since|(?:not-)?(?:name|topic)|language|visibility|forks"
-    r"|archived|max-size|pushed)=[\w.,/*%+~-]*+)+"
+    r"|archived|max-size|pushed)=[\w.,/*?!%+~\[\]-]*+)+"
 )
 """An `org://` name with only its own options. A stored one must stay whole, as it is parsed to read secrets again."""
 

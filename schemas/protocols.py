@@ -60,7 +60,7 @@ class Document:
     layer: bool = False
     """Whether it is a blob of a container image. Limits and path options then apply to each file in it."""
     within: str = ""
-    """What it is a part of, such as `layer 2 of app:1`. The `location` of its findings begins with this."""
+    """The whole that it belongs to, such as `layer 2 of app:1`. The `location` of its findings begins with this."""
 
 
 @dataclass(frozen=True, slots=True)

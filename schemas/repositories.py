@@ -1,4 +1,4 @@
-"""What a Git host says about the repositories of an organisation. None of it holds a login."""
+"""The repositories of an organisation, as a Git host lists them. No value holds a login."""
 
 from __future__ import annotations
 
@@ -40,6 +40,10 @@ class Repository(NamedTuple):
     wiki: bool = True
     """False if the listing says that its wiki is turned off."""
 
+    def without_activity(self) -> Repository:
+        """Return the repository without the fields that a push changes."""
+        return self._replace(pushed=None, size=None, empty=False, language="")
+
 
 class Attached(NamedTuple):
     """A wiki or a snippet, which is a Git repository of its own."""
@@ -63,6 +67,6 @@ class Listing(NamedTuple):
     """The others."""
     attached: tuple[Attached, ...] = ()
     losses: tuple[Loss, ...] = ()
-    """What could not be listed. Without any, the listing is complete."""
+    """The failures of the listing. Without any, it is complete."""
     anonymous: bool = False
     """Whether it was made without a login, and so lacks the private repositories."""

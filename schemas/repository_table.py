@@ -66,7 +66,7 @@ class Recorded(NamedTuple):
 
     @property
     def key(self) -> Key:
-        """What identifies the repository within a tenant."""
+        """The identity of the repository within a tenant."""
         return self.host, self.id
 
 

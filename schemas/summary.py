@@ -63,7 +63,7 @@ class Skipped(NamedTuple):
 
 
 class Organisation(NamedTuple):
-    """What became of the repositories of one `org://` name. Those that the run did not reach count only as listed."""
+    """The counts of the repositories of one `org://` name. Those that the run did not reach are only listed."""
 
     name: str
     listed: int

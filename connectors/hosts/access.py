@@ -57,7 +57,7 @@ class HostAccess:
 
     @property
     def advice(self) -> str:
-        """What to do for a login at this host."""
+        """Advice on how to log in to this host."""
         return "; ".join(self._unused) or f"set {next(iter(own_variables(self.remote, os.environ)), TOKEN)}"
 
     def authorization(self) -> str:

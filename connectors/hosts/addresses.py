@@ -14,7 +14,7 @@ _DATA_CENTER = re.compile(r"(?:projects|(users))/([^/]+)(?:/repos/([^/]+))?(?:/.
 
 
 class Scope(NamedTuple):
-    """What an address selects. An empty field selects all."""
+    """The owner or repository that an address selects. An empty field selects all."""
 
     owner: str = ""
     project: str = ""

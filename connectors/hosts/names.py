@@ -51,7 +51,7 @@ class Name:
     """The unquoted path below the root, without slashes at its ends. Empty means all that the login sees."""
     filters: Filters
     parts: frozenset[str]
-    """What to scan, from `PARTS`."""
+    """The parts to scan, from `PARTS`."""
     all_parts: bool = False
     """Whether `with=all` was given, which leaves out the parts that a host does not have."""
     since: float = SINCE_SECONDS

@@ -21,7 +21,7 @@ class ListingsNote(NamedTuple):
     version: str | None = None
     """The `table_version` of `repositories` for which the digests hold."""
     digests: Sequence[str] = ()
-    """Of listings that would change nothing."""
+    """The digests of listings that would change nothing."""
     parents: Mapping[str, Mapping[str, str]] = {}
     """By host, the id of each fork's parent."""
 

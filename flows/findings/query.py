@@ -24,7 +24,7 @@ _BY_EXTENSION = MappingProxyType(
 
 
 class Rows(Protocol):
-    """What the text formats need of an answer."""
+    """The part of an answer that the text formats need."""
 
     @property
     def columns(self) -> tuple[str, ...]:

@@ -87,7 +87,7 @@ class Relisting:
 def lasting_facts(listing: Listing) -> object:
     """Return what a push does not change in a listing."""
     lists = (listing.repositories, listing.filtered)
-    repositories = [{one._replace(pushed=None, size=None, empty=False, language="") for one in each} for each in lists]
+    repositories = [{one.without_activity() for one in each} for each in lists]
     return repositories, set(listing.attached), {loss.where for loss in listing.losses}, listing.anonymous
 
 

@@ -80,7 +80,7 @@ class FlowOrganisations:
 
     @property
     def losses(self) -> list[Loss]:
-        """What the listings lack at present."""
+        """The current losses of the listings."""
         return list(dict.fromkeys((*self._listings.losses(self._listed_at or time.monotonic()), *self._losses)))
 
     def is_member(self, name: str) -> bool:

@@ -15,8 +15,8 @@ from gossip.connectors.state.repositories import ListingsNote, read_note, write_
 from gossip.flows.process.child import run_in_child
 from gossip.flows.run.health import ERROR_CHARS_MAX
 from gossip.flows.run.identities import UrlIdentities
+from gossip.flows.run.observations import Named, Observations, is_outdated, recorded_fields
 from gossip.flows.run.renames import Member, departures, renames, with_targets
-from gossip.flows.run.sightings import Named, Sightings, is_outdated, recorded_fields
 from gossip.flows.targets.ids import aliases_of
 from gossip.flows.targets.naming import is_organisation
 from gossip.schemas.health import Health
@@ -75,12 +75,12 @@ def _record(tenant: str, state: State, listings: Sequence[Named], content: Seque
     if note.digests:  # they would be wrong if this run were killed after it has recorded a failure
         write_note(state.folder, note._replace(digests=()))
     current = [one for one in listings if not is_outdated(one, table.records)]
-    sightings, urls = Sightings(current, table.records), UrlIdentities(state.folder)
-    members = list({one.name: one for one in _members(current, sightings, urls)}.values())
-    members += _content_members(content, sightings)
+    observations, urls = Observations(current, table.records), UrlIdentities(state.folder)
+    members = list({one.name: one for one in _members(current, observations, urls)}.values())
+    members += _content_members(content, observations)
 
     def new_rows(records: Records) -> list[Recorded]:
-        rows = with_targets(sightings.applied(records), members, read_catalog(state.lake, tenant))
+        rows = with_targets(observations.applied(records), members, read_catalog(state.lake, tenant))
         return [row for key, row in rows.items() if row != records.get(key)]
 
     table.record(new_rows)
@@ -91,7 +91,7 @@ def _record(tenant: str, state: State, listings: Sequence[Named], content: Seque
     )
     unchanged = not _record_failures(tenant, state, current, urls) and version == note.version
     digests = list(note.digests[-_DIGESTS_MAX:] if unchanged else ())
-    if len(current) == len(listings) and sightings.is_settled(records):
+    if len(current) == len(listings) and observations.is_settled(records):
         digests.append(digest)
     write_note(state.folder, ListingsNote(version, digests, _parents(records)))
     said = list(dict.fromkeys(_sentences(changes, members, records)))
@@ -99,24 +99,24 @@ def _record(tenant: str, state: State, listings: Sequence[Named], content: Seque
     return [*said[:SENTENCES_MAX], f"and {rest:,} more changes; see `gossip targets`"] if rest > 1 else said
 
 
-def _members(listings: Sequence[Named], sightings: Sightings, urls: UrlIdentities) -> Iterator[Member]:
+def _members(listings: Sequence[Named], observations: Observations, urls: UrlIdentities) -> Iterator[Member]:
     """Yield the parts of the repositories that were seen. Where two listings disagree on a URL, the last one counts."""
     with_code = (one for one in listings if not one.name.parts.isdisjoint((CODE, "pull-refs")))
     chosen = {(named.host, one.id) for named in with_code for one in named.listing.repositories}
-    for key, one in sightings.seen.items():
+    for key, one in observations.seen.items():
         yield Member(key, CODE, one.url, *urls.of(one.url), key in chosen)
     for named in listings:
         for attached in named.listing.attached:
-            if owner := sightings.seen.get(key := (named.host, attached.repository_id)):
+            if owner := observations.seen.get(key := (named.host, attached.repository_id)):
                 rest = attached.url.removeprefix(owner.url.removesuffix(".git")).rpartition("/")[2]
                 yield Member(key, f"{attached.kind} {rest}", attached.url, *urls.of(attached.url))
 
 
-def _content_members(targets: Iterable[Target], sightings: Sightings) -> Iterator[Member]:
+def _content_members(targets: Iterable[Target], observations: Observations) -> Iterator[Member]:
     """Yield the targets for issues and the like. A rename changes only their names, and not their ids."""
     for target in targets:
         name = parse_name(target.name)
-        if (key := (name.host + name.root, target.option("repository_id"))) in sightings.seen:
+        if (key := (name.host + name.root, target.option("repository_id"))) in observations.seen:
             yield Member(key, target.kind, target.name, " ".join(key), aliases_of(target))
 
 

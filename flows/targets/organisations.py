@@ -31,7 +31,7 @@ class Expansion(NamedTuple):
 
     @property
     def losses(self) -> list[Loss]:
-        """What could not be listed, and the listed repositories that cannot be fetched."""
+        """The failures of the listings, and the listed repositories that cannot be fetched."""
         return list(dict.fromkeys(loss for listing in self.listings for loss in losses_of(listing)))
 
 

@@ -48,8 +48,9 @@ def two_tags(registry):
 def test_everything_in_an_image_on_a_real_registry(tmp_path):
     """Secrets are found in every part, with the same ids by tag and by digest."""
     deleting = layer({".wh.base": "", "app.jar": zipped([("a.txt", TOKENS[1].encode())])}, zst, "+zstd")
-    history = [f"RUN a &&T={TOKENS[4]}&& b", 'RUN mysql --password="q7Zk2Lw9Xv4Tb8Rn"']
-    amd = image(BASE, deleting, env=[f"GH={TOKENS[3]}", "DB_PASSWORD=h3Jd8Kq1Zp6Wm0Ys"], history=history)
+    history = [f"RUN a &&T={TOKENS[4]}&& b", 'RUN mysql --password="q7Zk2Lw9Xv4Tb8Rn"']  # gossip:allow
+    env = [f"GH={TOKENS[3]}", "DB_PASSWORD=h3Jd8Kq1Zp6Wm0Ys"]  # gossip:allow
+    amd = image(BASE, deleting, env=env, history=history)
     arm = image(BASE, layer({"plain": TOKENS[2]}, bytes, ""), platform="linux/arm64", annotations={"a": TOKENS[6]})
     with registry_server(tmp_path) as registry:
         registry.push("team/app:1", index(amd, arm, attestation(amd, {"build-arg:GH": TOKENS[5]})))

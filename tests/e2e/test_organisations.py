@@ -6,13 +6,12 @@ from random import Random
 import pytest
 
 from gossip.flows.targets.copies import with_copy
-from gossip.flows.targets.naming import targets_of
-from gossip.flows.targets.organisations import expanded, listings_of, with_member_options
 from gossip.flows.targets.sources import open_source
 from tests.support import tokens
 from tests.support.cli import gossip, scan
 from tests.support.gitea import USER
 from tests.support.organisation import Organisation
+from tests.support.tracker import members
 
 pytestmark = pytest.mark.usefixtures("gitea")
 
@@ -143,9 +142,7 @@ def test_a_repository_that_leaves_the_organisation(gitea, tmp_path):
 def test_a_repository_that_is_deleted_after_the_listing(gitea, tmp_path):
     """Its issues are lost, although the server answers as if they were turned off."""
     gitea.create(path := f"{gitea.organisation()}/app")
-    names = [gitea.name(path, "with=issues")]
-    expansion = expanded(names, (), listings_of(names))
-    (target,) = with_member_options(targets_of(expansion.names, "history", {}), expansion.listed)
+    (target,) = members(gitea.name(path, "with=issues"))
     gitea.api("DELETE", f"/repos/{path}")
     (report,) = open_source(with_copy(target, str(tmp_path))).plan()
     assert [(loss.kind, loss.where) for loss in report.losses] == [("unreadable", target.name)]

@@ -1,1 +1,1 @@
-"""What the forks of one repository share: fetched packs, and the knowledge that a blob has no match."""
+"""The caches that the forks of one repository share: fetched packs, and the knowledge that a blob has no match."""

@@ -50,7 +50,7 @@ def fetched_blobs(store: ObjectStore, reachable: Graph) -> set[bytes]:
 
 
 def _fetched_beyond(store: ObjectStore, reachable: Container[bytes]) -> Graph:
-    """What the earlier refs of a mirror which has borrowed lead to, without the `reachable` commits."""
+    """The history of the earlier refs of a mirror that has borrowed, without the `reachable` commits."""
     lines = (store.folders[0] / FETCHED_TIPS).read_text("latin-1").split()
     tips = (bytes.fromhex(line) for line in dict.fromkeys(lines) if is_hex_id(line))
     graph = read_graph(store, ((tip, "") for tip in tips if tip not in reachable), frozenset())

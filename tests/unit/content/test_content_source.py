@@ -138,7 +138,7 @@ def test_a_deletion_between_pages_deletes_no_other_item(tracker, tmp_path):
 
 
 def test_a_failed_list_is_a_loss_and_only_the_rest_is_read_later(tracker, tmp_path):
-    """A list that is hidden afterwards keeps its items."""
+    """A list that is hidden afterwards keeps its items, and is a loss."""
     target = tracker.target(tmp_path, "pulls")
     for number in (1, 2):
         tracker.add("pulls", number)
@@ -150,7 +150,9 @@ def test_a_failed_list_is_a_loss_and_only_the_rest_is_read_later(tracker, tmp_pa
     assert list(read(tracker, target)) == ["pulls/1/reviews/1", "pulls/2/reviews/2"]
     assert tracker.asked().count("pulls/2/reviews") == 2  # one page, and the empty one that ends it
     tracker.odd, tracker.now = lambda *_: Reply(404), tracker.now + 8 * DAY
-    assert list(read(tracker, target)) == ["pulls/1/reviews/1", "pulls/2/reviews/2"]
+    units, report = planned(tracker.source(target))
+    assert [key for unit in units for key, _ in unit.payload] == ["pulls/1/reviews/1", "pulls/2/reviews/2"]
+    assert [loss.detail for loss in report.losses] == ["the server hides it from this login, or has no API for it"]
 
 
 def test_since_limits_logs_and_a_running_job_is_read_when_it_has_ended(tracker, tmp_path):

@@ -16,7 +16,7 @@ from gossip.connectors.lake.table import LakeTable
 from gossip.connectors.lake.views import query
 from gossip.connectors.state.folder import open_state
 from gossip.flows.findings.target_changes import renaming
-from gossip.flows.run import sightings
+from gossip.flows.run import observations
 from gossip.flows.run.catalog import catalogued
 from gossip.flows.run.config import scan_config
 from gossip.flows.run.identities import with_identities
@@ -82,7 +82,7 @@ class _World:
 def world(tmp_path, monkeypatch):
     """Return an empty host and an empty lake."""
     made = _World(tmp_path)
-    monkeypatch.setattr(sightings, "_requested", made.requested)
+    monkeypatch.setattr(observations, "_requested", made.requested)
     return made
 
 

@@ -245,7 +245,7 @@ def test_kinds_of_tokens(monkeypatch):
     assert cloud(Login("x-token-auth", "t")) == "Bearer t"
     assert cloud(Login("x-bitbucket-api-token-auth", "t")) == basic("ada@example.org", "t")
     assert azure(Login("ada", "t")) == azure(Login("t", "")) == basic("", "t")
-    assert azure(Login("", "eyJ.a.b")) == "Bearer eyJ.a.b"
+    assert azure(Login("", "eyJ.a.b")) == "Bearer eyJ.a.b"  # gossip:allow
 
 
 @only("gitlab")

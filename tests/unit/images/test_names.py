@@ -43,7 +43,7 @@ def test_a_name_is_parsed_and_shown_whole(text):
         ("oci://alpine:latest", "name the registry"),
         ("oci://r.example:99999/app", "name the registry"),
         ("oci://ada:Winter80r.example/app", "name the registry"),
-        (f"oci://ada:Winter80@r.example/app@{DIGEST}", "docker login"),
+        (f"oci://ada:Winter80@r.example/app@{DIGEST}", "docker login"),  # gossip:allow
         ("oci://r.example/app?token=Winter80", "tags, platform and with"),
         ("oci://r.example/../app", "a repository is named"),
         ("oci://r.example/app:v*", "the option tags"),

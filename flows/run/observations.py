@@ -79,8 +79,8 @@ def _requested(api: Api, one: Repository) -> Repository | None:
         return None
 
 
-class Sightings:
-    """What some listings, and the requests that are made on creation, say about each repository."""
+class Observations:
+    """The state of each repository according to some listings. Creating it asks the host about missing ones."""
 
     def __init__(self, listings: Sequence[Named], records: Records) -> None:
         self._now = datetime.now(UTC)
@@ -129,7 +129,7 @@ class Sightings:
         return all(records[key].gone_since or not records[key].missing_since for key in self._lacking_in)
 
     def applied(self, records: Records) -> dict[Key, Recorded]:
-        """Return all rows as they are after these sightings."""
+        """Return all rows as they are after these observations."""
         rows = dict(records)
         for key in self._lacking_in.keys() - self._seen.keys():
             gone = rows[key].gone_since or (self._now if key in self._not_found else None)
@@ -165,4 +165,4 @@ class Sightings:
 
 def recorded_fields(repositories: Iterable[Repository]) -> list[Repository]:
     """Return repositories in a fixed order, and without the fields that a push changes."""
-    return sorted(one._replace(pushed=None, size=None, empty=False, language="") for one in repositories)
+    return sorted(map(Repository.without_activity, repositories))
