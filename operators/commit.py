@@ -183,6 +183,7 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             find = self._value_paths(files, searched_commit(shard.last_head(record))) if files else None
             seen = list(shard.seen(record.target_id))
             record.events, whole = presence(head, seen, find)
+            shard.retract_rescanned(record, head, seen)
             if reopened := shard.reopen(record, head):
                 self._waiting.append(Result(mark.target, reopened))
             whole &= add_removals(self._worker, shard, record, head, seen)

@@ -127,8 +127,6 @@ def _plan(worker: Worker, target: int, answer: LedgerAnswer | None) -> Iterator[
 
     if isinstance(answer, Exception):
         raise answer
-    if hasattr(source, "plan_also") and worker.memory is not None:
-        source.plan_also({} if answer.head else worker.memory.unconfirmed(worker.tools.item(target).hex()))
     return incremental_plan(cast("IncrementalSource", source), worker.tools.records(target), answer)
 
 

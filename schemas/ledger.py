@@ -140,7 +140,7 @@ class Event:
     reopened: str = ""
     """Why the occurrence's secret, which was marked as fixed, is open again."""
     tags: tuple[str, ...] = ()
-    """For `owned`: the code owners that the finding has from now on."""
+    """For `owned`: the code owners that the finding has from now on. For `retracted`: the occurrences that stay."""
 
     def __post_init__(self) -> None:
         if self.kind in {KIND_RETRACTED, KIND_RESTORED} and not self.rule_fingerprint:

@@ -95,6 +95,9 @@ class Shard(Protocol):
     def next_round(self, target_id: str) -> None:
         """Begin another round of a target that was not forgotten: the secrets found so far are known from now on."""
 
+    def retract_rescanned(self, record: UnitRecord, head: Head, seen: Iterable[Seen]) -> None:
+        """Retract the outdated occurrences in the part of a target that was scanned. Then `add` the `head` mark."""
+
     def set_owners(self, record: UnitRecord, owners: Mapping[str, tuple[str, ...]]) -> None:
         """Note in a `head` mark whose code owners have changed, given all by finding id. Call it after `reopen`."""
 
@@ -155,9 +158,6 @@ class Memory(Protocol):
 
     def known(self, target_id: str, shard: int) -> LedgerState:
         """Return the ledger's state for a target. Raises GossipError."""
-
-    def unconfirmed(self, target_id: str) -> dict[str, str]:
-        """Return the paths with present findings that a change of rules retracts, each with the location of one."""
 
     def refresh(self) -> None:
         """Refresh before the next queries, so that they see the commits of other processes."""

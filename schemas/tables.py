@@ -109,7 +109,11 @@ OCCURRENCES_COLUMNS: tuple[Column, ...] = (
     Column("validation", "string", "`valid`, `invalid`, `indeterminate` or `none`."),
     Column("facts", "strings", "Values from the validator, `location`, `link` and `name_hash`, each `name=value`."),
     Column("parts", "strings", "Components of a multi-part rule, each `rule_id@line:column=secret_hash`."),
-    Column("tags", "strings", "Tags of the rule. For `owned`: the code owners of the finding."),
+    Column(
+        "tags",
+        "strings",
+        "Tags of the rule. For `owned`: the finding's code owners. For `retracted`: the occurrences that stay.",
+    ),
     Column(  # new columns go last, because readers may select columns by position
         FORMER_ID,
         "string",

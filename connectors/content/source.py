@@ -103,7 +103,7 @@ class ContentSource:
 
         items, states = _repairing(read)
         start, removed = self._clock() - self._name.since, ListState(failure="its local copy was removed")
-        recent = (one for one in reversed(items) if one.part not in EXPIRING_PARTS or (one.time or start) >= start)
+        recent = (one for one in reversed(items) if _is_recent(one, start))
         chosen = sorted({one[:2]: one for one in recent}.values(), key=lambda one: (one.part, one.key, one.version))
         failures = [(one.part, states.get(one.id, removed).failure) for one in self._lists]
         losses = [Loss("unreadable", self._where(part), why) for part, why in dict.fromkeys(failures) if why]
@@ -193,7 +193,12 @@ class ContentSource:
 
     def head(self) -> Head:
         """Return a `Head` that looks at the copy, and so downloads nothing."""
-        return _CopyHead(self._current)
+        return _CopyHead(self._current, self._planned)
+
+    def _planned(self, path: bytes) -> Iterator[Opened]:
+        """Yield the documents at a path that the chosen parts and `since` cover, without their content."""
+        key, start = path.decode("utf-8", "replace"), self._clock() - self._name.since
+        return (document_of(one, key) for one in self._current(key) or () if _is_recent(one, start))
 
     def _current(self, key: str) -> list[Item] | None:
         """Return the items that have a key now, or None if the chosen parts do not tell."""
@@ -218,8 +223,12 @@ class ContentSource:
 
 
 class _CopyHead(ReadHead):
-    def __init__(self, current: Callable[[str], list[Item] | None]) -> None:
+    def __init__(
+        self, current: Callable[[str], list[Item] | None], planned: Callable[[bytes], Iterator[Opened]]
+    ) -> None:
         super().__init__(self._documents)
+        self.covers = ReadHead(planned).holds
+        """Tells whether this scan covers the version of an item in which an occurrence was found."""
         self._current, self._unknown = current, set[str]()
 
     def _documents(self, path: bytes) -> Iterator[Opened]:
@@ -232,6 +241,10 @@ class _CopyHead(ReadHead):
         """Whether an occurrence is present. One in a part that is not chosen keeps its state."""
         held = super().holds(seen)
         return seen.present is not False if seen.path in self._unknown else held
+
+
+def _is_recent(item: Item, start: float) -> bool:
+    return item.part not in EXPIRING_PARTS or (item.time or start) >= start
 
 
 def _repairing(read: Callable[[], T]) -> T:

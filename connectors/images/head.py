@@ -18,7 +18,8 @@ class ImageHead:
     def __init__(self, listing: ImageListing) -> None:
         self._listing, self._name = listing, listing.name
         self.listed = listing.version
-        self._present = {blob.digest: True for blob in listing.blobs}
+        self._chosen = {blob.digest for blob in listing.blobs}
+        self._present = dict.fromkeys(self._chosen, True)
 
     def record_images(self, table: ImageTable, planned: str) -> bool:
         """Bring the table up to date, before `holds` is called. Raises the errors of the lake.
@@ -46,6 +47,10 @@ class ImageHead:
         """
         everything = "*" in self._name.tags and not self._name.platforms
         return self._present.get(seen.path, not everything and seen.present is not False)
+
+    def covers(self, seen: Seen) -> bool:
+        """Whether this scan has chosen the blob of an occurrence."""
+        return seen.path in self._chosen
 
     def _is_chosen(self, blob: ImageBlob) -> bool:
         name = self._name

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import NamedTuple
 
@@ -20,6 +20,7 @@ from gossip.schemas.summary import Loss
 
 MANIFESTS_MAX = 10_000
 """Most manifests below one tag. A server could nest indexes without end."""
+_EXAMPLES_MAX = 3
 NO_TAG, OTHER_PLATFORM = "no-tag", "other-platform"
 """The notes for a listed repository without a chosen tag, and for a listed tag without a chosen platform."""
 
@@ -93,7 +94,7 @@ class ImageListing:
                 if tag not in named and not TAG.fullmatch(tag):
                     raise PermanentError("the registry lists this tag, but its name is not valid")
                 if self._tags_only:
-                    self.images.append((repository.path, tag, repository.digest(tag) or repository.resolve(tag)[0]))
+                    self.images.append((repository.path, tag, repository.digest(tag) or _image(repository, tag)[0]))
                 else:
                     self._add_tag(repository, tag, named=tag in named)
 
@@ -106,7 +107,7 @@ class ImageListing:
             raise
 
     def _add_tag(self, repository: ImageRepository, tag: str, *, named: bool) -> None:
-        root, first = repository.resolve(tag)
+        root, first = _image(repository, tag)
         waiting, seen, blobs = deque([_Manifest(root)]), set[_Manifest](), list[ImageBlob]()
         others, losses = set[str](), len(self.losses)
         while waiting:
@@ -159,3 +160,18 @@ class ImageListing:
             if (key := (repository.path, manifest.digest)) not in self._referrers:
                 self._referrers[key] = repository.referrers(manifest.digest)
             yield from (_Manifest(digest, manifest.platform, REFERRER) for digest in self._referrers[key])
+
+
+def _image(repository: ImageRepository, tag: str) -> tuple[str, list[Descriptor]]:
+    """Resolve a tag. If it is missing from a repository that has other tags, the error names some of them."""
+    try:
+        return repository.resolve(tag)
+    except NotThereError as err:
+        tags = list[str]()
+        with suppress(GossipError):
+            tags = repository.first_tags()
+        if not tags or tag in tags:
+            raise
+        what = f"tag {tag}" if TAG.fullmatch(tag) else "image with this digest"
+        advice = f"name one of its tags (such as {', '.join(tags[:_EXAMPLES_MAX])}), or all with the option tags=*"
+        raise NotThereError(f"the repository has no {what}; {advice}") from err

@@ -9,15 +9,16 @@ import re
 from collections.abc import Generator
 from contextlib import closing, suppress
 from functools import lru_cache
+from itertools import islice
 
 from gossip.connectors.images.access import RegistryAccess
 from gossip.connectors.images.cache import CACHE
 from gossip.connectors.images.manifests import SCHEMA_1, Descriptor, descriptors_of, platform_in
-from gossip.connectors.images.names import DIGEST, ImageName
+from gossip.connectors.images.names import DIGEST, TAG, ImageName
 from gossip.connectors.objects.failures import NotThereError, RateLimitError
 from gossip.connectors.rest.client import LIMIT_SECONDS, Client, Request, Response, usual_limit
 from gossip.connectors.rest.pages import Pages, pages_of, rows_of
-from gossip.schemas.errors import GossipError, PermanentError, RetryableError
+from gossip.schemas.errors import PermanentError, RetryableError
 from gossip.schemas.images import CONFIGURATION
 
 MANIFEST_BYTES_MAX = 4 << 20
@@ -77,18 +78,15 @@ class ImageRepository:
         """List the tags."""
         return {row["name"] for row in rows_of(self._client, _TAGS, {"name": self.path}, self.url())}
 
+    def first_tags(self) -> list[str]:
+        """Return the valid tags on the first page of their list, sorted."""
+        pages = islice(pages_of(self._client, _TAGS, {"name": self.path}, self.url()), 1)
+        return sorted(row["name"] for page in pages for row in page.rows if TAG.fullmatch(row["name"]))
+
     def digest(self, reference: str) -> str:
         """Return the digest that a tag or digest has now, or an empty string if a HEAD request does not tell."""
         response = self._client.send(self._request(reference)._replace(method="HEAD", expected=_UNKNOWN_REQUEST))
         return _stated_digest(reference, response) if response.status == 200 else ""
-
-    def lacks(self, part: str, digest: str) -> bool:
-        """Whether the registry says that a digest is not among its `blobs` or its `manifests`. Raises nothing."""
-        try:
-            self._client.send(self._request(digest, part)._replace(method="HEAD", expected=(405, 501)))
-        except GossipError as err:
-            return isinstance(err, NotThereError)
-        return False
 
     def resolve(self, reference: str) -> tuple[str, list[Descriptor]]:
         """Return the digest and the descriptors that a tag or digest has now. Known ones cost only a HEAD request."""
@@ -153,8 +151,8 @@ class ImageRepository:
             raise RetryableError(_MISMATCH)
         yield body
 
-    def _request(self, reference: str, part: str = "manifests") -> Request:
-        path = f"/v2/{self.path}/{part}/{reference}"
+    def _request(self, reference: str) -> Request:
+        path = f"/v2/{self.path}/manifests/{reference}"
         return Request(path, self.url(reference), elsewhere=True, bytes_max=MANIFEST_BYTES_MAX)
 
     def _fetched(self, reference: str) -> tuple[str, list[Descriptor]]:

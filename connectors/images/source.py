@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import re
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import chain
 from typing import NamedTuple
 
@@ -26,10 +25,6 @@ from gossip.schemas.units import Place, PlanReport, ScanUnit, Target
 KIND = "blob"
 NAMES_MAX = 5
 """Most images, and most platforms, that the location of a finding names."""
-DELETED = "deleted-blob"
-"""The note for a blob with findings that changed rules cannot scan again."""
-_LOCATION = re.compile(r"(\w+)(?: \d+)? of ([\w./-]+)[^;]*")
-"""Matches a text of `_location`, with its kind and its first repository."""
 
 
 class _Payload(NamedTuple):
@@ -40,6 +35,16 @@ class _Payload(NamedTuple):
     location: str = ""
 
 
+class _Chunks:
+    """The content of a blob. Each iteration after the first downloads it again, as a hard link may require."""
+
+    def __init__(self, first: Iterator[bytes], download: Callable[[], Iterator[bytes]]) -> None:
+        self._unread, self._download = [first], download
+
+    def __iter__(self) -> Iterator[bytes]:
+        return self._unread.pop() if self._unread else self._download()
+
+
 class ImageSource:
     """The blobs of the chosen images. They are listed once, when they are first needed."""
 
@@ -48,7 +53,6 @@ class ImageSource:
 
     def __init__(self, target: Target) -> None:
         self._index, self._name = target.index, parse_name(target.location)
-        self._earlier: Mapping[str, str] = {}
         usual_policy()  # a wrong retry deadline is misuse, and not a loss
 
     @property
@@ -65,13 +69,6 @@ class ImageSource:
             raise self._listing.error
         return self._listing
 
-    def plan_also(self, locations: Mapping[str, str]) -> None:
-        """Add blobs of earlier scans to the plan. `locations` has the location of a finding for each digest.
-
-        A change of rules retracts the findings of the whole repository, and not only those of the chosen tags.
-        """
-        self._earlier = locations
-
     def plan(self) -> Iterator[ScanUnit | PlanReport]:
         """Yield a unit for each blob. The largest come first, so that the workers end at about the same time."""
         listing, uses = self._listed(), defaultdict[str, list[ImageBlob]](list)
@@ -81,22 +78,8 @@ class ImageSource:
         for blob in blobs:
             kind, location = listing.described[blob.digest].kind, _location(uses[blob.digest])
             yield ScanUnit(self._index, KIND, (blob.repository, blob.digest, kind, blob.bytes, location), blob.bytes)
-        earlier = [self._earlier_blob(digest) for digest in sorted(self._earlier.keys() - uses.keys())]
-        units = [ScanUnit(self._index, KIND, tuple(one), 0) for one in earlier if one]
-        yield from units
-        size = sum(blob.bytes for blob in blobs)
-        notes = tuple((listing.notes + Counter({DELETED: earlier.count(None)})).items())
-        yield PlanReport(self._index, len(blobs) + len(units), 0, size, tuple(listing.losses), notes=notes)
-
-    def _earlier_blob(self, digest: str) -> _Payload | None:
-        """Return a blob of an earlier scan, or None if the registry has deleted it."""
-        if found := _LOCATION.match(self._earlier[digest]):
-            repository = ImageRepository(self._name, found[2])
-            if not repository.lacks("blobs", digest):
-                return _Payload(repository.path, digest, LAYER, location=found[0])
-            if found[1] not in (LAYER, CONFIGURATION) and not repository.lacks("manifests", digest):
-                return _Payload(repository.path, digest, ANNOTATIONS, location=found[0])
-        return None
+        size, notes = sum(blob.bytes for blob in blobs), tuple(listing.notes.items())
+        yield PlanReport(self._index, len(blobs), 0, size, tuple(listing.losses), notes=notes)
 
     def plan_beyond(self, covered: frozenset[str]) -> Iterator[ScanUnit | PlanReport]:
         """Same as `plan`; the ledger has the digests that were scanned."""
@@ -151,9 +134,10 @@ class ImageSource:
             yield Loss("unsupported", name, f"{blob.location}: it is encrypted; {advice}")
             return
         readers = {ANNOTATIONS: repository.manifest, CONFIGURATION: repository.configuration}
-        with closing(readers.get(blob.kind, repository.blob)(blob.digest, blob.size)) as pieces:
+        download = partial(readers.get(blob.kind, repository.blob), blob.digest, blob.size)
+        with closing(download()) as pieces:
             try:
-                chunks = chain((next(pieces, b""),), pieces)
+                chunks = _Chunks(chain((next(pieces, b""),), pieces), download)
             except NotThereError:
                 yield Loss("vanished", name, f"{blob.location}: the registry does not have it")
             except GossipError as err:

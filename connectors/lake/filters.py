@@ -23,6 +23,11 @@ rule_id IN (SELECT rule_id FROM occurrence_rows SEMI JOIN (
 ) USING (tenant, finding_id))
 """
 """Matches rules by their current or former names, because findings keep their ids when a rule is renamed."""
+_MEMBER = "array_to_string(container_path, '!')"
+_IN_LAYER = "if(path GLOB 'sha[0-9][0-9][0-9]:*', regexp_replace({}, '^([.]/|/)+', ''), NULL)"
+_NAMES = ("path", f"path || '!' || nullif({_MEMBER}, '')", *map(_IN_LAYER.format, ("container_path[1]", _MEMBER)))
+"""The names of a place: its file, that with the members of archives, and both without the digest of a layer."""
+_AT_PATH = " OR ".join(f"({name}) = ? OR ({name}) GLOB ? OR starts_with({name}, ? || '/')" for name in _NAMES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +113,7 @@ def conditions_of(wanted: Wanted, key: str) -> tuple[list[str], list[Any]]:
     at = []
     if wanted.paths:
         paths = tuple(path.rstrip("/") or path for path in wanted.paths)
-        at.append(one_of("(path = ? OR path GLOB ? OR starts_with(path, ? || '/'))", paths, 3))
+        at.append(one_of(_AT_PATH, paths, _AT_PATH.count("?")))
     if wanted.authors:
         who = "(contains(lower({0}), ?) OR lower({0}) GLOB ?)"
         authors = tuple(author.lower() for author in wanted.authors)

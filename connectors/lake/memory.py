@@ -22,7 +22,6 @@ from gossip.engine.incremental.policies import LedgerRow, Running, Standing, sta
 from gossip.engine.incremental.records import Records, shard_of
 from gossip.engine.incremental.reopening import FixedSecret, LastScan, Row, fixed_secrets, reopenings
 from gossip.engine.incremental.target import SECRET_COLUMNS, TargetMemory, known_secrets
-from gossip.engine.incremental.unconfirmed import UNCONFIRMED_COLUMNS, unconfirmed
 from gossip.engine.owners.events import OWNED_COLUMNS, owned_events
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.ledger import (
@@ -142,11 +141,6 @@ class LakeMemory:
     def occurrences(self, target_id: str) -> set[str]:
         """The ids of a target's committed occurrences, of all policies."""
         return {name for (name,) in self.found(target_id, shard_of(target_id, self.shards), ("occurrence_id",))}
-
-    def unconfirmed(self, target_id: str) -> dict[str, str]:
-        """Return the paths with present findings that a change of rules retracts, each with the location of one."""
-        shard = shard_of(target_id, self.shards)
-        return unconfirmed(self.found(target_id, shard, UNCONFIRMED_COLUMNS), self.stands(target_id, shard)[0])
 
     def seen(self, target_id: str, shard: int, buffered: Columns) -> Iterator[Seen]:
         """Yield each occurrence of a target once, the newest first, with its last known presence."""
@@ -302,6 +296,10 @@ class LakeShard:
         self._reopened = [one.open_again(events[name].reopened) for name, one in back.items()]
         return list(self._reopened)
 
+    def retract_rescanned(self, record: UnitRecord, head: Head, seen: Iterable[Seen]) -> None:
+        """Retract the outdated occurrences in the part of a target that was scanned. Then `add` the `head` mark."""
+        (self._targets.get(record.target_id) or self._load(record)).retract_rescanned(record, head, seen)
+
     def set_owners(self, record: UnitRecord, owners: Mapping[str, tuple[str, ...]]) -> None:
         """Note in a `head` mark whose code owners have changed, given all by finding id. Call it after `reopen`."""
         record.events += owned_events(owners, self._rows(record.target_id, OWNED_COLUMNS))
@@ -378,9 +376,9 @@ class LakeShard:
         news.secrets = SecretRanks(memory.shown, memory.left.get(target_id, ()))
         has_findings, untold = target.owners or any(row.findings for row in rows), target.unrecorded
         target.unrecorded = set()  # this round reports them
-        every = self._rows(target_id, ("occurrence_id", *SECRET_COLUMNS)) if has_findings else ()
-        stored = (row[1:] for row in every if row[0] not in untold)
-        for known in known_secrets(stored, stands, _last_scan(stands, rows).seq, memory.verdicts.opened(target_id)):
+        every = self._rows(target_id, SECRET_COLUMNS) if has_findings else ()
+        stored, opened = (row for row in every if row[-1] not in untold), memory.verdicts.opened(target_id)
+        for known in known_secrets(stored, stands, _last_scan(stands, rows).seq, opened, target.kept):
             news.secrets.know(*known)
         times = partial(memory.recorded_at, target_id, self._number)
         news.backfill = None if target_id in self._scanned else backfill_of(rows, stands, times, datetime.now(UTC))

@@ -47,6 +47,8 @@ _UNREACHABLE = frozenset(
     | {"ProxyConnectionError"}
 )
 _CERTIFICATE = frozenset({"ClientConnectorCertificateError", "SSLCertVerificationError"})
+_NO_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE", "UNKNOWN_PROTOCOL")
+"""The reasons that versions of OpenSSL give if a server answers in plain HTTP."""
 _MISSING = frozenset({"FileNotFoundError", "NotADirectoryError"})
 CHANGED = "changed while it was read; the next scan reads it again"
 
@@ -269,6 +271,9 @@ def _connection_problem(traces: Traces) -> Problem | None:
         return Problem(
             PermanentError, "the server's certificate is not trusted", "check the address, and who signed it"
         )
+    if "ProxyError" not in traces.names and any(getattr(one, "reason", "") in _NO_TLS for one in traces.chain):
+        advice = "for plain HTTP, write oci+http://, org+http:// or http://"
+        return Problem(PermanentError, "the server does not use HTTPS", advice)
     if traces.status is None and traces.names & _UNREACHABLE:
         summary = "no such host" if "gaierror" in traces.names else traces.summary
         cause = f"the server cannot be reached ({summary})"

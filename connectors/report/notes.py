@@ -27,10 +27,6 @@ _SENTENCES: Final = MappingProxyType(
             "1 link of an index leads to nothing",
             "{:,} links of indexes lead to nothing",
         ),
-        "deleted-blob": (
-            "1 blob is no longer in its registry, so its findings by changed rules are retracted",
-            "{:,} blobs are no longer in their registries, so their findings by changed rules are retracted",
-        ),
         "encrypted": (
             "1 file encrypted by git-crypt was not read; git-crypt unlock opens it",
             "{:,} files encrypted by git-crypt were not read; git-crypt unlock opens them",

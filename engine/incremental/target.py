@@ -16,11 +16,13 @@ from typing import Any, NamedTuple
 from gossip.engine.identity import lowered_version, match_id, occurrence_id, tenant_id
 from gossip.engine.incremental.ledger import last_end
 from gossip.engine.incremental.news import Backfill, SecretRanks, Shown
+from gossip.engine.incremental.partial import PARTIAL_COLUMNS, PARTIAL_UNITS, outdated_occurrences, retractions
 from gossip.engine.incremental.policies import LedgerRow, Standing
 from gossip.engine.incremental.records import Records
 from gossip.schemas.finding import Finding
 from gossip.schemas.ledger import KIND_CHANGE, KIND_HEAD, KIND_RULES, Event, UnitRecord
 from gossip.schemas.memory import News
+from gossip.schemas.protocols import Head, Seen
 from gossip.schemas.tables import KIND_FOUND, KIND_RESTORED, KIND_RETRACTED
 
 COLUMNS = ("occurrence_id", "unit_id", "policy_hash", "rule_fingerprint", "kind")
@@ -133,23 +135,25 @@ RULE_COLUMNS = ("policy_hash", "rule_fingerprint", "rule_id", "kind", "seq", "or
 
 
 def change_marks(
-    records: Records, stands: Standing, rows: Iterable[tuple[Any, ...]]
+    records: Records, stands: Standing, rows: Iterable[tuple[Any, ...]], *, partial: bool = False
 ) -> tuple[list[UnitRecord], list[UnitRecord]]:
     """The marks of a change of rules: (write first, write when the scan is complete).
 
-    `rows`: RULE_COLUMNS of the target's occurrences and events.
+    `rows`: RULE_COLUMNS of the target's occurrences and events. A `partial` target gets no retractions here.
     """
     opened = records.mark(KIND_RULES, stands.policy, stands.previous)
-
-    def marks(events: Events, cause: str) -> Iterator[UnitRecord]:
-        for policy in sorted({policy for policy, _ in events}):
-            change = records.mark(KIND_CHANGE, policy, cause)
-            change.events = [event for under, event in events if under == policy]
-            yield change
-
     opening = [] if stands.opened else [replace(opened, version=stands.regimes[stands.policy].text())]
     now, later = rule_events(rows, stands)
-    return [*opening, *marks(now, opened.unit_id)], [*marks(later, f"settled {opened.unit_id}")]
+    if partial:
+        now, later = [(policy, event) for policy, event in now if event.kind == KIND_RESTORED], []
+    return [*opening, *_marks(records, now, opened.unit_id)], [*_marks(records, later, f"settled {opened.unit_id}")]
+
+
+def _marks(records: Records, events: Events, cause: str) -> Iterator[UnitRecord]:
+    for policy in sorted({policy for policy, _ in events}):
+        change = records.mark(KIND_CHANGE, policy, cause)
+        change.events = [event for under, event in events if under == policy]
+        yield change
 
 
 def rule_events(rows: Iterable[tuple[Any, ...]], stands: Standing) -> tuple[Events, Events]:
@@ -185,24 +189,26 @@ Occurrences = Callable[[tuple[str, ...]], Iterable[tuple[Any, ...]]]
 
 SECRET_COLUMNS = (
     "kind", "seq", "ordinal", "policy_hash", "rule_fingerprint", "seen_at", "secret_hash", "confidence", "role",
+    "occurrence_id",
 )  # fmt: skip
 
 
 def known_secrets(
-    rows: Iterable[tuple[Any, ...]], stands: Standing, last_seq: int, opened: Mapping[str, datetime]
+    rows: Iterable[tuple[Any, ...]], stands: Standing, last_seq: int, opened: Mapping[str, datetime], kept: set[str]
 ) -> Iterator[tuple[str, int, str | None]]:
     """Yield the hash, confidence and role of the occurrences that make their secrets known. `rows`: SECRET_COLUMNS.
 
     An occurrence does not count if it was found before its secret was `opened` again, or if it was retracted by the end
     of the last complete scan, `last_seq`. A later retraction belongs to a rescan that may find the secret again.
+    `kept` has the ids of the occurrences that retractions have left out.
     """
     doubtful = set()
     events: dict[tuple[str, str], tuple[int, int, str]] = {}
-    for kind, seq, ordinal, policy, rule, seen_at, secret, confidence, role in rows:
+    for kind, seq, ordinal, policy, rule, seen_at, secret, confidence, role, occurrence in rows:
         if kind in (KIND_RETRACTED, KIND_RESTORED) and seq <= last_seq:
             events[policy, rule] = max(events.get((policy, rule), (0, 0, "")), (seq, ordinal, kind))
         elif kind == KIND_FOUND and (secret not in opened or seen_at >= opened[secret]):
-            if stands.holds(policy, rule):
+            if occurrence in kept or stands.holds(policy, rule):
                 yield secret, confidence, role
             else:
                 doubtful.add(((policy, rule), (secret, confidence, role)))
@@ -221,11 +227,40 @@ class TargetMemory:
         """The unit that owns each valid occurrence."""
         self.unrecorded: set[str] = set()
         """The occurrences of commits that never reached the ledger, so that nobody was told of them."""
+        self._records = records
+        partial = any(row.kind in PARTIAL_UNITS and row.policy != stands.policy for row in rows)
+        self._outdated = outdated_occurrences(occurrences(PARTIAL_COLUMNS), stands) if partial else {}
+        current = set(stands.inherited(stands.policy))
+        self._bytes = {row.unit: row.bytes for row in sorted(rows) if row.policy in current} if self._outdated else {}
+        """The bytes that each unit had under this policy. A log that is listed but has expired has none."""
         self._learn(stands, {(row.policy, row.unit) for row in rows}, occurrences)
         end = last_end(rows, stands)
         self.head = end.version if end else ""
         """The version of the last `head` mark, committed or not."""
-        self._opening, self._closing = ([], []) if end else change_marks(records, stands, occurrences(RULE_COLUMNS))
+        self._opening, self._closing = (
+            ([], []) if end else change_marks(records, stands, occurrences(RULE_COLUMNS), partial=partial)
+        )
+
+    @property
+    def kept(self) -> set[str]:
+        """The ids of the occurrences of earlier rules or options that stay valid until their content is read again."""
+        return {name for occurrences in self._outdated.values() for name in occurrences}
+
+    def retract_rescanned(self, record: UnitRecord, head: Head, seen: Iterable[Seen]) -> None:
+        """Retract, with the `head` mark `record`, the kept occurrences whose content this scan has covered."""
+        if not (kept := self.kept):
+            return
+        covers = getattr(head, "covers", None)  # a plugin may use the same unit kinds, and always scan everything
+        covered = {one.occurrence_id for one in seen if covers and one.occurrence_id in kept and covers(one)}
+
+        def rescanned(name: str, unit: str) -> bool:
+            return not covers or bytes.fromhex(name) in self.owners or (name in covered and self._bytes.get(unit) != 0)
+
+        events = list(retractions(self._outdated, rescanned))
+        self._closing += _marks(self._records, events, f"settled {record.unit_id}")
+        for policy, event in events:
+            key = policy, event.rule_fingerprint
+            self._outdated[key] = {name: self._outdated[key][name] for name in event.tags}
 
     def marks_before(self, record: UnitRecord) -> list[UnitRecord]:
         """The rule-change marks that must be written before this record. Each is returned only once."""
@@ -237,12 +272,14 @@ class TargetMemory:
     def claim(self, record: UnitRecord) -> list[Finding]:
         """The findings of a record that no other unit owns. The record's unit owns them from now on."""
         unit, owners = record.unit_id, self.owners
+        if self._outdated:
+            self._bytes[unit] = record.bytes
         return [one for one in record.findings if owners.setdefault(bytes.fromhex(one.occurrence_id), unit) == unit]
 
     def _learn(self, stands: Standing, recorded: set[tuple[str, str]], occurrences: Occurrences) -> None:
         units: dict[str, str] = {}  # interns the unit ids
         # Places are needed only after a rule change, when known content can yield different matches.
-        columns = COLUMNS if stands.settled else COLUMNS + PLACE_COLUMNS
+        columns = COLUMNS if stands.settled and not self._outdated else COLUMNS + PLACE_COLUMNS
         for occurrence, unit, policy, fingerprint, kind, *place in occurrences(columns):
             if kind != KIND_FOUND:
                 continue

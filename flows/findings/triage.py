@@ -38,7 +38,7 @@ _CSV_COLUMNS = (
     "finding_id", "rule_id", "description", "level", "confidence", "status", "reason", "until", "decided_by",
     "decided_at", "state", "introduced", "first_seen", "last_seen", "removed_commit", "target", "preview",
     "validation", "unreachable", "places", "authors", "occurrences", *Liveness._fields, "role", "finding_ids",
-    "rule_ids", "reopened", "removed_date", "labels", "owners",
+    "rule_ids", "reopened", "removed_date", "labels", "owners", "locations",
 )  # fmt: skip
 
 
@@ -173,5 +173,12 @@ def _csv(found: Findings) -> Iterator[bytes]:
     yield csv_row(_CSV_COLUMNS)
     for row in found.rows():
         row["authors"] = list(dict.fromkeys(o["email"] or o["author"] for o in row["occurrences"] if o["author"]))
+        row["locations"] = list(map(_location, row["occurrences"]))
         row["occurrences"] = [f"{o['path']}:{o['line']}" for o in row["occurrences"]]
         yield csv_row("" if row[name] is None else row[name] for name in _CSV_COLUMNS)
+
+
+def _location(place: Mapping[str, Any]) -> str:
+    """Return a text such as `sha256:...!app/.env:1 (layer 2 of app:1)`."""
+    name = "!".join((place["path"] or "", *(place["container_path"] or ())))
+    return f"{name}:{place['line']}" + (f" ({place['location']})" if place["location"] else "")

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import base64
+import csv
 import json
 import subprocess
 from dataclasses import replace
@@ -17,7 +18,7 @@ from tests.support.cli import PYTHON, environment, gossip, scan
 from tests.support.gitea import USER
 from tests.support.packages import needs
 from tests.support.provider import desk, provider, tokens  # noqa: F401
-from tests.support.registry import Registry, attestation, image, index, layer, mock, registry_server  # noqa: F401
+from tests.support.registry import Registry, attestation, image, index, layer, linked_layer, mock, registry_server  # noqa: F401
 from tests.support.stores.service import Reply
 from tests.support.terminal import on_terminal
 from tests.support.watching import KEY, Watching
@@ -116,23 +117,72 @@ def test_a_state_follows_tags(mock, tmp_path):
 
 @pytest.mark.parametrize(("repository", "jobs"), [("app", "1"), ("*", "2")])
 def test_changed_rules_keep_the_findings_of_other_tags(mock, tmp_path, repository, jobs):
-    """Only their blobs with findings are read again, and only once. A deleted one is noted."""
+    """They are retracted only once their blob is read again, and their secrets are not reported twice."""
     state, rules, deleted = tmp_path / "state", tmp_path / "rules.toml", layer({"deleted": TOKENS[3]})
-    mock.push("app:1", first := image(ONE, deleted, layer({"clean": "text"}), annotations={"a": TOKENS[4]}))
+    mock.push("app:1", image(BASE, ONE, deleted))
     mock.push("app:2", image(TWO))
 
     def run(tag, regex):
         rules.write_text(f"[[rules]]\nid = 'own'\nregex = '{regex}'\n")
         ran = scan(mock.url(f"{repository}:{tag}"), "--rules", str(rules), "--state", str(state), "-j", jobs)
-        return places(ran.findings), ran.summary["notes"], ran.summary["losses"], mock.downloaded()
+        return ran.code, valid_files(state)
 
     run("1", "ghp_[0-9A-Za-z]{36}")
+    mock.push("app:1", image(BASE, ONE))
     del mock.stored["app", deleted.digest]
-    read = dict.fromkeys(["2", *(one.digest for one in (CONFIG, TWO, ONE, first))], 1)
-    assert run("2", r"ghp_\w{36}") == ([("two", "layer 1 of app:2")], {"deleted-blob": 1}, {}, read)
-    assert run("2", r"ghp_\w{36}") == ([], {}, {}, {})
-    present = rows(state, "SELECT first_path FROM findings WHERE state = 'present'")
-    assert present == sorted((one.digest,) for one in (ONE, TWO, first))
+    assert run("2", "|".join(TOKENS[1:3])) == (1, ["base", "deleted", "one", "two"])
+    assert run("1", "|".join(TOKENS[1:3])) == (0, ["deleted", "one", "two"])
+
+
+def valid_files(state):
+    """The file of each occurrence that is not retracted."""
+    return [name for (name,) in rows(state, "SELECT container_path[1] FROM occurrences WHERE NOT retracted")]
+
+
+def test_changed_options_retract_only_in_the_chosen_tags(mock, tmp_path):
+    """This also holds on the way back to the earlier options."""
+    (first, second), state = two_tags(mock), tmp_path / "state"
+    mock.push("app:3", image(layer({"three": TOKENS[3]})))
+
+    def run(*words):
+        return scan(*words, "--state", str(state), "-j", "1").code, valid_files(state)
+
+    run(first, second)
+    assert run(second, mock.url("app:3"), "--exclude", "*o*") == (1, ["base", "one", "three"])
+    listed = gossip("findings", "--state", str(state), "-f", "jsonl").out.splitlines()
+    assert [json.loads(line)["state"] for line in listed] == ["present"] * 3
+    assert run(first, "--exclude", "*o*") == (0, ["base", "three"])
+    assert run(first) == (0, ["base", "one", "three", "two"])
+    assert gossip("lake", "verify", str(state)).code == 0
+
+
+def test_stored_findings_are_filtered_and_listed_by_their_files(mock, tmp_path):
+    """The digest of the layer may be left out of a path."""
+    blob = layer({"./app/a.env": TOKENS[0], "b.zip": zipped([("c.txt", TOKENS[1].encode())])})
+    mock.push("app:1", image(blob))
+    scan(mock.url("app:1"), *(state := ("--state", str(tmp_path / "state"))))
+
+    def listed(path):
+        lines = gossip("findings", *state, "-f", "csv", "--path", path).out.decode().splitlines()
+        return [row["locations"] for row in csv.DictReader(lines)]
+
+    assert listed("*.env") == listed("app/") == [f"{blob.digest}!./app/a.env:1 (layer 1 of app:1)"]
+    assert listed("b.zip") == listed("b.zip!c.txt") == [f"{blob.digest}!b.zip!c.txt:1 (layer 1 of app:1)"]
+
+
+def test_a_hard_link_to_an_excluded_file(mock):
+    """The layer is downloaded a second time for it."""
+    mock.push("app:1", image(blob := linked_layer({"cache/x": TOKENS[0]}, {"app/a.env": "cache/x"})))
+    ran = scan(mock.url("app:1"), "--exclude", "cache/")
+    assert (ran.code, places(ran.findings), mock.downloaded()[blob.digest]) == (1, [("cache/x", "layer 1 of app:1")], 2)
+
+
+def test_https_to_a_plain_server_names_the_other_scheme(tmp_path):
+    """This holds for images and for organisations."""
+    with registry_server(tmp_path) as registry:
+        for name in (f"oci://127.0.0.1:{registry.port}/app", f"org://127.0.0.1:{registry.port}/acme?kind=gitea"):
+            ran = gossip("targets", name)
+            assert b"does not use HTTPS; for plain HTTP, write oci+http://, org+http://" in ran.err, ran.err
 
 
 def test_the_tags_of_a_name_are_printed(mock):
@@ -146,8 +196,9 @@ def test_the_tags_of_a_name_are_printed(mock):
     assert json.loads(ran.out) == {"name": mock.url("app:arm?platform=linux/arm64"), **fields}
     ran = gossip("targets", mock.url("app?tags=1,3"), none := mock.url("app?tags=v*"))
     assert (ran.code, ran.out.decode().split()) == (3, [first])
+    advice = "name one of its tags (such as 1, 2), or all with the option tags=*"
     assert ran.error_lines == [
-        f"gossip: {mock.url('app:3')}: nothing there; check the name",
+        f"gossip: {mock.url('app:3')}: the repository has no tag 3; {advice}",
         f"gossip: {none}: the registry has no image with this tag (v*)",
     ]
     assert gossip("targets", first, f"org+http://127.0.0.1:{mock.port}/acme?kind=gitea").code == 2

@@ -6,9 +6,11 @@ The mock follows https://github.com/opencontainers/distribution-spec/blob/main/s
 from __future__ import annotations
 
 import hashlib
+import io
 import json
 import re
 import shutil
+import tarfile
 import urllib.request
 from collections import Counter
 from contextlib import contextmanager
@@ -48,6 +50,19 @@ def layer(files, pack=gz, suffix="+gzip"):
     """A layer with the given contents by path."""
     members = [(name, data.encode() if isinstance(data, str) else data) for name, data in files.items()]
     return Blob(f"{OCI}.layer.v1.tar{suffix}", pack(tar(members)))
+
+
+def linked_layer(files, links, form=tarfile.PAX_FORMAT):
+    """A layer with texts by path, and then hard links with the paths of their files."""
+    with tarfile.open(fileobj=(data := io.BytesIO()), mode="w", format=form) as archive:
+        for name, text in files.items():
+            (member := tarfile.TarInfo(name)).size = len(text)
+            archive.addfile(member, io.BytesIO(text.encode()))
+        for name, path in links.items():
+            member = tarfile.TarInfo(name)
+            member.type, member.linkname = tarfile.LNKTYPE, path
+            archive.addfile(member)
+    return Blob(f"{OCI}.layer.v1.tar+gzip", gz(data.getvalue()))
 
 
 def manifest(kind, parts, **body):

@@ -50,7 +50,8 @@ def expand(
 
     A seekable stream is read from its beginning, with random access if the format needs it; any other is read forward.
     Bad content never raises. A Gossip error from the stream itself propagates, and an OSError becomes a Problem.
-    `clock` returns monotonic seconds. Without `nested`, an archive inside is yielded as a file.
+    `clock` returns monotonic seconds. Without `nested`, an archive inside is yielded as a file, and hard links are
+    yielded too.
     """
     budget = Budget(limits, clock)
     yield from _Expansion(budget, nested=nested).archive(kind, name, root_source(stream, budget), _Place((), (), 1))
@@ -171,6 +172,10 @@ class _Expansion:
                 if isinstance(item, Trouble):
                     inside = () if item.name is None else (item.name,)
                     yield Problem(place.path + inside, item.reason, item.detail)
+                    continue
+                if item.link:
+                    if not self._nested:
+                        yield Member((*place.path, item.name), item.chunks, link=item.link)
                     continue
                 feed = _Feed(item, (*place.path, item.name), layer)
                 head = feed.head()

@@ -41,6 +41,8 @@ class Member:
     """
     size: int | None = None
     """The size of the content, if it is known in advance."""
+    link: str = ""
+    """For a hard link, the name of the earlier member that has its content."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +109,7 @@ class Entry:
     may_nest: bool = True
     """False for a comment, which is no archive even if it begins like one."""
     size: int | None = None
+    link: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,7 +40,7 @@ class _Next:
 
 
 def read_tar(source: Source, name: str, layer: Layer) -> Iterator[Entry | Trouble]:
-    """Yield the regular files of a tar archive. The content of a damaged stretch is yielded as `<damaged>`."""
+    """Yield the files and hard links of a tar archive. The content of a damaged stretch is yielded as `<damaged>`."""
     coming = _Next()
     ended = False
     while block := source.exactly(BLOCK):
@@ -63,10 +63,10 @@ def read_tar(source: Source, name: str, layer: Layer) -> Iterator[Entry | Troubl
             continue
         layer.entry()
         kind = header.type
-        if kind in {b"L", b"x", b"X"}:
+        if kind in {b"K", b"L", b"x", b"X"}:
             _extend(source, layer, header, coming)
             continue
-        if kind in {b"K", b"g"}:
+        if kind == b"g":
             layer.metadata(header.size)
             source.skip(_padded(header.size))
             continue
@@ -95,11 +95,14 @@ def _extend(source: Source, layer: Layer, header: Header, coming: _Next) -> None
     if header.type == b"L":
         coming.name = data.split(b"\0", 1)[0]
         return
+    if header.type == b"K":
+        coming.pax.setdefault(b"linkpath", data.split(b"\0", 1)[0])
+        return
     for key, value in _records(data):
         if key in {b"GNU.sparse.offset", b"GNU.sparse.numbytes"}:
             if len(coming.segments) < 2 * _SPANS_MAX:
                 coming.segments.append((key, value))
-        elif key in {b"size", b"path"} or key.startswith(b"GNU.sparse."):
+        elif key in {b"size", b"path", b"linkpath"} or key.startswith(b"GNU.sparse."):
             coming.pax[key] = value
 
 
@@ -120,7 +123,7 @@ def _records(data: bytes) -> Iterator[tuple[bytes, bytes]]:
 
 
 def _member(source: Source, layer: Layer, header: Header, coming: _Next) -> Iterator[Entry]:
-    """Yield the entry of a header, if it has content, then skip to the end of its stored data."""
+    """Yield the entry of a header, if it has content or is a hard link, then skip to the end of its stored data."""
     pax = coming.pax
     size = header.size
     if (stated := pax.get(b"size", b"")).isdigit() and len(stated) < 20:
@@ -129,6 +132,9 @@ def _member(source: Source, layer: Layer, header: Header, coming: _Next) -> Iter
     folder = header.type in {b"\0", b"0"} and size == 0 and name.endswith(b"/")
     start = source.position
     if header.type == b"1" and (size == 0 or _header_follows(source)):
+        if link := pax.get(b"linkpath") or header.block[157:257].split(b"\0", 1)[0]:
+            most = layer.limits.name_bytes_max
+            yield Entry(display(name, most), iter(()), link=display(link, most))
         return
     extra = 0
     if header.type in _NO_CONTENT or folder:

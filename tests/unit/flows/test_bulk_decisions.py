@@ -220,13 +220,13 @@ def test_the_columns_and_the_limit_of_groups(run: Run) -> None:
 
 @pytest.mark.usefixtures("owned")
 def test_every_output_has_the_removal_the_labels_and_the_owners(run: Run, lake: Path) -> None:
-    """They are the last fields. The list takes them from the table `secrets` alone."""
+    """Only `locations` follows them, in CSV. The list takes them from the table `secrets` alone."""
     assert list(json.loads(run("--live")[1]).items())[-3:] == [
         ("removed_date", "2025-06-07T08:09:10.000000Z"),
         ("labels", {"team": "pay", "tier": "1"}),
         ("owners", ["@Ann", "@ops"]),
     ]
-    assert [line.split(",")[-3:] for line in run("--live -f csv")[1].splitlines()] == [
+    assert [line.split(",")[-4:-1] for line in run("--live -f csv")[1].splitlines()] == [
         ["removed_date", "labels", "owners"],
         ["2025-06-07T08:09:10.000000Z", "team=pay;tier=1", "'@Ann;@ops"],
     ]

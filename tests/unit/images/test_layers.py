@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tarfile
 from itertools import count
 
 import pytest
@@ -10,7 +11,7 @@ from gossip.engine.decode import layers
 from gossip.engine.decode.content import Policy, Text
 from gossip.schemas.selection import EVERYTHING, Selection
 from tests.support.archives import gz, zipped, zst
-from tests.support.registry import Blob, layer
+from tests.support.registry import Blob, layer, linked_layer
 
 
 def read(blob, selection=EVERYTHING, *, archives=True, clock=lambda: 0.0):
@@ -56,3 +57,18 @@ def test_an_empty_layer_is_no_skipped_file():
     """Many images have one. Other compressed content is still read, whatever the path options say."""
     assert read(Blob("", gz(bytes(1024)))) == []
     assert [text for _, text in read(Blob("", gz(b"text")), Selection(lambda _path: True, None))] == [b"text"]
+
+
+@pytest.mark.parametrize("form", [tarfile.GNU_FORMAT, tarfile.PAX_FORMAT])
+@pytest.mark.parametrize("name", ["cache/x", "cache/" + "x" * 200], ids=["short", "long"])
+def test_a_file_is_excluded_only_if_all_its_names_are(form, name):
+    """It is read once, however many hard links it has."""
+    links = {"a": f"./{name}", "b": name, "cache/z": "cache/y", "c": "cache/missing"}
+    blob = linked_layer({name: "x", "cache/y": "y"}, links, form)
+    assert read(blob) == [(name, b"x"), ("cache/y", b"y")]
+    assert read(blob, Selection(lambda path: path.startswith(b"cache/"), None)) == [
+        (name, "excluded"),
+        ("cache/y", "excluded"),
+        (name, b"x"),
+        ("c", "archive-unsupported"),
+    ]

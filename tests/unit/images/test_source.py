@@ -63,6 +63,14 @@ def test_a_platform_is_chosen_with_its_attestation(mock):
     assert read(mock, "app:2?platform=linux/s390x") == "there is no image for this platform, only for linux/amd64"
 
 
+def test_a_missing_tag_is_told_from_a_missing_repository(mock):
+    """The user may not know that a name without a tag means `latest`."""
+    mock.push("app:1", image())
+    advice = "name one of its tags (such as 1), or all with the option tags=*"
+    assert read(mock, "app") == f"the repository has no tag latest; {advice}"
+    assert read(mock, "other") == "nothing there; check the name"
+
+
 def test_a_prefix(mock):
     """The list has several pages, and a registry may refuse it."""
     for name in ("a:latest", "team/a:latest", "team/b/c:latest", "team/d:1", "teams:latest"):
@@ -102,7 +110,7 @@ def test_what_cannot_be_read_is_named_and_the_rest_is_read(mock):
         mock.push(f"app:{tag}", Blob("application/json", body, (A,)))
     assert read(mock, "app?tags=*,gone") == [
         "app:big: the response is larger than 4 MiB",
-        "app:gone: nothing there; check the name",
+        "app:gone: the repository has no tag gone; name one of its tags (such as 1, big), or all with the option tags=*",
         "app:odd: the manifest is damaged, or of an unknown kind",
         "configuration of app:1",
         "foreign-layer",

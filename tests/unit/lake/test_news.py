@@ -65,9 +65,9 @@ def test_a_secret_of_a_killed_run_is_reported_in_full() -> None:
 
 def test_retracted_secrets_and_ended_acceptances_are_not_known() -> None:
     """A retraction after the last complete scan does not count yet."""
-    rows = [("found", 1, 0, "old", name, NOW, name, 8, "code") for name in ("gone", "rerun", "accepted")]
-    rows += [("retracted", seq, 0, "old", name, NOW, "", 0, "") for seq, name in ((2, "gone"), (3, "rerun"))]
-    known = known_secrets(rows, Standing("new", {}), 2, {"accepted": NOW + timedelta(1)})
+    rows = [("found", 1, 0, "old", name, NOW, name, 8, "code", name) for name in ("gone", "rerun", "accepted")]
+    rows += [("retracted", seq, 0, "old", name, NOW, "", 0, "", "") for seq, name in ((2, "gone"), (3, "rerun"))]
+    known = known_secrets(rows, Standing("new", {}), 2, {"accepted": NOW + timedelta(1)}, set())
     assert list(known) == [("rerun", 8, "code")]
 
 
