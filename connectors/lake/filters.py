@@ -25,8 +25,8 @@ rule_id IN (SELECT rule_id FROM occurrence_rows SEMI JOIN (
 """Matches rules by their current or former names, because findings keep their ids when a rule is renamed."""
 _MEMBER = "array_to_string(container_path, '!')"
 _IN_LAYER = "if(path GLOB 'sha[0-9][0-9][0-9]:*', regexp_replace({}, '^([.]/|/)+', ''), NULL)"
-_NAMES = ("path", f"path || '!' || nullif({_MEMBER}, '')", *map(_IN_LAYER.format, ("container_path[1]", _MEMBER)))
-"""The names of a place: its file, that with the members of archives, and both without the digest of a layer."""
+_NAMES = ("path", *map(_IN_LAYER.format, ("container_path[1]", _MEMBER, f"path || '!' || {_MEMBER}")))
+"""The names of a place: its path, and in an image also the file in the layer, with or without the layer's digest."""
 _AT_PATH = " OR ".join(f"({name}) = ? OR ({name}) GLOB ? OR starts_with({name}, ? || '/')" for name in _NAMES)
 
 
