@@ -85,7 +85,8 @@ _SETTINGS_SAMPLE_BYTES = 1024
 # These begin with a line break and not with `^`, which `re` would try at every position.
 _LINES = lazy.regex(rb"\n[ \t]*[^\s#]")
 _VARIABLES = lazy.regex(rb"\n[ \t]*(?:export[ \t]+)?[A-Z_][A-Z0-9_]*=")
-_SETTINGS = lazy.regex(rb"\n[ \t]*(?:export[ \t]+)?\w+[ \t]*=")
+_SETTINGS = lazy.regex(rb"\n[ \t]*(?:export[ \t]+)?\w++(?! = [\w.]++\([^\n]*\);?\r?\n)[ \t]*=")
+"""A line such as `log = get_logger(name)` is code. A blob has no name, so it would otherwise be read in both ways."""
 _QUOTED_LINES = lazy.regex(rb"""=(?:"[^"\n]*\n[^"]*"?|'[^'\n]*\n[^']*'?)""")
 
 _OFFICE = lazy.regex(

@@ -71,3 +71,9 @@ def test_only_unusual_settings_need_a_name():
     """Other content is scanned once."""
     heads = [b"a = 1\nb = 2\n", b"A=1\n", b"a = 1\nprint(a)\nexit()\n", b"a.b=1\n", b"import os\n"]
     assert [needs_name(head) for head in heads] == [True, False, False, False, False]
+
+
+def test_assigned_calls_are_no_settings():
+    """A value may still have parentheses."""
+    heads = [b"a = f(1)\nb = c.g(a, 2);\r\n", b"a=f(1)\n", b"a = f(1)x\n", b"a = 1\nb = 2\nc = f(1)\n"]
+    assert [extractor_for(".env", head) for head in heads] == [None, "dotenv", "dotenv", "dotenv"]
