@@ -28,7 +28,7 @@ from gossip.schemas.protocols import (
     SourceFactory,
     close_source,
 )
-from gossip.schemas.units import Place, RedactedMatch
+from gossip.schemas.units import HOST_CONTENT, Place, RedactedMatch
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -269,7 +269,7 @@ class Tools:
         finding = self.maker.finding(redacted, place, self.name(target), self.item(target))
         if finding is not None and self._owners_wanted.is_set():
             finding = finding._replace(owners=self.owners(target).of(finding.path))
-        if finding is not None and (finding.commit or self.config.targets[target].kind == "content"):
+        if finding is not None and (finding.commit or self.config.targets[target].kind == HOST_CONTENT):
             with suppress(GossipError, OSError):  # a repository that has vanished since still has its findings
                 source = self.source(target)
                 if hasattr(source, "web_link") and (link := cast("HostedSource", source).web_link(finding)):

@@ -16,6 +16,10 @@ if TYPE_CHECKING:
     from gossip.schemas.ledger import UnitRecord
     from gossip.schemas.summary import Loss
 
+HOST_CONTENT = "host_content"
+"""The kind of the targets for a repository's issues and the like. No scheme, and so no plugin, can have this name."""
+IMAGE_BLOB, HOST_TEXTS, HOST_DOWNLOAD = "oci-blob", "host-texts", "host-download"
+"""The kinds of the units of images and of those targets. They must differ from the kinds that plugins may use."""
 CONTINUES = "continues"
 """The option with which a renamed target keeps its id."""
 

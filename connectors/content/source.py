@@ -16,9 +16,9 @@ from gossip.connectors.content.copy import EXPIRED, PRESENT, Copy, DamagedError,
 from gossip.connectors.content.documents import EXPIRED_NOTE, document_of, downloaded, whole_document
 from gossip.connectors.content.items import may_have
 from gossip.connectors.content.target import (
+    CONNECTOR,
     EXPIRING_PARTS,
     FETCHED,
-    KIND,
     NOT_LISTED,
     Address,
     address_of,
@@ -33,14 +33,13 @@ from gossip.connectors.hosts.listing import listing_of
 from gossip.schemas.errors import MisuseError, RetryableError
 from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss
-from gossip.schemas.units import PlanReport, ScanUnit, Target
+from gossip.schemas.units import HOST_DOWNLOAD, HOST_TEXTS, PlanReport, ScanUnit, Target
 
 if TYPE_CHECKING:
     from gossip.schemas.finding import Finding
     from gossip.schemas.protocols import Head, Opened, Seen
 
 T = TypeVar("T")
-TEXTS, DOWNLOAD = "texts", "download"
 UNIT_BYTES, UNIT_TEXTS_MEAN, UNIT_TEXTS_MAX = 2 << 20, 64, 512
 _Versions = tuple[tuple[str, str], ...]
 """The payload of a unit: the key and the version of each item."""
@@ -49,7 +48,7 @@ _Versions = tuple[tuple[str, str], ...]
 class ContentSource:
     """The target's location is the folder of its copy. Opening the source neither reads it nor sends a request."""
 
-    connector, reach = KIND, ""
+    connector, reach = CONNECTOR, ""
 
     def __init__(self, target: Target, clock: Callable[[], float] = time.time) -> None:
         self._target, self._clock, self._name = target, clock, name_of(target)
@@ -124,7 +123,7 @@ class ContentSource:
         units = total = 0
         for batch in _batches(one for one in items if one.state == PRESENT):
             size, payload = sum(one.size or 0 for one in batch), tuple(one[:2] for one in batch)
-            yield ScanUnit(self._target.index, DOWNLOAD if batch[0].download else TEXTS, payload, size)
+            yield ScanUnit(self._target.index, HOST_DOWNLOAD if batch[0].download else HOST_TEXTS, payload, size)
             units, total = units + 1, total + size
         expired = sum(one.state == EXPIRED for one in items)
         notes = ((EXPIRED_NOTE, expired),) if expired else ()

@@ -16,9 +16,9 @@ from gossip.connectors.hosts.names import PARTS, SINCE_SECONDS, Name, parse_name
 from gossip.engine.findings import item_of
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.repositories import Repository
-from gossip.schemas.units import Target
+from gossip.schemas.units import HOST_CONTENT, Target
 
-KIND = "content"
+CONNECTOR = "content"
 CONTENT_PARTS = ("issues", "pulls", "releases", "logs", "artefacts")
 EXPIRING_PARTS = frozenset({"logs", "artefacts"})
 """The parts that the option `since` limits, and that hosts delete after some time."""
@@ -76,7 +76,7 @@ def content_target(text: str, index: int) -> Target:
     name = parse_name(text)
     if name.login is not None:
         _logins[name.web, name.path] = name.login
-    return Target(KIND, name.shown, name.shown, index=index)
+    return Target(HOST_CONTENT, name.shown, name.shown, index=index)
 
 
 def name_of(target: Target) -> Name:
@@ -93,7 +93,7 @@ def instance_of(name: Name, address: Address) -> bytes:
 
 def copy_path(target: Target, folder: str, target_id: str = "") -> str:
     """Return the path of a target's local copy in a folder of mirrors."""
-    target_id = target_id or item_of(KIND, instance_of(name_of(target), address_of(target))).hex()
+    target_id = target_id or item_of(CONNECTOR, instance_of(name_of(target), address_of(target))).hex()
     return os.path.join(folder, f"repository-{target_id[:16]}.content")
 
 

@@ -20,9 +20,8 @@ from gossip.schemas.errors import GossipError
 from gossip.schemas.images import ANNOTATIONS, CONFIGURATION, LAYER, ImageBlob
 from gossip.schemas.protocols import Document, Opened
 from gossip.schemas.summary import Loss
-from gossip.schemas.units import Place, PlanReport, ScanUnit, Target
+from gossip.schemas.units import IMAGE_BLOB, Place, PlanReport, ScanUnit, Target
 
-KIND = "blob"
 NAMES_MAX = 5
 """Most images, and most platforms, that the location of a finding names."""
 
@@ -77,7 +76,9 @@ class ImageSource:
         blobs = sorted((found[0] for found in uses.values()), key=lambda blob: -blob.bytes)
         for blob in blobs:
             kind, location = listing.described[blob.digest].kind, _location(uses[blob.digest])
-            yield ScanUnit(self._index, KIND, (blob.repository, blob.digest, kind, blob.bytes, location), blob.bytes)
+            yield ScanUnit(
+                self._index, IMAGE_BLOB, (blob.repository, blob.digest, kind, blob.bytes, location), blob.bytes
+            )
         size, notes = sum(blob.bytes for blob in blobs), tuple(listing.notes.items())
         yield PlanReport(self._index, len(blobs), 0, size, tuple(listing.losses), notes=notes)
 

@@ -13,8 +13,9 @@ from typing import Any
 from gossip.engine.incremental.policies import Standing
 from gossip.schemas.ledger import Event
 from gossip.schemas.tables import KIND_FOUND, KIND_RESTORED, KIND_RETRACTED
+from gossip.schemas.units import HOST_DOWNLOAD, HOST_TEXTS, IMAGE_BLOB
 
-PARTIAL_UNITS = frozenset({"blob", "texts", "download"})
+PARTIAL_UNITS = frozenset({IMAGE_BLOB, HOST_TEXTS, HOST_DOWNLOAD})
 """The unit kinds of images and of a repository's other content. Their heads have the method `covers`."""
 PARTIAL_COLUMNS = (
     "seq", "ordinal", "kind", "policy_hash", "rule_fingerprint", "rule_id", "occurrence_id", "unit_id", "tags",

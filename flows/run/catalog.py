@@ -18,6 +18,7 @@ from gossip.flows.targets.mirrors import is_waiting
 from gossip.flows.targets.naming import by_target_name
 from gossip.schemas.rows import encodable
 from gossip.schemas.target_changes import LABELLED, Catalog, TargetChange
+from gossip.schemas.units import HOST_CONTENT
 
 if TYPE_CHECKING:
     from gossip.connectors.state.folder import State
@@ -53,7 +54,7 @@ def catalogued(config: ScanConfig, state: State, listed: Iterable[Listed] = (), 
     if catalog is not None and _is_unused(catalog, listed):
         return Catalogued(config, {}, frozenset(), [], catalog)
     # Other kinds of targets may need a client with threads to tell their ids.
-    if catalog is not None and all(target.kind in {"git", "files", "content"} for target in config.targets):
+    if catalog is not None and all(target.kind in {"git", "files", HOST_CONTENT} for target in config.targets):
         aliases = _aliases(config, listed)
         if not _new_labels(_entries(config, listed), aliases, catalog):
             return _looked_up(config, aliases, catalog)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from gossip.schemas.errors import GossipError
-from gossip.schemas.units import Target
+from gossip.schemas.units import HOST_CONTENT, Target
 
 
 def has_copy(target: Target) -> bool:
     """Whether a target is read from a local copy of what the API of a Git host gives."""
-    return target.kind == "content"
+    return target.kind == HOST_CONTENT
 
 
 def with_copy(target: Target, folder: str, *, fetched: bool = False) -> Target:

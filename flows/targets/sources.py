@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from gossip.schemas.errors import MissingRefError, MisuseError
 from gossip.schemas.protocols import close_source
+from gossip.schemas.units import HOST_CONTENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -23,7 +24,7 @@ IMAGE = "oci_image"
 
 SOURCES = MappingProxyType(
     {
-        "content": "gossip.connectors.content.source:ContentSource",
+        HOST_CONTENT: "gossip.connectors.content.source:ContentSource",
         "files": "gossip.connectors.files.source:FileSource",
         "git": "gossip.connectors.git.source:GitSource",
         "kafka://": "gossip.connectors.kafka.source:TopicSource",
@@ -36,7 +37,7 @@ SOURCES = MappingProxyType(
 )
 
 ORGANISATION_SCHEMES = ("org", "org+http", "org+https")
-"""After organisations have been listed, these name the targets of kind `content`."""
+"""After organisations have been listed, these name the targets of kind HOST_CONTENT."""
 
 GROUP = "gossip.connectors"
 """Entry point group for plugins: URL scheme to `module:SourceClass`. Plugins cannot replace entries of `SOURCES`."""
