@@ -90,7 +90,7 @@ def test_rows(folder: Path) -> None:
         [None, None, None, {}],
         ["revoked", FIRST, None, {}],
     ]
-    assert [row[-12:-7] for row in csv.reader(io.StringIO(findings(folder, "-f", "csv").out.decode()))] == [
+    assert [row[21:26] for row in csv.reader(io.StringIO(findings(folder, "-f", "csv").out.decode()))] == [
         names,
         ["src/file1.py:2", "live", FIRST, "timeout", f"login={SHOWN};scopes=a=b"],
         ["src/file2.py:3", "limited", FIRST, "", "'=id=7"],
