@@ -182,6 +182,8 @@ class CommitLogic(StatefulBatchLogic[Result | Mark, Result, None]):
             files = getattr(head, "current_files", None)
             find = self._value_paths(files, searched_commit(shard.last_head(record))) if files else None
             seen = list(shard.seen(record.target_id))
+            if hasattr(head, "prefetch"):
+                head.prefetch(seen)
             record.events, whole = presence(head, seen, find)
             shard.retract_rescanned(record, head, seen)
             if reopened := shard.reopen(record, head):

@@ -13,6 +13,7 @@ from bytewax.inputs import FixedPartitionedSource
 
 from gossip.engine.snapshots import Snapshot
 from gossip.operators.cursors import Emitted
+from gossip.operators.dividing import Divided, DividingPlanner
 from gossip.operators.epochs import Epochs
 from gossip.operators.pace import PacedPartition
 from gossip.operators.planners import PLANNERS, OncePlanner, Part, planner_of
@@ -82,6 +83,8 @@ class PlannerSource(FixedPartitionedSource[Emitted, Snapshot | None]):
         part = Part(self._worker, self._targets[for_part], self._spread, self._epochs, resume_state, owns)
         if isinstance(schedule, Once):
             return OncePlanner(part, schedule, self._turns)
+        if isinstance(schedule, Divided):
+            return DividingPlanner(part, schedule, self._requests)
         if isinstance(schedule, Assigned):
             return AssignedPlanner(part, schedule, self._requests)
         return PollingPlanner(part, schedule, self._requests)

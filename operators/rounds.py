@@ -287,6 +287,11 @@ class Assignments:
         """Undo `hold_back`."""
         self._alone[0] = 0
 
+    @property
+    def holds_back(self) -> bool:
+        """Whether `hold_back` is in effect."""
+        return bool(self._alone[0])
+
     def may_begin(self, target: int) -> bool:
         """Whether a target may be polled, and its round begin."""
         return self._assignments[target] != Assignment.NONE and self._alone[0] in (0, target + 1)

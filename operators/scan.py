@@ -16,6 +16,7 @@ from gossip.operators.cursors import Emitted, Forget, Recall
 from gossip.operators.spread import Spread, spread_map
 from gossip.operators.units import has_history, scanned
 from gossip.operators.worker import Worker
+from gossip.schemas.ranges import RangeResult, RangeUnit
 from gossip.schemas.results import UnitResult, plan_results
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit
 
@@ -30,9 +31,9 @@ def scan(
     """
 
     def placed(item: PlanReport | UnitResult) -> bool:
-        return has_history(worker.config.targets[item.target])
+        return has_history(worker.config.targets[item.target]) and not isinstance(item, RangeResult)
 
-    results = spread_map("units", _only("to_scan", up, ScanUnit), partial(scanned, worker), units)
+    results = spread_map("units", _only("to_scan", up, ScanUnit), partial(_scanned, worker), units)
     if worker.holds_matches:
         from gossip.operators.held import held
 
@@ -54,6 +55,11 @@ def scan(
         by_target = op.key_on("by_target", to_place, lambda item: str(item.target))
         streams.append(attribute("attribute", by_target, worker, walks))
     return op.merge("results", *streams)
+
+
+def _scanned(worker: Worker, unit: ScanUnit) -> UnitResult:
+    result = scanned(worker, unit)
+    return RangeResult(**vars(result), ticket=unit.ticket) if isinstance(unit, RangeUnit) else result
 
 
 def _only(step_id: str, up: Stream[Any], kind: Any) -> Stream[Any]:

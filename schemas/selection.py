@@ -63,6 +63,11 @@ class PathTally:
             self._seen.add(path)
         return False
 
+    def take_excluded(self) -> int:
+        """Return the number of paths that were excluded since the last call. It is not for paths that repeat."""
+        count, self._excluded = self._excluded, 0
+        return count
+
     def added_to(self, report: PlanReport) -> PlanReport:
         """The report with the number of excluded paths, and with a note if no other path was seen."""
         count = len(self._seen) if self._seen else self._excluded

@@ -54,12 +54,17 @@ def batched(files: Iterator[tuple[bytes, int]], *, incremental: bool = False) ->
         batch.append(path)
         total += size
         work += _content_work(path, size)
-        full = total >= bytes_max or crc32(path) % UNIT_FILES_MEAN == 0 if incremental else work >= bytes_max
+        full = total >= bytes_max or ends_unit(path, size) if incremental else work >= bytes_max
         if full or len(batch) >= files_max:
             yield Batch(tuple(batch), total, work + _FILE_WORK * len(batch))
             batch, total, work = [], 0, 0
     if batch:
         yield Batch(tuple(batch), total, work + _FILE_WORK * len(batch))
+
+
+def ends_unit(path: bytes, size: int) -> bool:
+    """Whether a file is the last of its unit in an incremental scan, whichever files precede it."""
+    return size >= UNIT_BYTES or crc32(path) % UNIT_FILES_MEAN == 0
 
 
 def _content_work(path: bytes, size: int) -> int:

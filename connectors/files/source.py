@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
@@ -12,7 +11,7 @@ from gossip.connectors.disk.presence import DiskHead
 from gossip.connectors.disk.reading import open_file, weak_version
 from gossip.connectors.disk.units import batched, read_ahead
 from gossip.connectors.files.ignore import EveryFile, IgnoreRules, Rules, worktree_rules
-from gossip.engine.findings import display_path
+from gossip.connectors.files.walk import GIT_FOLDER, GIT_OBJECTS, GIT_PARTS, INNER, Walk
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss, Totals
@@ -21,17 +20,14 @@ from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from gossip.connectors.files.ranges import Sampler
     from gossip.schemas.protocols import Head, Opened
+    from gossip.schemas.ranges import ListedUnit, Sampled, Span
 
-GIT_FOLDER = b".git"
-GIT_PARTS = frozenset({b"HEAD", b"objects", b"refs"})
-"""The entries that identify a Git directory, whatever its name."""
-GIT_OBJECTS = frozenset({b"objects", b"lfs", b"modules"})
-"""Skipped inside a Git directory: they are compressed or huge, and a scan of the repository covers them."""
+__all__ = ["GIT_FOLDER", "GIT_OBJECTS", "GIT_PARTS", "INNER", "NOTE", "ONLY", "FileSource"]
+
 ONLY = "only"
 """Target option: NUL-separated paths in the folder. Only these are scanned."""
-INNER = "repositories"
-"""Note kind for repositories inside the folder: their files were scanned, but not their history."""
 NOTE = "folder"
 """Note kind for a folder inside a Git worktree: its files were scanned, but not the history."""
 
@@ -44,15 +40,13 @@ class FileSource:
     def __init__(self, target: Target) -> None:
         self._index = target.index
         self._root = os.fsencode(target.location)
-        self._above = os.path.join(self._root, b"")
         self._gitignore = target.option("gitignore") == "yes"
         self._only = target.option(ONLY)
         self._ignored = target.option("ignored") == "yes"
         self._no_git = target.option("no_git") == "yes"
         self._selection = EVERYTHING
         self._in_worktree = False
-        self._inner = 0
-        """The number of nested repositories found."""
+        self._sampler: Sampler | None = None
         self._is_folder = os.path.isdir(self._root)
         if not os.path.lexists(self._root):
             raise MisuseError(f"{target.name}: no such file or folder")
@@ -83,7 +77,7 @@ class FileSource:
             yield ScanUnit(self._index, "files", payload, size, work=work)
             units += 1
             total += size
-        unread = () if self._no_git else ((NOTE, int(self._in_worktree)), (INNER, self._inner))
+        unread = () if self._no_git else ((NOTE, int(self._in_worktree)), (INNER, left.notes[INNER]))
         notes = tuple((kind, count) for kind, count in unread if count)
         skipped = tuple(sorted(left.skipped.items()))
         named = tuple((reason, one.where) for reason, _ in skipped for one in left.named(reason))
@@ -99,38 +93,7 @@ class FileSource:
             named = filter(paths.keeps, map(os.fsencode, self._only.split("\0")))
             yield from ((path, _size(os.path.join(self._root, path))) for path in named)
             return
-        yield from self._below(paths, left, losses)
-
-    def _below(self, paths: PathTally, left: Totals, losses: list[Loss]) -> Iterator[tuple[bytes, int]]:
-        stack: list[tuple[bytes, Rules]] = [(b"", self._rules())]
-        while stack:
-            prefix, rules = stack.pop()
-            folders = []
-            entries = self._entries(prefix, losses)
-            for entry in entries:
-                path = prefix + entry.name
-                try:
-                    is_file = entry.is_file(follow_symlinks=False)
-                    is_folder = not is_file and entry.is_dir(follow_symlinks=False)
-                    if not paths.keeps(path + b"/" if is_folder else path):
-                        continue
-                    if not is_file and entry.is_symlink():
-                        left.skip("symlink", display_path(path))
-                    elif rules.ignored(path, is_folder=is_folder):
-                        left.skip("ignored", display_path(path))
-                    elif is_folder:
-                        if entry.name in GIT_OBJECTS and _is_repository(prefix, entries):
-                            left.skip("git-objects", display_path(path))
-                            self._inner += entry.name == b"objects"
-                        else:
-                            folders.append(path + b"/")
-                    elif is_file:
-                        yield path, entry.stat(follow_symlinks=False).st_size
-                    else:
-                        left.skip("special", display_path(path))
-                except OSError as err:
-                    losses.append(Loss("unreadable", display_path(path), err.strerror or str(err)))
-            stack.extend((path, rules.within(self._above + path, path)) for path in reversed(folders))
+        yield from Walk(self._root, paths, left, losses).files(self._rules())
 
     def _rules(self) -> Rules:
         """The ignore rules: Git's inside a worktree; elsewhere none, unless the `gitignore` option is set."""
@@ -140,13 +103,32 @@ class FileSource:
             return IgnoreRules().within(self._root, b"") if self._gitignore else EveryFile()
         return found
 
-    def _entries(self, prefix: bytes, losses: list[Loss]) -> list[os.DirEntry[bytes]]:
-        try:
-            with os.scandir(self._above + prefix) as found:
-                return sorted(found, key=attrgetter("name"))
-        except OSError as err:
-            losses.append(Loss("unreadable", display_path(prefix) or ".", err.strerror or str(err)))
-            return []
+    @property
+    def key_orders(self) -> int:
+        """One for a whole folder. Anything else is not divided."""
+        return int(self._is_folder and not self._only)
+
+    def list_range(self, span: Span) -> Iterator[ListedUnit]:
+        """Yield the units of a range of keys. Only the folders that reach into it are read."""
+        from gossip.connectors.files.ranges import RangeWalk, path_key
+        from gossip.connectors.ranges import RangeListing
+
+        listing, rules = RangeListing(self._selection), self._rules()
+        walk = RangeWalk(self._root, listing, span, notes=not self._no_git)
+        if self._in_worktree and not (self._no_git or span.after):
+            listing.left.notes[NOTE] = 1
+        for paths, size, work in batched(listing.tracked(walk.files(rules)), incremental=True):
+            yield listing.listed(
+                path_key(paths[-1]), ScanUnit(self._index, "files", paths, size, work=work), len(paths)
+            )
+        yield listing.listed()
+
+    def sample(self, span: Span) -> Iterator[Sampled]:
+        """Yield the keys of a range."""
+        from gossip.connectors.files.ranges import Sampler
+
+        self._sampler = self._sampler or Sampler(self._root, self._selection, self._rules())
+        return self._sampler.sample(span)
 
     reach = ""
     """Empty, because the place of a file does not depend on refs."""
@@ -199,11 +181,6 @@ class FileSource:
             yield from open_file(os.path.join(self._root, path), path)
         elif os.path.isfile(self._root):
             yield from open_file(self._root, path, follow=True)
-
-
-def _is_repository(prefix: bytes, entries: list[os.DirEntry[bytes]]) -> bool:
-    """Whether a folder is a Git directory."""
-    return prefix.endswith(GIT_FOLDER + b"/") or {entry.name for entry in entries} >= GIT_PARTS
 
 
 def _size(path: bytes) -> int:

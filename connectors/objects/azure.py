@@ -35,8 +35,9 @@ class AzureStore(BucketStore):
 
         return sync(fs.loop, request)
 
-    def _page(self, bucket: str, prefix: str, token: str | None) -> Page:
+    def _page(self, bucket: str, prefix: str, token: str | None, after: str = "") -> Page:
         async def page(client: Any, options: dict[str, Any]) -> Page:
+            options |= {"start_from": after} if after else {}
             blobs = client.list_blobs(name_starts_with=prefix or None, results_per_page=PAGE_KEYS, **options)
             pages = blobs.by_page(continuation_token=token)
             return [_entry(blob) async for blob in await anext(pages)], pages.continuation_token

@@ -24,24 +24,39 @@ class BucketStore(Store):
 
     def entries(self) -> Iterator[Listed]:
         """Yield the objects, one page in memory at a time, and then the object that has the prefix as its name."""
+        empty = True
+        for entry in self.listing():
+            empty = False
+            if not self.is_marker(entry):
+                yield entry
+        yield from self.namesake(empty=empty)
+
+    def listing(self, after: str = "") -> Iterator[Entry]:
+        """Yield the objects below the prefix, markers included. Most stores leave out those up to `after`."""
         bucket, prefix = self._parts
         if not bucket:
             raise NotThereError(f"{self.place.shown}: name a bucket")
         folder = f"{prefix}/" if prefix else ""
-        empty = True
-        for entry in self._pages(folder):
-            empty = False
-            if not (entry.key.endswith("/") and entry.size == 0):  # consoles create such keys to show empty folders
-                yield entry._replace(key=entry.key[len(folder) :])
+        for entry in self._pages(folder, after and folder + after):
+            yield entry._replace(key=entry.key[len(folder) :])
+
+    @staticmethod
+    def is_marker(entry: Entry) -> bool:
+        """Whether an entry of `listing` is one of the keys that consoles create to show empty folders."""
+        return entry.size == 0 and (entry.key.endswith("/") or not entry.key)
+
+    def namesake(self, *, empty: bool) -> Iterator[Listed]:
+        """Yield the object that has the prefix as its name. It must exist if the listing was `empty`."""
+        prefix = self._parts[1]
         if prefix and empty:
             yield self._one()
         elif prefix and not self.place.url.endswith("/"):
             yield from self._beside()
 
-    def _pages(self, prefix: str) -> Iterator[Entry]:
+    def _pages(self, prefix: str, after: str = "") -> Iterator[Entry]:
         token = None
         while True:
-            entries, following = self.ask("", partial(self._page, self._parts[0], prefix, token))
+            entries, following = self.ask("", partial(self._page, self._parts[0], prefix, token, after))
             if following and following == token:
                 raise PermanentError(f"{self.place.shown}: the store gives one page of its listing again and again")
             yield from entries
@@ -92,8 +107,8 @@ class BucketStore(Store):
         return bucket, "/".join(part for part in (prefix, key) if part)
 
     @abstractmethod
-    def _page(self, bucket: str, prefix: str, token: str | None) -> Page:
-        """Return one page of the objects whose names start with `prefix`."""
+    def _page(self, bucket: str, prefix: str, token: str | None, after: str = "") -> Page:
+        """Return one page of the objects whose names start with `prefix`, in a listing that begins near `after`."""
 
     @abstractmethod
     def _head(self, bucket: str, name: str) -> Entry:

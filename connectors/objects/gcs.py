@@ -22,8 +22,9 @@ _ERROR_BYTES_MAX = 64 * 1024
 class GcsStore(AnswerStore, BucketStore):
     """Reads objects as they are stored. One with `Content-Encoding: gzip` is later unpacked like any gzip file."""
 
-    def _page(self, bucket: str, prefix: str, token: str | None) -> Page:
+    def _page(self, bucket: str, prefix: str, token: str | None, after: str = "") -> Page:
         params = {"prefix": prefix, "maxResults": str(PAGE_KEYS), "fields": f"items({_FIELDS}),nextPageToken"}
+        params |= {"startOffset": after} if after else {}
         page = self._run(_get_json, f"b/{quote(bucket)}/o", params | ({"pageToken": token} if token else {}))
         return list(map(_entry, page.get("items", ()))), page.get("nextPageToken")
 

@@ -30,10 +30,10 @@ class S3Store(AnswerStore, BucketStore):
                 raise ForeignError(f"{NOT_THE_STORE} (HTTP 404)") from err
             raise
 
-    def _page(self, bucket: str, prefix: str, token: str | None) -> Page:
+    def _page(self, bucket: str, prefix: str, token: str | None, after: str = "") -> Page:
         params = {"Bucket": bucket, "Prefix": prefix, "MaxKeys": PAGE_KEYS}
-        way, _, place = (token or "").partition(" ")
-        page = self._run(self._call, "list_objects_v2", params | ({way: place} if token else {}))
+        way, _, place = (token or f"StartAfter {after}").partition(" ")
+        page = self._run(self._call, "list_objects_v2", params | ({way: place} if place else {}))
         if not page.keys() & {"Contents", "IsTruncated", "KeyCount", "Name"}:
             raise ForeignError(NOT_THE_STORE)
         entries = [Entry(one["Key"], int(one["Size"]), version_of(one)) for one in page.get("Contents", ())]

@@ -6,7 +6,7 @@ import os
 from collections import Counter
 from dataclasses import replace
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 from zlib import crc32
 
 from blake3 import blake3
@@ -14,11 +14,13 @@ from blake3 import blake3
 from gossip.connectors.disk.presence import ReadHead
 from gossip.connectors.objects.access import endpoint_of, identity_of, with_login
 from gossip.connectors.objects.azure import AzureStore
+from gossip.connectors.objects.buckets import BucketStore
 from gossip.connectors.objects.chains import ArchiveStore
 from gossip.connectors.objects.entries import Entry, Listed, Note
 from gossip.connectors.objects.gcs import GcsStore
 from gossip.connectors.objects.github import GithubStore
 from gossip.connectors.objects.names import ARCHIVES, Place, check_protocol, parse_url
+from gossip.connectors.objects.ranges import SLASHES, entries_in, key_of, sampled_entries
 from gossip.connectors.objects.reading import Reader
 from gossip.connectors.objects.retry_deadline import RetryPolicy, usual_policy
 from gossip.connectors.objects.s3 import S3Store
@@ -26,8 +28,10 @@ from gossip.connectors.objects.sftp import SftpStore
 from gossip.connectors.objects.stores import Store
 from gossip.connectors.objects.threads import Threads
 from gossip.connectors.objects.web import WebStore, is_index
+from gossip.connectors.ranges import RangeListing
 from gossip.schemas.errors import GossipError
 from gossip.schemas.queries import Query
+from gossip.schemas.ranges import ListedUnit, Sampled, Span
 from gossip.schemas.selection import EVERYTHING, PathTally, Selection
 from gossip.schemas.summary import Loss
 from gossip.schemas.units import HistoryUnit, PlanReport, ScanUnit, Target
@@ -104,22 +108,34 @@ class ObjectSource:
         losses: list[Loss] = []
         notes: Counter[str] = Counter()
         paths = PathTally(self._selection)
-
-        def entries() -> Iterator[Entry]:
-            for one in self._listed(paths):
-                if isinstance(one, Entry):
-                    yield one
-                elif isinstance(one, Note):
-                    notes[one.kind] += 1
-                else:
-                    losses.append(one)
-
         units = total = 0
-        for batch in batched(entries()):
-            size = sum(max(0, entry.size) for entry in batch)
-            yield ScanUnit(self._target.index, KIND, tuple(tuple(entry) for entry in batch), size)
-            units, total = units + 1, total + size
+        for batch in batched(_objects(self._listed(paths), notes, losses)):
+            yield (unit := self._unit(batch))
+            units, total = units + 1, total + unit.bytes
         yield paths.added_to(PlanReport(self._target.index, units, 0, total, tuple(losses), notes=tuple(notes.items())))
+
+    def _unit(self, batch: list[Entry]) -> ScanUnit:
+        size = sum(max(0, entry.size) for entry in batch)
+        return ScanUnit(self._target.index, KIND, tuple(tuple(entry) for entry in batch), size)
+
+    @property
+    def key_orders(self) -> int:
+        """The number of orders that a bucket may have. Other stores are not divided."""
+        return len(SLASHES) if isinstance(self._opened(), BucketStore) else 0
+
+    def list_range(self, span: Span) -> Iterator[ListedUnit]:
+        """Yield the units of a range of a bucket's keys."""
+        listing = RangeListing(self._selection)
+        listed = _objects(entries_in(cast("BucketStore", self._opened()), span), listing.left.notes, listing.losses)
+        for batch in batched(listing.tracked(entry for entry in listed if listing.paths.keeps(self._path(entry.key)))):
+            yield listing.listed(key_of(batch[-1].key, span.order), self._unit(batch), len(batch))
+        yield listing.listed()
+
+    def sample(self, span: Span) -> Iterator[Sampled]:
+        """Yield the keys of a range of a bucket, including those that are not scanned."""
+        store, excludes = cast("BucketStore", self._opened()), self._selection.excludes
+        for key, entry in sampled_entries(store, span):
+            yield Sampled(key, _ends_unit(entry) and not (store.is_marker(entry) or excludes(self._path(entry.key))))
 
     def _listed(self, paths: PathTally) -> Iterator[Listed]:
         """Yield the store's listing without excluded objects and their losses."""
@@ -158,9 +174,8 @@ class ObjectSource:
 
     def head(self) -> Head:
         """Return a `Head` that checks the current objects."""
-        return (_WebHead if self._place.protocol in ("http", "https") else _RemoteHead)(
-            self._open_path, self._selection
-        )
+        web = self._place.protocol in ("http", "https")
+        return (_WebHead if web else _BucketHead if self.key_orders else _RemoteHead)(self._open_path, self._selection)
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """Yield the objects of a unit, reading ahead."""
@@ -221,6 +236,17 @@ class _RemoteHead(ReadHead):
         return seen.present is not False if self._selection.excludes(os.fsencode(seen.path)) else super().holds(seen)
 
 
+class _BucketHead(_RemoteHead):
+    """The head of a bucket. One machine checks all of its occurrences, so it does that concurrently."""
+
+    def prefetch(self, seen: Iterable[Seen]) -> None:
+        """Read the current versions of the objects that `holds` will be asked about."""
+        paths = {one.path for one in seen if not self._selection.excludes(os.fsencode(one.path))}
+        unknown = sorted(paths - self._versions.keys())
+        self._versions.update(zip(unknown, Threads(READS_AT_ONCE).map(self._read, unknown), strict=True))
+        self.losses.sort(key=lambda loss: loss.where)
+
+
 class _WebHead(_RemoteHead):
     """The head of a web server, whose 404 cannot be distinguished from a proxy's temporary routing failure."""
 
@@ -241,6 +267,22 @@ def _text(entry: Entry) -> bytes:
     return f"{entry.key}\0{entry.size}\0{version}\0".encode("utf-8", "surrogateescape")
 
 
+def _objects(listed: Iterable[Listed], notes: Counter[str], losses: list[Loss]) -> Iterator[Entry]:
+    """Yield the objects of a listing, and collect its notes and losses."""
+    for one in listed:
+        if isinstance(one, Entry):
+            yield one
+        elif isinstance(one, Note):
+            notes[one.kind] += 1
+        else:
+            losses.append(one)
+
+
+def _ends_unit(entry: Entry) -> bool:
+    """Whether an object is the last of its unit, whichever objects precede it."""
+    return entry.size >= UNIT_BYTES or crc32(entry.key.encode("utf-8", "surrogateescape")) % UNIT_OBJECTS_MEAN == 0
+
+
 def batched(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
     """Group entries into units of about UNIT_BYTES and at most UNIT_OBJECTS_MAX objects. The object that the target
     itself names always gets its own unit. Entries listed before an error are yielded before it is raised.
@@ -254,8 +296,7 @@ def batched(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
                 continue
             batch.append(entry)
             total += max(0, entry.size)
-            last = crc32(entry.key.encode("utf-8", "surrogateescape")) % UNIT_OBJECTS_MEAN == 0
-            if last or total >= UNIT_BYTES or len(batch) >= UNIT_OBJECTS_MAX:
+            if _ends_unit(entry) or total >= UNIT_BYTES or len(batch) >= UNIT_OBJECTS_MAX:
                 yield batch
                 batch, total = [], 0
     except GossipError:

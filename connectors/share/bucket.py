@@ -28,6 +28,7 @@ _NO_RECORD = re.compile(r"NoSuchKey|BlobNotFound|blob does not exist")
 _TOO_MANY = re.compile(r"429 Too Many Requests")
 _ATTEMPTS = 3
 """Most attempts of a write that is answered with 429. The client's own retries are over in less than a second."""
+_DELETED_AT_ONCE = 256
 _T = TypeVar("_T")
 
 
@@ -78,6 +79,12 @@ class BucketStore:
     def delete(self, name: str) -> None:
         """See `Store`."""
         _outlasting_limit(lambda: self._delete(name))
+
+    def clear(self, folder: str) -> None:
+        """See `Store`."""
+        with self._client(f"remove {folder}") as client:
+            for page in client.list(folder, chunk_size=_DELETED_AT_ONCE):
+                client.delete([one["path"] for one in page])
 
     def _delete(self, name: str) -> None:
         with self._client(f"remove {name}") as client, self._paced(name):

@@ -15,6 +15,7 @@ import errno
 import os
 import re
 import secrets
+import shutil
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future, wait
@@ -62,6 +63,10 @@ class FolderStore:
     def delete(self, name: str) -> None:
         """See `Store`."""
         self._run(f"remove {name}", lambda: _delete(os.path.join(self._root, name)))
+
+    def clear(self, folder: str) -> None:
+        """See `Store`."""
+        self._run(f"remove {folder}", lambda: shutil.rmtree(os.path.join(self._root, folder), ignore_errors=True))
 
     def _run(self, doing: str, work: Callable[[], _T]) -> _T:
         """Run `work` on a thread that can be abandoned: a call to a mount whose server is down never returns."""

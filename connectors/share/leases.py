@@ -28,7 +28,7 @@ from gossip.engine.shards.cursor import Cursor
 from gossip.engine.shards.records import Lease, ParkReason, Shard, ShardStatus
 from gossip.schemas.errors import GossipError
 
-_OP = 1
+OP = 1
 """The id of every operation. Records keep no operation log, because a repeated put is recognised by its bytes."""
 _DONE = "done"
 """A folder with an empty record for each finished shard, so that one listing replaces a request per shard."""
@@ -119,7 +119,7 @@ class Leases:
         """Extend the lease, and store a change and the cursor. Raises LostShardError, as do the next two methods."""
 
         def step(state: Shard, lease: Lease, now: int) -> Shard:
-            return transitions.renew(_at(state, lease, now, cursor), lease, now, self._duration)[0].shard
+            return transitions.renew(at_cursor(state, lease, now, cursor), lease, now, self._duration)[0].shard
 
         return self._update(shard, change, step)
 
@@ -127,7 +127,7 @@ class Leases:
         """Release a shard, so that any machine can claim it."""
 
         def step(state: Shard, lease: Lease, now: int) -> Shard:
-            return transitions.release(_at(state, lease, now, cursor), lease, now).shard
+            return transitions.release(at_cursor(state, lease, now, cursor), lease, now).shard
 
         return self._update(shard, change, step)
 
@@ -135,12 +135,12 @@ class Leases:
         """Finish a shard. It is released if it has targets to retry, and otherwise parked if it has parked targets."""
 
         def step(state: Shard, lease: Lease, now: int) -> Shard:
-            state, record = _at(state, lease, now, cursor), change(self._read[shard][0])
+            state, record = at_cursor(state, lease, now, cursor), change(self._read[shard][0])
             if record.deaths or record.tried:
                 return transitions.release(state, lease, now).shard
             if record.parked:
-                return transitions.park(state, lease, now, _OP, ParkReason.TOO_MANY_ERRORS).shard
-            return transitions.complete(state, lease, now, _OP).shard
+                return transitions.park(state, lease, now, OP, ParkReason.TOO_MANY_ERRORS).shard
+            return transitions.complete(state, lease, now, OP).shard
 
         if self._update(shard, change, step).shard.status is ShardStatus.DONE:
             with suppress(GossipError):  # the shard's record says it too
@@ -155,9 +155,7 @@ class Leases:
                 return found
             if state.hold is None or state.hold.owner != self._owner:
                 raise LostShardError(f"shard {shard} was taken over by another machine")
-            if not state.leased(now):  # expired, but if the put succeeds, nobody else has claimed it
-                state = transitions.acquire(state, TENANT, self._owner, now, self._duration)[0].shard
-            lease = Lease(TENANT, RUN, shard, self._owner, state.fence, now + self._duration)
+            state, lease = own_lease(state, self._owner, now, self._duration)
             record = replace(change(found), shard=step(state, lease, now))
             try:
                 self._keep(shard, record, write_shard(self._store, record, tag))
@@ -175,11 +173,18 @@ class Leases:
         return int(self._clock() * 1000)
 
 
-def _at(state: Shard, lease: Lease, now: int, cursor: bytes | None) -> Shard:
+def own_lease(state: Shard, owner: int, now: int, duration: int) -> tuple[Shard, Lease]:
+    """Return a shard whose record names this holder, and its lease."""
+    if not state.leased(now):  # expired, but if the next put succeeds, nobody else has claimed it
+        state = transitions.acquire(state, TENANT, owner, now, duration)[0].shard
+    return state, Lease(TENANT, RUN, state.id, owner, state.fence, now + duration)
+
+
+def at_cursor(state: Shard, lease: Lease, now: int, cursor: bytes | None) -> Shard:
     """Return the shard with its cursor advanced."""
     if cursor is None:
         return state
-    return replace(transitions.checkpoint(state, lease, now, _OP, Cursor(cursor)).shard, ops=())
+    return replace(transitions.checkpoint(state, lease, now, OP, Cursor(cursor)).shard, ops=())
 
 
 def read_unparked(store: Store) -> tuple[dict[str, int], str | None]:

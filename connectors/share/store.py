@@ -54,6 +54,9 @@ class Store(Protocol):
     def delete(self, name: str) -> None:
         """Remove a record that is never written again, if it is there."""
 
+    def clear(self, folder: str) -> None:
+        """Remove all records below a folder that is not used again."""
+
 
 def tag_after_failure(store: Store, name: str, data: bytes, tag: str | None, failure: GossipError) -> str:
     """Return the new tag if a put that seemed to fail was applied: a client's retry is refused for its own write.

@@ -93,19 +93,29 @@ class Unreported:
 
 
 def _line(target_id: str, finding: Finding) -> bytes:
-    record = {"target_id": target_id, "finding": finding._asdict() | _NOT_STORED}
+    record = {"target_id": target_id, "finding": finding_fields(finding)}
     return json.dumps(record, separators=(",", ":")).encode() + b"\n"
 
 
 def _parsed(line: bytes) -> Kept | None:
-    """Return the finding of a line, or None if the line is empty or incomplete. Unknown fields are ignored."""
+    """Return the finding of a line, or None if the line is empty or incomplete."""
     try:
         record = json.loads(line)
-        fields = {name: _frozen(value) for name, value in record["finding"].items() if name in Finding._fields}
-        fields["parts"] = tuple(Part(*part[: len(Part._fields)]) for part in fields["parts"])
-        return record["target_id"], Finding(**fields)
+        return record["target_id"], finding_from(record["finding"])
     except (ValueError, LookupError, TypeError, AttributeError):
         return None
+
+
+def finding_fields(finding: Finding) -> dict[str, Any]:
+    """Return the fields of a finding for JSON, without its secret."""
+    return finding._asdict() | _NOT_STORED
+
+
+def finding_from(stored: dict[str, Any]) -> Finding:
+    """Return the finding whose fields were read from JSON. Unknown fields are ignored."""
+    fields = {name: _frozen(value) for name, value in stored.items() if name in Finding._fields}
+    fields["parts"] = tuple(Part(*part[: len(Part._fields)]) for part in fields["parts"])
+    return Finding(**fields)
 
 
 def _frozen(value: Any) -> Any:

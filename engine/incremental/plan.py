@@ -6,11 +6,12 @@ drops the units that the ledger has. So it does not matter when or how the last 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 
 from gossip.engine.identity import unit_id
-from gossip.engine.incremental.decision import Decision, decide
+from gossip.engine.incremental.decision import Decided, Decision, decide
 from gossip.engine.incremental.head import HeadVersion
 from gossip.engine.incremental.records import Records, is_whole_target
 from gossip.engine.incremental.totals import PlanCounter
@@ -26,29 +27,60 @@ def incremental_plan(
     source: IncrementalSource, records: Records, state: LedgerState
 ) -> Iterator[ScanUnit | HistoryUnit | PlanReport]:
     """The source's plan, less the units that the ledger makes unnecessary. The source's errors propagate."""
-    covered, known = _coverage(source, state)
-    parked: list[Loss] = []
-    version, counter = HeadVersion(source), PlanCounter(source, records, state)
-    units = size = 0
-    for item, scanned_before in _named(source, records.item, state, covered, counter.repeated):
+    builder = PlanBuilder(source, records, state)
+    for item, scanned_before in _named(source, records.item, state, builder.covered, builder.counter.repeated):
         if isinstance(item, ScanUnit):
-            version.add(item)
-            decision, name, losses = decide(item.id, state, source.reach, records.item if scanned_before else None)
-            if decision in (Decision.SCAN, Decision.SCAN_SOME_RULES):
-                units, size = units + 1, size + item.bytes
-                again = state.again if decision is Decision.SCAN_SOME_RULES else None
-                yield replace(item, id=name, policy=state.policy, again=again)
-                continue
-            counter.add(name, item.kind)
-            if decision is Decision.PARKED:
-                parked += losses
-            elif decision is Decision.LOST and not covered:  # otherwise `_coverage` has listed them
-                known += losses
-        elif isinstance(item, PlanReport):
-            report = replace(item, units=units, bytes=size, losses=(*item.losses, *parked), known=tuple(known))
-            yield _with_marks(replace(report, coverage=counter.planned(item)), records, state, version.text())
+            builder.version.add(item)
+            if (unit := builder.needed(item, scanned_before=scanned_before)) is not None:
+                yield unit
         else:
-            yield item
+            yield builder.report(item) if isinstance(item, PlanReport) else item
+
+
+def named_unit(source: IncrementalSource, item_id: bytes, unit: ScanUnit) -> ScanUnit:
+    """Return a unit with the id that its content has in every run."""
+    return replace(unit, id=unit_id(item_id, unit.kind, source.content_key(unit)).hex())
+
+
+def unit_to_scan(unit: ScanUnit, state: LedgerState, decided: Decided | None = None) -> ScanUnit | None:
+    """Return a named unit with its policy and rules, or None if it needs no scan. A history must give `decided`."""
+    decision, name, _ = decided or decide(unit.id, state, "")
+    if decision not in (Decision.SCAN, Decision.SCAN_SOME_RULES):
+        return None
+    return replace(unit, id=name, policy=state.policy, again=None if decision is Decision.SCAN else state.again)
+
+
+class PlanBuilder:
+    """Decides on the units of one plan, and adds them up for its report. The caller adds each to `version`."""
+
+    def __init__(self, source: IncrementalSource, records: Records, state: LedgerState) -> None:
+        self._source, self._records, self._state = source, records, state
+        self.covered, self._known = _coverage(source, state)
+        self.version, self.counter = HeadVersion(source), PlanCounter(source, records, state)
+        self._unfinished: list[Loss] = []
+        self._units = self._bytes = 0
+
+    def needed(self, unit: ScanUnit, *, scanned_before: bool = False, instead: Sequence[Loss] = ()) -> ScanUnit | None:
+        """Return a named unit if it is to be scanned. Any losses in `instead` are reported in place of that scan."""
+        decided = decide(unit.id, self._state, self._source.reach, self._records.item if scanned_before else None)
+        to_scan = unit_to_scan(unit, self._state, decided)
+        if to_scan is not None and not instead:
+            self._units, self._bytes = self._units + 1, self._bytes + unit.bytes
+            return to_scan
+        self.counter.add(decided.unit_id, unit.kind)
+        if to_scan is not None:
+            self._unfinished += instead
+        elif decided.decision is Decision.PARKED:
+            self._unfinished += decided.losses
+        elif decided.decision is Decision.LOST and not self.covered:  # otherwise `_coverage` has listed them
+            self._known += decided.losses
+        return None
+
+    def report(self, listing: PlanReport) -> PlanReport:
+        """Return the plan's report with its marks, given the source's own report."""
+        losses, coverage = (*listing.losses, *self._unfinished), self.counter.planned(listing)
+        report = replace(listing, units=self._units, bytes=self._bytes, losses=losses, known=tuple(self._known))
+        return _with_marks(replace(report, coverage=coverage), self._records, self._state, self.version.text())
 
 
 def _coverage(source: IncrementalSource, state: LedgerState) -> tuple[frozenset[str], list[Loss]]:
@@ -67,10 +99,7 @@ def _named(
 
     `repeated` receives the ids of the units whose content comes again in other units.
     """
-
-    def named(unit: ScanUnit) -> ScanUnit:
-        return replace(unit, id=unit_id(item_id, unit.kind, source.content_key(unit)).hex())
-
+    named = partial(named_unit, source, item_id)
     added = None if covered else _added(source, state.base)
     new = {unit.id: unit for unit in map(named, added or ())}
     repeated.update(new)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from bytewax import operators as op
 from bytewax.dataflow import Dataflow
 
+from gossip.operators.dividing import Divided
 from gossip.operators.emit import PARTITION, LocalSink, ResultSink
 from gossip.operators.epochs import Closing, Epochs
 from gossip.operators.planner_source import PlannerSource
@@ -16,6 +17,8 @@ from gossip.operators.rounds import Assigned, Polled
 from gossip.operators.scan import scan
 from gossip.operators.spread import Spread, WorkQueue
 from gossip.operators.units import Once
+from gossip.schemas.ranges import RangeResult
+from gossip.schemas.results import Mark, Result
 
 if TYPE_CHECKING:
     from gossip.operators.worker import Worker
@@ -69,7 +72,15 @@ def build_flow(worker: Worker, schedule: Once | Polled, writer: Callable[[], Res
         assignments = schedule.assignments if isinstance(schedule, Assigned) else None
         watched = isinstance(schedule, Polled) and not (assignments and assignments.once)
         hooks = CommitHooks(lambda err: writer().failed(err), member.committed, assignments, watched)
-        results = commit("commit", results, worker, hooks)
+        if isinstance(schedule, Divided):
+            # The results of key ranges go through the share's store, and reach their owner's flow by its planners.
+            of_ranges = op.branch("of_ranges", results, lambda result: isinstance(result, RangeResult))
+            totals = op.map("hand_back", of_ranges.trues, schedule.divider.exchange.hand_back)
+            delivered = op.filter("delivered", planned, lambda item: isinstance(item, Result | Mark))
+            durable = commit("commit", op.merge("to_commit", of_ranges.falses, delivered), worker, hooks)
+            results = op.merge("reported", durable, totals)
+        else:
+            results = commit("commit", results, worker, hooks)
     if member.units is not None:
         op.output("write", results, LocalSink(writer))
     else:

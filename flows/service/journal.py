@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from gossip.connectors.report.display import counted
 from gossip.engine.incremental.records import is_whole_target
 from gossip.flows.service.log import log
+from gossip.schemas.ranges import RangeTotals
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.stream import REFUSALS
 from gossip.schemas.summary import LOSSES_REMEMBERED_MAX, OWNERS_NOTE, Totals
@@ -121,6 +122,10 @@ class Journal:
 
     def write(self, result: Result) -> None:
         """Handle one result. Raises an output's error once no working output is left."""
+        if isinstance(result, RangeTotals) and result.helping:  # the round is another machine's
+            self._metrics.take(result)
+            self._report.write(result)
+            return
         target, name = result.target, self._targets[result.target].name
         if self._metrics.health is not None and self._metrics.health.take(result) and not self._quiet:
             self._log.recovered(name)

@@ -13,13 +13,15 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from multiprocessing.connection import Connection
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from gossip.connectors.lake.making import make_table
 from gossip.connectors.report.display import counted
 from gossip.connectors.share.leases import Leases, LostShardError, read_unparked
 from gossip.connectors.share.manifest import SHARDS, Manifest, agreed, folder_of, store_of
+from gossip.connectors.share.range_leases import Claimant
 from gossip.connectors.share.records import MachineRecord, Presence
 from gossip.connectors.share.store import Store
 from gossip.connectors.state import folder
@@ -29,8 +31,13 @@ from gossip.flows.process.errors import ClusterError, error_of
 from gossip.flows.run.keys import open_tenant_key
 from gossip.flows.service.log import log
 from gossip.flows.share.lease_manager import RENEWALS, LeaseManager, Workload
+from gossip.flows.share.ranges.manager import RangeManager
+from gossip.flows.share.ranges.owning import TargetDivider
+from gossip.flows.share.ranges.targets import DivisibleTargets
 from gossip.flows.share.session import SCAN, SharedSession
 from gossip.flows.share.settings import DEFAULT_KEY_WARNING, ShareSettings, by_shard
+from gossip.operators.dividing import Divided
+from gossip.operators.range_exchange import RangeExchange
 from gossip.operators.rounds import Assigned, Assignments
 from gossip.operators.shared import shared_counters
 from gossip.schemas.errors import FencedError, GossipError, MisuseError, RetryableError
@@ -83,6 +90,8 @@ class MachineInfo:
     record: Callable[[], MachineRecord]
     unparked: str | None
     """The tag that the record of unparked units had when the cluster began."""
+    ranges: Callable[[Claimant], RangeManager] | None = None
+    """Builds the manager of key ranges, if the machine divides large targets."""
 
 
 class LeaseProcess:
@@ -93,6 +102,10 @@ class LeaseProcess:
         self._presence = Presence(machine.store, machine.id)
         self._leases = Leases(machine.store, machine.id, work.lease, self._presence.now)
         self._manager = LeaseManager(self._presence.id, self._leases, work)
+        claimant = Claimant(machine.id, work.lease, self._presence.now)
+        self._managers: list[LeaseManager | RangeManager] = [self._manager]
+        if machine.ranges is not None:
+            self._managers.append(machine.ranges(claimant))
         self._status = LeaseStatus()
         self._heartbeat_due = 0.0
         self._outage_began: float | None = None
@@ -107,7 +120,8 @@ class LeaseProcess:
         except GossipError as err:
             failed(err)
         shutdown: Shutdown = self._pipe.recv()
-        self._manager.close(crashed=shutdown.crashed)
+        for manager in self._managers:
+            manager.close(crashed=shutdown.crashed)
         with suppress(GossipError):
             if shutdown.final and self._work.assignments.once:
                 self._presence.write(replace(self._record(), left=True))
@@ -125,7 +139,8 @@ class LeaseProcess:
             if now >= self._heartbeat_due or self._outage_began is not None:
                 self._heartbeat()
                 self._heartbeat_due = now + self._work.lease / RENEWALS
-            self._manager.step()
+            for manager in self._managers:
+                manager.step()
         except RetryableError as err:
             if self._outage_began is None:
                 self._outage_began = now
@@ -142,7 +157,8 @@ class LeaseProcess:
 
     def _heartbeat(self) -> None:
         manager, work = self._manager, self._work
-        manager.renew()
+        for each in self._managers:
+            each.renew()
         self._presence.write(self._record())
         manager.living = self._presence.living(work.lease)
         rank, machines = manager.living.index(self._presence.id), len(manager.living)
@@ -215,6 +231,12 @@ class Machine:
                 self._say(DEFAULT_KEY_WARNING)
         return SharedSession(replace(state, shards=manifest.lanes, unparked=unparked), to, store, manifest)
 
+    def schedule(self, poller: Poller, session: Session, *, once: bool) -> Divided:
+        """Return the schedule of one cluster, which divides large targets. With `once`, they are not polled again."""
+        plain, exchange = assigned(poller, session, once=once), RangeExchange(poller.targets.capacity)
+        divider = TargetDivider(self._store, DivisibleTargets(poller, session.memory), exchange, poller)
+        return Divided(plain.rounds, divider.poll, plain.assignments, divider, mirrors=poller)
+
     @contextmanager
     def leasing(
         self, schedule: Assigned, units: WorkQueue, poller: Poller, session: SharedSession, last: Callable[[], bool]
@@ -233,6 +255,9 @@ class Machine:
             info = MachineInfo(
                 self._store, self._id, lambda: self._record(len(poller.targets.current())), self._unparked
             )
+            if isinstance(schedule, Divided):
+                divider = cast("TargetDivider", schedule.divider)
+                info = replace(info, ranges=partial(RangeManager, divider, schedule, units, self._say))
             LeaseProcess(info, self._work(schedule, units, poller, session), theirs).run(failed)
 
         self.status, self._pipe, crashed = LeaseStatus(), ours, False
@@ -251,6 +276,8 @@ class Machine:
                 ours.send(Shutdown(crashed, last()))
                 end_child(manager, _SHUTDOWN_SECONDS)
             end_child(manager)
+            if isinstance(schedule, Divided):
+                schedule.divider.exchange.close()
 
     def tick(self) -> None:
         """Receive the messages of the lease process. Raises ClusterError if it has failed."""
@@ -299,7 +326,7 @@ class Machine:
 
 
 def assigned(poller: Poller, session: Session, *, once: bool) -> Assigned:
-    """The schedule of one cluster of a machine that has joined a share. With `once`, targets are not polled again."""
+    """A schedule that leaves each target to the one machine that it is assigned to. See `Machine.schedule`."""
     assignments = Assignments(poller.targets.capacity, session.state.shards, once=once)
     return Assigned(poller.schedule().rounds, poller, assignments, mirrors=poller)
 

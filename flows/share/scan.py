@@ -39,7 +39,7 @@ from gossip.flows.scan.summary import say_summary
 from gossip.flows.service.background import UPKEEP_SECONDS, Background, TableUpdates, tidy_lake
 from gossip.flows.service.loop import Service
 from gossip.flows.share.health import SharedHealth
-from gossip.flows.share.machine import Machine, assigned
+from gossip.flows.share.machine import Machine
 from gossip.flows.share.session import SCAN
 from gossip.flows.share.settings import LEASE_SECONDS, ShareSettings, digest_of, shared_key
 from gossip.flows.targets.ids import item_named
@@ -47,6 +47,7 @@ from gossip.flows.targets.mirrors import remotes_of, temporary_folder
 from gossip.flows.targets.naming import is_organisation
 from gossip.flows.targets.poller import Poller
 from gossip.schemas.errors import MisuseError
+from gossip.schemas.ranges import RangeTotals
 from gossip.schemas.results import TargetEnd
 from gossip.schemas.summary import EXIT_CLEAN, EXIT_SIGNAL
 
@@ -128,6 +129,8 @@ class SharedScan(Service):
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
         self._unlisted = [] if options.expansion is None else options.expansion.losses
         self._ended: set[int] = set()
+        self._ranged: set[int] = set()
+        """The targets of which this machine has scanned key ranges."""
         self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
         """The transient losses of each target's last round. A retry, on any machine, may still read that content."""
 
@@ -171,7 +174,7 @@ class SharedScan(Service):
     def cluster(self) -> bool:
         """Run a cluster; another one follows only after a failure."""
         machine, processes = self._machine, self._options.jobs or usable_cpus()
-        schedule = assigned(self._poller, self._session, once=True)
+        schedule = machine.schedule(self._poller, self._session, once=True)
         flows, rounds = (
             self._scan.cluster(processes, schedule, epochs=self.prepare_recovery(processes)),
             schedule.rounds,
@@ -204,6 +207,10 @@ class SharedScan(Service):
     def _write(self, result: Result) -> None:
         target = result.target
         self._machine.count(result)
+        if isinstance(result, RangeTotals):
+            self._ranged.add(target)
+            self._report.write(result)
+            return
         self._health.take(result)
         result.losses = self._health.reported_losses(result)
         if target in self._ended:  # the target is being retried
@@ -248,6 +255,8 @@ class SharedScan(Service):
             return ["Next: run it again, or leave the rest to the other machines"]
         own = f"{len(self._ended):,} of {counted(len(self._poller.config.targets), 'target')}"
         lines = [f"The share {name} is done; this machine had {own}"]
+        if helped := len(self._ranged - self._ended):
+            lines.append(f"It helped with {counted(helped, 'large target')}, whose findings other machines report")
         if self._unlisted:
             lines.append("Its listing was incomplete; once the cause is fixed, the same command scans the rest")
         if parked:

@@ -22,6 +22,7 @@ from gossip.connectors.share.listings import read_listings
 from gossip.connectors.share.manifest import Manifest, folder_of, read_manifest, store_of, successor_of
 from gossip.flows.process.command_line import command
 from gossip.flows.service.health_report import ALL_IN_JSON, health_lines, health_report, with_lake
+from gossip.flows.share.ranges.status import large_target_lines, read_large_targets
 from gossip.flows.share.session import SCAN
 from gossip.schemas.errors import MisuseError
 from gossip.schemas.health import Health
@@ -67,6 +68,7 @@ def read_share(lake: Location, name: str) -> dict[str, Any]:
         "machines": sorted(rows, key=lambda row: (row["name"], row["id"])),
         "parked_targets": dict(sorted(pair for record in shards for pair in record.parked.items())),
         "parked_units": parked,
+        **({"large_targets": large} if (large := read_large_targets(store, now)) else {}),
         **_organisations(lake, store, name),
     }
 
@@ -147,6 +149,8 @@ def share_lines(status: dict[str, Any]) -> Iterator[str]:
             f"{size_of(machine['bytes'])} ({size_of(int(machine['bytes'] / seconds))}/s), "
             f"{counted(machine['findings'], 'finding')}"
         )
+    names = {machine["id"]: machine["name"] for machine in status["machines"]}
+    yield from large_target_lines(status.get("large_targets", []), names)
     parked = [f"{name}: {why}" for name, why in status["parked_targets"].items()]
     parked += [f"unit {unit}" for unit in status["parked_units"]]
     yield "Parked:" if parked else "Parked: nothing"

@@ -29,7 +29,7 @@ from gossip.flows.service.log import log
 from gossip.flows.service.loop import Service
 from gossip.flows.service.metrics import CommitClock
 from gossip.flows.share.health import SharedHealth
-from gossip.flows.share.machine import Machine, assigned
+from gossip.flows.share.machine import Machine
 from gossip.flows.share.session import WATCH, SharedSession
 from gossip.flows.targets.poller import Poller
 from gossip.flows.watch.catalog import CatalogFollower
@@ -131,7 +131,7 @@ class Watch(Service):
         session = self._session(settings)
         scan = Scan(config, session, detector=detector)
         session.send_rest()
-        schedule = poller.schedule() if self._machine is None else assigned(poller, session, once=False)
+        schedule = poller.schedule() if self._machine is None else self._machine.schedule(poller, session, once=False)
         # After `gossip unpark`, all targets are planned again at once.
         schedule = replace(schedule, conditions=repr(sorted(self._state.unparked.items())))
         schedule = replace(

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import os
 import shutil
-import socket
 import subprocess
 import sys
 import urllib.error
 import urllib.request
-from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -18,11 +16,9 @@ from tests.support import s3
 from tests.support.cli import ROOT, gossip, scan
 from tests.support.hooks import secret
 from tests.support.packages import needs
-from tests.support.workflows import load
+from tests.support.seaweed import SERVICES, store_command
 
-SERVICES = load("deploy/docker/compose.yml")["services"]
 ENDPOINT = "http://store:9000"
-_OTHER_PORTS = ("master.port", "volume.port", "filer.port")
 
 
 def make_bucket(endpoint: str) -> tuple[int, str]:
@@ -31,17 +27,6 @@ def make_bucket(endpoint: str) -> tuple[int, str]:
     command = [sys.executable, "-c", program, *SERVICES["bucket"]["command"]]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     return done.returncode, done.stdout + done.stderr
-
-
-def store_command(folder: Path) -> tuple[list[str], int]:
-    """The command that the image makes of the service's, moved to free ports of loopback, and the port of S3."""
-    first, *options = SERVICES["store"]["command"]
-    assert {"-s3.port=9000", "-s3.ip.bind=0.0.0.0"} <= set(options)
-    names = [name + suffix for name in ("s3.port", *_OTHER_PORTS) for suffix in ("", ".grpc")]
-    with ExitStack() as held:
-        ports = {name: held.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for name in names}
-    moved = ["-s3.ip.bind=127.0.0.1", *(f"-{name}={port}" for name, port in ports.items())]
-    return ["weed", first, f"-dir={folder}", "-volume.max=0", *options, *moved], ports["s3.port"]
 
 
 def test_the_stack_does_not_start_without_keys(monkeypatch: pytest.MonkeyPatch) -> None:
