@@ -8,6 +8,7 @@ page of keys follows divides the range at the outermost level at which there is 
 from __future__ import annotations
 
 import string
+import sys
 from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from os.path import commonprefix
@@ -18,7 +19,8 @@ from gossip.schemas.ranges import Sampled
 
 PAGE_KEYS = 1000
 """The keys of one listing request. Fewer are not worth a shard."""
-SAMPLES_MAX = 12
+SAMPLES_MAX, _SAMPLES_ENOUGH = 12, 3
+"""Most samples for finding any split point, and for finding a better one."""
 _SAMPLE_KEYS_MAX = 20 * PAGE_KEYS
 """If filters exclude most keys, it may take several pages to find one that ends a unit."""
 _ALPHABETS = (string.digits, string.ascii_lowercase, string.ascii_uppercase)
@@ -41,7 +43,7 @@ def sampled_cut(listed: Sequence[bytes], ceiling: bytes, sample: Callable[[bytes
     cut = start = b""
     for attempt in range(SAMPLES_MAX):
         guesses = [guess for guess in _guesses(listed, ceiling) if guess > cut]
-        if not guesses:
+        if not guesses or (cut and attempt >= _SAMPLES_ENOUGH):
             break
         # The highest guess is right for evenly spread keys. Bisection gets past a long common prefix.
         guess = guesses[len(guesses) // 2 if attempt else 0]
@@ -70,15 +72,23 @@ def _guesses(listed: Sequence[bytes], ceiling: bytes) -> list[bytes]:
     guesses = {
         last[:at].encode("utf-8", "surrogateescape") + raised.encode("utf-8", "ignore")
         for at in range(outermost, min(innermost + 1, len(last)))
+        if at in (outermost, outermost + 1, innermost) or not _inside_word(last, at)
         for raised in _raised(last[at], top[at : at + 1] if at == outermost else "")
     }
     return sorted((key for key in guesses if key > listed[-1] and (key < ceiling or not ceiling)), reverse=True)
 
 
+def _inside_word(key: str, at: int) -> bool:
+    """Whether a letter follows another one. Neighbouring names seldom differ first at such a place."""
+    return key[at - 1 : at + 1].isalpha()
+
+
 def _raised(character: str, limit: str) -> str:
     """Return the next character, and the one halfway to `limit` or to the end of its alphabet; none for a separator."""
     if not character.isascii():
-        return chr(min(ord(character) + 1, 0x10FFFF)) + chr((ord(character) + ord(limit or character) + 1) // 2)
+        code = ord(character)
+        end = ord(limit) if limit else 1 << code.bit_length()
+        return "".join(chr(min(one, sys.maxunicode)) for one in (code + 1, (code + end + 1) // 2))
     used = sorted("".join(letters for letters in _ALPHABETS if character in letters or (limit and limit in letters)))
     above = [one for one in used if one > character and (one <= limit or not limit)]
     if not above:

@@ -30,11 +30,11 @@ from gossip.schemas.units import ScanUnit
 UNITS_PER_WORKER = 4
 """Units that are in the dataflow at once, for each worker. These can no longer be split off."""
 _BYTES_PER_WORKER = 32 << 20
-AHEAD_OBJECTS = 2 * PAGE_KEYS
+AHEAD_OBJECTS = 5 * PAGE_KEYS
 """Objects that are listed ahead before a split. A range that ends among them needs no sampling."""
 _OBJECT_WORK = 64 << 10
 """The bytes that take about as long to read as one more request does."""
-SPLIT_WORK_MIN = PAGE_KEYS * _OBJECT_WORK
+SPLIT_WORK_MIN = 3 * PAGE_KEYS * _OBJECT_WORK
 """A range with less work left is not split."""
 _UNDELIVERED_MAX = 4096
 """Listing pauses when this many units wait for an earlier one, or for the next delivery."""
