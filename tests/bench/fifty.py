@@ -2,7 +2,8 @@
 
 `python -m tests.bench.fifty [--repositories N --machines N --latency MS]` simulates a backfill, and an hour of a watch,
 which is scaled to a day. The machines are in `fifty_fleet.py`, the lake in `fifty_lake.py`; `fifty_real.py` holds that
-against the real one.
+against the real one. It then simulates the scan of a bucket of `--objects N`, which is in `fifty_bucket.py`.
+`--only bucket` and `--only repositories` run one of the two parts.
 
 Left out, and all of it makes things slower: bytes and computing of the lake's operations (checkpoints grow with the
 files of a week), limits of Git servers and networks, failures, the lake's gauges, and the daily vacuum.
@@ -12,11 +13,13 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Iterator, Sequence
-from dataclasses import fields
+from dataclasses import fields, replace
 from statistics import fmean
 
 from gossip.connectors.lake.table import COMMIT_RETRIES_MAX
+from tests.bench import fifty_bucket
 from tests.bench import fifty_fleet as assumed
+from tests.bench.fifty_bucket import OBJECTS_MIN, Bucket
 from tests.bench.fifty_fleet import DAY, HOUR, MB, STATES, Fleet, Terms
 from tests.bench.fifty_lake import PURPOSES
 
@@ -25,6 +28,8 @@ PUT_DOLLARS, GET_DOLLARS = 0.005 / 1000, 0.0004 / 1000
 _HELP = {
     "latency": "milliseconds a request",
     "pushed": "share of repositories with a push at each look",
+    "objects": "objects in the bucket",
+    "found": "share of the bucket's objects that have findings",
     "pause_max": "another product: longest pause after a commit, in seconds",
     "window": "another product: repositories under way on a machine",
     "tables": "another product: pairs of tables",
@@ -91,16 +96,74 @@ def report(backfill: Fleet, watch: Fleet) -> Iterator[str]:
         yield f"{name:<22}" + "".join(cells)
 
 
+def bucket_figures(bucket: Bucket) -> dict[str, str]:
+    """Return the figures of a bucket's scan, by the name of their line."""
+    read, owner = [machine.objects for machine in bucket.machines], bucket.owner
+    working = bucket.units * bucket.unit_seconds / assumed.PROCESSES / len(read)
+    return {
+        "wall time, s": f"{bucket.seconds:,.0f}",
+        "  until all ranges are scanned": f"{bucket.scanned_at:,.0f}",
+        "  the owner's final check": f"{owner.check_seconds:,.0f}",
+        "workers busy during the scan": f"{working / bucket.scanned_at:.1%}",
+        "shards": f"{len(bucket.ranges):,}",
+        "busiest machine over the mean": f"{max(read) / fmean(read):.2f}",
+        "commits": f"{owner.commits:,}",
+        "owner's CPU for results, s": f"{owner.cpu:,.0f}",
+    }
+
+
+def bucket_bill(bucket: Bucket) -> dict[str, tuple[int, float]]:
+    """Return the requests and dollars of a bucket's scan, by purpose and in all."""
+    puts, gets = bucket.world.puts, bucket.world.gets
+    counts = {name: (puts[name], gets[name]) for name in fifty_bucket.PURPOSES}
+    lake = [name for name in PURPOSES if name not in counts]
+    counts["lake"] = sum(puts[name] for name in lake), sum(gets[name] for name in lake)
+    counts["all"] = puts.total(), gets.total()
+    return {name: (put + get, put * PUT_DOLLARS + get * GET_DOLLARS) for name, (put, get) in counts.items()}
+
+
+def bucket_report(shared: Bucket, alone: Bucket) -> Iterator[str]:
+    """Yield the lines that compare a bucket's scan with that by a share of one machine."""
+    terms, units = shared.terms, shared.units
+    yield (
+        f"a bucket of {terms.objects:,} objects of {fifty_bucket.OBJECT_BYTES / 1000:g} kB; "
+        f"{terms.objects * terms.found:,.0f} have findings"
+    )
+    yield f"{units:,.0f} units; {assumed.PROCESSES} processes a machine; {terms.latency:g} ms a request"
+    yield f"\n{'machines':<32}{terms.machines:>24}{1:>24}"
+    for (name, one), other in zip(bucket_figures(shared).items(), bucket_figures(alone).values(), strict=True):
+        yield f"{name:<32}{one:>24}{other:>24}"
+    yield f"{'speed over one machine':<32}{alone.seconds / shared.seconds:>24.1f}"
+    yield f"\n{'':<32}" + f"{'requests':>15}{'$':>9}" * 2
+    for (name, first), second in zip(bucket_bill(shared).items(), bucket_bill(alone).values(), strict=True):
+        yield f"{name:<32}" + "".join(f"{n:>15,}{dollars:>9.2f}" for n, dollars in (first, second))
+    yield f"\nThe owner needs about {units * fifty_bucket.OWNER_BYTES / 1e9:.1f} GB of memory for the units."
+    yield (
+        f"In a later run, each machine needs {units * fifty_bucket.STATE_BYTES / 1e9:.1f} GB "
+        f"and {units * fifty_bucket.LOAD_CPU:,.0f} s to load the ledger."
+    )
+
+
 def main() -> None:
-    """Simulate both, and print."""
+    """Simulate the repositories and the bucket, and print the results."""
     parser = argparse.ArgumentParser(prog="python -m tests.bench.fifty", description=__doc__.splitlines()[0])
     for field in fields(Terms):
         flag = "--" + field.name.replace("_", "-")
         parser.add_argument(flag, type=type(field.default), default=field.default, help=_HELP.get(field.name))
-    terms = Terms(**vars(parser.parse_args()))
+    parser.add_argument("--only", choices=("repositories", "bucket"), help="simulate only this part")
+    given = vars(parser.parse_args())
+    only = given.pop("only")
+    terms = Terms(**given)
     if min(terms.repositories, terms.machines, terms.window, terms.tables) < 1:
         parser.error("give at least 1 for repositories, machines, window and tables")
-    print(*report(Fleet(terms, watch=False).run(), Fleet(terms, watch=True).run()), sep="\n")
+    if terms.objects < OBJECTS_MIN or not 0 <= terms.found <= 1:
+        parser.error(f"give at least {OBJECTS_MIN} for objects, and a share from 0 to 1 for found")
+    if only != "bucket":
+        print(*report(Fleet(terms, watch=False).run(), Fleet(terms, watch=True).run()), sep="\n")
+    if only is None:
+        print()
+    if only != "repositories":
+        print(*bucket_report(Bucket(terms).run(), Bucket(replace(terms, machines=1)).run()), sep="\n")
 
 
 if __name__ == "__main__":

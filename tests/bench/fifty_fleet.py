@@ -46,6 +46,9 @@ class Terms:
     """Milliseconds."""
     pushed: float = 0.01
     """Share of a watch's repositories that have a push at a look."""
+    objects: int = 1_000_000_000
+    found: float = 0.0001
+    """The share of the bucket's objects that have findings."""
     seed: int = 1
     pause_max: float = COMMIT_PAUSE_MAX.total_seconds()
     window: int = 2 * PROCESSES + 2
