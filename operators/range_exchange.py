@@ -17,7 +17,7 @@ class RangeExchange:
     def __init__(self, targets: int) -> None:
         context = multiprocessing.get_context("fork")
         self._units: multiprocessing.Queue[RangeUnit] = context.Queue()
-        self._results: multiprocessing.SimpleQueue[RangeResult] = context.SimpleQueue()
+        self._results: multiprocessing.SimpleQueue[RangeResult | str] = context.SimpleQueue()
         self._owned, self._last_owned = shared_counters(targets), shared_counters(1)
         self._busy, self._replaced = shared_counters(1), shared_counters(1)
 
@@ -46,8 +46,12 @@ class RangeExchange:
         self._results.put(result)
         return RangeTotals(result.target, totals=result.totals, helping=not self.owned(result.target))
 
-    def receive(self) -> RangeResult:
-        """Wait for the next result."""
+    def warn(self, text: str) -> None:
+        """Have the lease process log a warning, which a worker cannot do."""
+        self._results.put(text)
+
+    def receive(self) -> RangeResult | str:
+        """Wait for the next result or warning."""
         return self._results.get()
 
     @property

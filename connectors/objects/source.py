@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from dataclasses import replace
+from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, cast
 from zlib import crc32
@@ -46,6 +47,8 @@ UNIT_OBJECTS_MEAN = 128
 READS_AT_ONCE = 16
 """Number of threads that read from a store."""
 KIND = "objects"
+_VERSIONS_ONLY = Selection(bytes_max=0)
+"""A selection under which no content is downloaded."""
 _STORES: MappingProxyType[str, type[Store]] = MappingProxyType(
     {
         "abfs": AzureStore,
@@ -174,8 +177,10 @@ class ObjectSource:
 
     def head(self) -> Head:
         """Return a `Head` that checks the current objects."""
-        web = self._place.protocol in ("http", "https")
-        return (_WebHead if web else _BucketHead if self.key_orders else _RemoteHead)(self._open_path, self._selection)
+        if self.key_orders:
+            return _BucketHead(partial(self._open_path, _VERSIONS_ONLY), self._selection)
+        kind = _WebHead if self._place.protocol in ("http", "https") else _RemoteHead
+        return kind(partial(self._open_path, self._selection), self._selection)
 
     def open(self, unit: ScanUnit) -> Iterator[Opened]:
         """Yield the objects of a unit, reading ahead."""
@@ -183,9 +188,9 @@ class ObjectSource:
 
     def reopen(self, path: bytes, object_id: str) -> Iterator[Opened]:
         """Yield the current version of an object."""
-        return self._open_path(path)
+        return self._open_path(self._selection, path)
 
-    def _open_path(self, path: bytes) -> Iterator[Opened]:
+    def _open_path(self, selection: Selection, path: bytes) -> Iterator[Opened]:
         """Yield the objects that are at a path now, or losses for them."""
         store, name = self._opened(), path.decode("utf-8", "surrogateescape")
         # Earlier versions had a link's signature in the path of its file.
@@ -197,7 +202,7 @@ class ObjectSource:
                 yield replace(store.lost(key, err), where=name)
             else:
                 # Without a strong version, only the content shows whether a finding is still there.
-                yield from self._reader().documents((entry,), self._selection if entry.strong else EVERYTHING)
+                yield from self._reader().documents((entry,), selection if entry.strong else EVERYTHING)
 
     def _own_name(self) -> bytes:
         """The path of the object that the target itself names. It includes a query that is harmless."""

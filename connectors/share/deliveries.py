@@ -27,6 +27,8 @@ from gossip.schemas.summary import Loss, Skipped, Totals
 
 RECORD_BYTES_MAX = 1 << 20
 """Requests to the store have short timeouts, so a larger delivery is cut into several records."""
+_RECORDS_PER_FOLDER = 256
+"""A store in a file system lists a record's folder for each request."""
 
 
 def results_folder(division: Division) -> str:
@@ -35,7 +37,7 @@ def results_folder(division: Division) -> str:
 
 
 def _name(division: Division, token: str, number: int) -> str:
-    return f"{results_folder(division)}/{token}/{number:08d}"
+    return f"{results_folder(division)}/{token}-{number // _RECORDS_PER_FOLDER}/{number:08d}"
 
 
 def write_delivery(store: Store, division: Division, token: str, stored: int, delivery: Delivery) -> int:

@@ -28,6 +28,8 @@ class Division:
     order: int = 0
     """See `Span.order`."""
     ended: bool = False
+    previous: int = 0
+    """The id of the division that this one has replaced, whose folder is to be removed."""
 
     @property
     def folder(self) -> str:

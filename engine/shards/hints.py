@@ -106,20 +106,6 @@ class ManifestHint:
 Hint = RangeHint | PrefixHint | ManifestHint
 
 
-def decode_hint(data: bytes) -> Hint:
-    """The hint that encodes to exactly these bytes. HintInvalidError if none does."""
-    tag, fields = data[:1], data[1:]
-    if tag == bytes([_RANGE]) and not fields:
-        return RangeHint()
-    if tag == bytes([_PREFIX]) and len(fields) >= _LENGTH_BYTES:
-        size, prefix = int.from_bytes(fields[:_LENGTH_BYTES], "big"), fields[_LENGTH_BYTES:]
-        if size == len(prefix):
-            return PrefixHint(prefix)
-    if tag == bytes([_MANIFEST]) and len(fields) == 24:
-        return ManifestHint(*(int.from_bytes(fields[at : at + 8], "big") for at in (0, 8, 16)))
-    raise HintInvalidError(f"{len(data)} bytes that are no hint: tag {tag.hex() or 'missing'}")
-
-
 @dataclass(frozen=True, slots=True)
 class ShardSpec:
     """The keys that a shard covers. `extra` belongs to the connector, and is returned unchanged.
@@ -152,17 +138,3 @@ class ShardSpec:
     def part(self, part: KeyRange) -> ShardSpec:
         """The spec for a part of the range. Raises HintInvalidError if the hint does not allow it."""
         return ShardSpec(part, self.hint.narrow(part), self.extra)
-
-
-def decode_spec(span: KeyRange, metadata: bytes) -> ShardSpec:
-    """The ShardSpec that was stored as a range and metadata. Raises HintInvalidError if that is malformed."""
-    if not metadata:
-        return ShardSpec(span)
-    size = int.from_bytes(metadata[:_LENGTH_BYTES], "big")
-    end = _LENGTH_BYTES + size
-    if len(metadata) < end:
-        raise HintInvalidError(f"metadata of {len(metadata)} bytes ends inside its hint")
-    spec = ShardSpec(span, decode_hint(metadata[_LENGTH_BYTES:end]), metadata[end:])
-    if spec.metadata() != metadata:
-        raise HintInvalidError("metadata that has a shorter form")
-    return spec

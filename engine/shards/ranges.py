@@ -6,7 +6,6 @@ order and give equal values equal bytes, so that a cursor means "everything up t
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -16,7 +15,7 @@ from gossip.engine.limits import KEY_BYTES_MAX
 from gossip.engine.shards.errors import RangeInvalidError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable
 MANIFEST_KEY_BYTES = 16
 U64_MAX = (1 << 64) - 1
 
@@ -80,29 +79,6 @@ def tiles(whole: KeyRange, parts: Iterable[KeyRange]) -> bool:
     return all(a.end != b"" and a.end == b.start for a, b in pairwise(ordered))
 
 
-def locate(ranges: Sequence[KeyRange], key: bytes) -> int | None:
-    """Index of the range that holds a key, None if none does. The ranges are sorted and do not overlap."""
-    index = bisect_right(ranges, key, key=lambda one: one.start) - 1
-    return index if index >= 0 and key in ranges[index] else None
-
-
-def check_key(key: bytes) -> bytes:
-    """Return the key unchanged. Raises ValueError if it is empty or too long."""
-    if not key:
-        raise ValueError("a key has at least one byte")
-    if len(key) > KEY_BYTES_MAX:
-        raise ValueError(f"{opaque('key', key)} is too long: at most {KEY_BYTES_MAX}")
-    return key
-
-
-def path_key(path: bytes) -> bytes:
-    """The key of a path: its raw bytes, which need not be UTF-8. Raises ValueError if it is empty or too long.
-
-    Nothing is normalised or case-folded, because two files may differ in just that.
-    """
-    return check_key(path)
-
-
 def manifest_key(manifest: int, row: int) -> bytes:
     """The key of a manifest row: both numbers as big-endian u64, which sort numerically. ValueError on overflow."""
     if not (0 <= manifest <= U64_MAX and 0 <= row <= U64_MAX):
@@ -131,21 +107,3 @@ def key_successor(key: bytes) -> bytes | None:
         return key + b"\0"
     # The key has the maximum length, so no longer key begins with it.
     return prefix_successor(key)
-
-
-def midpoint(low: bytes, high: bytes) -> bytes | None:
-    """A key strictly between two others, about halfway; None only if no such key exists.
-
-    Averaging them as numbers of equal width fails if they differ by less than 2. Then one more byte is tried, and
-    finally the successor of `low`.
-    """
-    if not low < high:
-        return None
-    width = max(len(low), len(high))
-    for size in (width, width + 1):
-        both = int.from_bytes(low.ljust(size, b"\0"), "big") + int.from_bytes(high.ljust(size, b"\0"), "big")
-        candidate = (both >> 1).to_bytes(size, "big")
-        if low < candidate < high and size <= KEY_BYTES_MAX:
-            return candidate
-    candidate_or_none = key_successor(low)
-    return candidate_or_none if candidate_or_none is not None and candidate_or_none < high else None

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from gossip.engine.limits import CHILDREN_PER_SPLIT_MAX
 from gossip.engine.shards.cursor import INITIAL, Cursor
 from gossip.engine.shards.errors import RangeInvalidError, SplitInvalidError
-from gossip.engine.shards.ranges import key_successor, midpoint, tiles
+from gossip.engine.shards.ranges import tiles
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -77,9 +77,3 @@ def weighted_cut(span: KeyRange, cursor: Cursor, items: Sequence[tuple[bytes, in
             best = (off, key) if best is None or off < best[0] else best
         before += weight
     return None if best is None else best[1]
-
-
-def midpoint_cut(span: KeyRange, cursor: Cursor) -> bytes | None:
-    """The key halfway between the cursor and the end; None if there is no such key or the range is unbounded."""
-    low = span.start if cursor.key is None else key_successor(cursor.key)
-    return None if low is None or not span.end else midpoint(low, span.end)

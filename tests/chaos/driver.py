@@ -7,6 +7,7 @@ repository is opened (`before-open`), for tests that end or hold it at a chosen 
     GOSSIP_TEST_KILLER=NAME:WHOM    a repository whose name ends so kills the `worker` or the `machine` that opens it
     GOSSIP_TEST_LOG=FILE            gets a line for each repository unit that is opened, and for each poll of a target
     GOSSIP_TEST_NETWORK=PATH        the namespace to run in: see `network.py`
+    GOSSIP_TEST_RANGES=SECONDS      small targets are divided, and each unit takes so much longer: see `scaled.py`
     GOSSIP_TEST_RETRY=SECONDS       how soon a watch tries again what it could not read
     GOSSIP_TEST_UNREADABLE=NAME     files of this name below a folder cannot be read
 
@@ -129,6 +130,10 @@ if __name__ == "__main__":
     commit.COMMIT_INTERVAL = commit.COMMIT_PAUSE_MAX = timedelta(0)
     polls.RETRY = polls.RETRY._replace(base=float(os.environ.get("GOSSIP_TEST_RETRY", polls.RETRY.base)))
     Poller.__call__ = polling  # type: ignore[method-assign]
+    if seconds := os.environ.get("GOSSIP_TEST_RANGES"):
+        from tests.chaos.scaled import install
+
+        install(float(seconds), hook)
     if gate := os.environ.get("GOSSIP_TEST_DELAY"):
         OncePlanner.plan = delaying_reports(lambda _planner: os.path.exists(gate))  # type: ignore[method-assign]
     if sys.argv[1:2] == ["bytewax.run"]:

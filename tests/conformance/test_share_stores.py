@@ -126,6 +126,16 @@ def test_a_removed_record_is_gone(store: Store) -> None:
     assert (store.get("outbox/1/a"), store.listed("outbox/1")) == (None, {})
 
 
+def test_a_cleared_folder_is_empty(store: Store) -> None:
+    """Its subfolders are too, but a folder whose name merely begins alike is untouched."""
+    names = ("ranges/1/a", "ranges/1/results/b", "ranges/10/a")
+    for name in names:
+        store.put(name, b"1", None)
+    for folder in ("ranges/1", "ranges/never"):
+        store.clear(folder)
+    assert [name for name in names if store.get(name)] == ["ranges/10/a"]
+
+
 def test_a_fit_store_passes_its_trial(store: Store) -> None:
     """Which leaves nothing."""
     require_conditions(store)

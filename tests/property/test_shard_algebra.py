@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 from gossip.engine.limits import KEY_BYTES_MAX
 from gossip.engine.shards import ranges as encodings
 from gossip.engine.shards.cursor import INITIAL, Cursor
-from gossip.engine.shards.errors import HintInvalidError, RangeInvalidError, SplitInvalidError
-from gossip.engine.shards.hints import Hint, ManifestHint, PrefixHint, RangeHint, ShardSpec, decode_hint, decode_spec
-from gossip.engine.shards.ranges import EVERYTHING, KeyRange, first_overlap, locate, tiles
-from gossip.engine.shards.splits import check_replace, midpoint_cut, plan_replace, weighted_cut
+from gossip.engine.shards.errors import RangeInvalidError, SplitInvalidError
+from gossip.engine.shards.hints import ManifestHint, ShardSpec
+from gossip.engine.shards.ranges import EVERYTHING, KeyRange, first_overlap, tiles
+from gossip.engine.shards.splits import check_replace, plan_replace, weighted_cut
 
 # Few letters, so that prefixes, neighbours and equal keys come up; the two at the ends carry over.
 letters = st.sampled_from([0x00, 0x01, 0x61, 0x62, 0xFE, 0xFF])
@@ -48,13 +48,6 @@ def test_manifest_keys_keep_order(a: tuple[int, int], b: tuple[int, int]) -> Non
 
 
 @given(keys, keys)
-def test_path_keys_keep_order(a: bytes, b: bytes) -> None:
-    """They are the paths."""
-    left, right = encodings.path_key(a), encodings.path_key(b)
-    assert (left < right, left == right) == (a < b, a == b)
-
-
-@given(keys, keys)
 def test_key_successor_is_the_next_key(key: bytes, other: bytes) -> None:
     """Above the key, and no key is between."""
     successor = encodings.key_successor(key)
@@ -75,18 +68,6 @@ def test_prefix_successor_ends_the_prefix(prefix: bytes, other: bytes) -> None:
         assert other < prefix or other.startswith(prefix)
     else:
         assert (prefix <= other < successor) == other.startswith(prefix)
-
-
-@given(st.one_of(st.just(b""), keys), keys)
-def test_midpoint_is_strictly_between_or_there_is_no_key(low: bytes, high: bytes) -> None:
-    """None only where the next key is the other one already."""
-    middle = encodings.midpoint(low, high)
-    if middle is not None:
-        assert low < middle < high
-        assert len(middle) <= KEY_BYTES_MAX
-    else:
-        successor = encodings.key_successor(low)
-        assert not low < high or successor is None or successor >= high
 
 
 @given(spans(), spans(), st.lists(keys, max_size=20))
@@ -115,7 +96,6 @@ def test_split_covers_exactly(case: tuple[KeyRange, list[bytes]], sample: list[b
     for key in [*sample, *cuts, *(bound for bound in (span.start, span.end) if bound)]:
         homes = [index for index, part in enumerate(parts) if key in part]
         assert len(homes) == (key in span)
-        assert locate(parts, key) == (homes[0] if homes else None)
 
 
 @given(cut_spans(), st.data())
@@ -171,9 +151,8 @@ def test_proposed_cuts_are_legal(span: KeyRange, key: bytes | None, items: list[
     """Inside the range, beyond the cursor, so a split there is accepted."""
     assume(key is None or key in span)
     cursor = INITIAL if key is None else Cursor(key)
-    for cut in (weighted_cut(span, cursor, sorted(items)), midpoint_cut(span, cursor)):
-        if cut is not None:
-            check_replace(ShardSpec(span), cursor, plan_replace(ShardSpec(span), [cut]))
+    if (cut := weighted_cut(span, cursor, sorted(items))) is not None:
+        check_replace(ShardSpec(span), cursor, plan_replace(ShardSpec(span), [cut]))
 
 
 @given(st.lists(st.tuples(short, st.integers(1, 9)), min_size=2, max_size=12, unique_by=lambda item: item[0]))
@@ -192,25 +171,6 @@ row_hints = st.builds(
     u64,
     st.lists(u64, min_size=2, max_size=2, unique=True),
 )
-hints: st.SearchStrategy[Hint] = st.one_of(st.just(RangeHint()), keys.map(PrefixHint), row_hints)
-
-
-@given(hints, st.binary(max_size=20))
-def test_hints_and_metadata_round_trip(hint: Hint, extra: bytes) -> None:
-    """Read back as they were; different ones never look alike."""
-    assert decode_hint(hint.encode()) == hint
-    spec = ShardSpec(hint.covering(), hint, extra)
-    assert decode_spec(spec.range, spec.metadata()) == spec
-
-
-@given(st.one_of(st.binary(max_size=40), st.binary(max_size=30).map(lambda tail: b"\0\0\0\6\1\0\0\0\1" + tail)))
-def test_any_bytes_are_metadata_or_refused(data: bytes) -> None:
-    """Nothing but HintInvalidError; what is accepted has these very bytes."""
-    try:
-        spec = decode_spec(EVERYTHING, data)
-    except HintInvalidError:
-        return
-    assert spec.metadata() == data
 
 
 @given(row_hints, st.data())

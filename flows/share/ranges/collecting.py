@@ -18,21 +18,28 @@ from gossip.schemas.ranges import Delivery, UnorderedError
 def own_division(store: Store, new: Division, *, resume: bool) -> Division:
     """Begin the division `new`, or with `resume` take over an unfinished one that has the same settings.
 
-    Raises `GossipError`. After a RetryableError, call it again.
+    Raises LostShardError and errors of the store. After a RetryableError, call it again.
     """
-    last, tag = read_division(store, new.key)
-    if last is not None and last.owner == new.owner:
-        return last
-    if last is not None and resume and not last.ended and (last.settings, last.policy) == (new.settings, new.policy):
-        new = replace(last, owner=new.owner)
-    else:
-        with suppress(OvertakenError):  # by an earlier call
-            RangeTable(store, new).write(RangeRecord.new(ROOT), None)
-    write_division(store, new, tag)
-    if last is not None and last.id != new.id:
+    owned, tag = read_division(store, new.key)
+    if owned is None or owned.owner != new.owner:
+        if owned and resume and not owned.ended and (owned.settings, owned.policy) == (new.settings, new.policy):
+            owned = replace(owned, owner=new.owner)
+        else:
+            owned = replace(new, previous=owned.id if owned else 0)
+            with suppress(OvertakenError):  # by an earlier call
+                RangeTable(store, owned).write(RangeRecord.new(ROOT), None)
+        try:
+            write_division(store, owned, tag)
+        except OvertakenError as err:
+            raise _taken_over(new) from err
+    if owned.previous not in (0, owned.id):
         with suppress(GossipError):  # the records only take space
-            store.clear(last.folder)
-    return new
+            store.clear(replace(owned, id=owned.previous).folder)
+    return owned
+
+
+def _taken_over(division: Division) -> LostShardError:
+    return LostShardError(f"{division.target} was taken over by another machine")
 
 
 class Collection:
@@ -68,5 +75,5 @@ class Collection:
     def _own_tag(self) -> str | None:
         found, tag = read_division(self._store, self._division.key)
         if found is None or found.owner != self._division.owner:
-            raise LostShardError(f"{self._division.target} was taken over by another machine")
+            raise _taken_over(self._division)
         return tag

@@ -227,5 +227,7 @@ class RangeManager:
 
     def _receive(self) -> None:
         while True:
-            result = self._exchange.receive()
-            self._results.pop(result.ticket).set_result(result)
+            if isinstance(received := self._exchange.receive(), str):
+                log(received, "warning")
+            else:
+                self._results.pop(received.ticket).set_result(received)

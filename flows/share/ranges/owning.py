@@ -22,7 +22,7 @@ from gossip.connectors.share.divisions import Division, read_division
 from gossip.connectors.share.leases import LostShardError
 from gossip.engine.incremental.divided import DividedPlan
 from gossip.engine.incremental.plan import named_unit
-from gossip.flows.service.log import log
+from gossip.engine.incremental.records import is_whole_target
 from gossip.flows.share.ranges.claiming import poll_pause
 from gossip.flows.share.ranges.collecting import Collection, own_division
 from gossip.flows.share.ranges.targets import DivisibleTargets, key_of
@@ -97,11 +97,7 @@ class TargetDivider:
 
     def _note_unordered(self, target: Target) -> None:
         self._unordered.add(target.index)
-        log(
-            f"{target.name}: its store does not list keys in order, so one machine scans it",
-            "warning",
-            target=target.name,
-        )
+        self.exchange.warn(f"{target.name}: its store does not list keys in order, so one machine scans it")
 
     def round(self, worker: Worker, target: int) -> Batches | None:
         """See `Divider`."""
@@ -122,7 +118,7 @@ class TargetDivider:
             return
         if running.order is None:
             self._note_unordered(target)
-        elif running.units >= LARGE_UNITS:
+        elif running.units > 1 and not any(is_whole_target(loss, target.name) for loss in report.result().losses):
             self._large[target.index] = _Large(running.order, polled=running.units <= POLLED_UNITS_MAX)
         yield [*plan_results(report.result(), ends=True)]
 

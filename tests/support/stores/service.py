@@ -77,6 +77,8 @@ class Service(Serving, ABC):
         self.read: list[str] = []
         """Keys of the objects whose content was asked for."""
         self.page_keys = 1000
+        self.order = str
+        """Gives the value by which a listing sorts a key."""
         self.options: tuple[str, ...] = ()
         """What a command needs to reach it."""
         self.environment: dict[str, str] = {}
@@ -109,7 +111,8 @@ class Service(Serving, ABC):
 
     def page(self, prefix: str, after: str) -> tuple[list[str], str]:
         """Keys of one page of a listing, and the last one if more follow."""
-        keys = sorted(key for key in self.objects if key.startswith(prefix) and key > after)
+        order = self.order
+        keys = sorted((key for key in self.objects if key.startswith(prefix) and order(key) > order(after)), key=order)
         return keys[: self.page_keys], keys[self.page_keys - 1] if len(keys) > self.page_keys else ""
 
 

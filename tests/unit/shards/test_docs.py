@@ -1,4 +1,4 @@
-"""What the documentation says about coordination works."""
+"""What the documentation says about the library of shards works."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from gossip.engine.shards import shard as transitions
 from gossip.engine.shards.book import Book
 from gossip.schemas.errors import GossipError
 
-TEXT = (Path(__file__).resolve().parents[3] / "docs/inside/coordination.md").read_text("utf-8")
+TEXT = (Path(__file__).resolve().parents[3] / "docs/inside/shard-library.md").read_text("utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", TEXT, re.DOTALL)
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
 def test_example_runs(example: str) -> None:
     """As it is printed, with its assertions."""
-    exec(compile(example, "coordination.md", "exec"), {})
+    exec(compile(example, "shard-library.md", "exec"), {})
 
 
 def test_there_is_an_example() -> None:

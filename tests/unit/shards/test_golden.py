@@ -60,12 +60,9 @@ ACTIVE_RUN = runs.register(RUN_RECORD, TENANT, 1, 1, manifest(b"a", b"h")).run
 
 Vector = tuple[bytes | None, bytes | None]
 VECTORS: dict[str, Vector] = {
-    "path_key": (ranges.path_key(b"src/\xff"), b"src/\xff"),
     "manifest_key": (ranges.manifest_key(258, 2**63), bytes.fromhex("0000000000000102" + "80" + "00" * 7)),
     "prefix_successor": (ranges.prefix_successor(b"a\xfe\xff"), b"a\xff"),
     "key_successor": (ranges.key_successor(b"a\xff"), b"a\xff\0"),
-    "midpoint": (ranges.midpoint(b"a\xff", b"c"), bytes([0x62, 0x7F])),
-    "midpoint_of_neighbours": (ranges.midpoint(b"a", b"b"), b"a\x80"),
     "hint_range": (RangeHint().encode(), b"\0"),
     "hint_prefix": (PrefixHint(b"src/").encode(), b"\1" + struct.pack(">I", 4) + b"src/"),
     "hint_manifest": (ManifestHint(3, 4, 9).encode(), b"\2" + struct.pack(">QQQ", 3, 4, 9)),

@@ -1,65 +1,15 @@
 from __future__ import annotations
 
-import pickle
-
 import pytest
 
 from gossip.engine.limits import KEY_BYTES_MAX, METADATA_BYTES_MAX
 from gossip.engine.shards.errors import HintInvalidError
-from gossip.engine.shards.hints import Hint, ManifestHint, PrefixHint, RangeHint, ShardSpec, decode_hint, decode_spec
+from gossip.engine.shards.hints import ManifestHint, PrefixHint, RangeHint, ShardSpec
 from gossip.engine.shards.ranges import EVERYTHING, KeyRange, manifest_key
 
-HINTS: list[Hint] = [RangeHint(), PrefixHint(b"src/"), PrefixHint(b"\xff"), ManifestHint(3, 0, 2**64 - 1)]
 
-
-@pytest.mark.parametrize("hint", HINTS, ids=lambda hint: type(hint).__name__)
-def test_hint_round_trip(hint: Hint) -> None:
-    """What was encoded is read back, also behind a length and before a connector's own bytes."""
-    assert decode_hint(hint.encode()) == hint
-    for extra in (b"", b"\0\1\2"):
-        spec = ShardSpec(hint.covering(), hint, extra)
-        assert decode_spec(spec.range, spec.metadata()) == spec
-    assert pickle.loads(pickle.dumps(hint)) == hint
-
-
-@pytest.mark.parametrize(
-    "data",
-    [
-        b"",
-        b"\3",
-        b"\xff",
-        b"\0x",
-        b"\1",
-        b"\1\0\0\0",
-        b"\1\0\0\0\0",
-        b"\1\0\0\0\1",
-        b"\1\0\0\0\1ab",
-        b"\2",
-        b"\2" + b"\0" * 23,
-        b"\2" + b"\0" * 25,
-        b"\2" + b"\0" * 24,
-        b"\2" + manifest_key(1, 5) + b"\0\0\0\0\0\0\0\4",
-    ],
-)
-def test_unknown_tags_and_sizes_are_refused(data: bytes) -> None:
-    """Every byte counts: no unknown tag, nothing missing, nothing left over, no rows that are none."""
-    with pytest.raises(HintInvalidError):
-        decode_hint(data)
-
-
-@pytest.mark.parametrize(
-    "metadata",
-    [b"\0", b"\0\0\0", b"\0\0\0\0", b"\0\0\0\1", b"\0\0\0\2\0", b"\0\0\0\1\7", b"\0\0\0\1\0", b"\xff\xff\xff\xff\0"],
-)
-def test_metadata_parses_exactly(metadata: bytes) -> None:
-    """Cut short, of an unknown tag, or longer than its shortest form."""
-    with pytest.raises(HintInvalidError):
-        decode_spec(EVERYTHING, metadata)
-
-
-def test_empty_metadata_is_a_range() -> None:
-    """And the other way round."""
-    assert decode_spec(KeyRange(b"a"), b"") == ShardSpec(KeyRange(b"a"))
+def test_a_plain_range_has_no_metadata() -> None:
+    """With extra bytes, its hint is stored too."""
     assert ShardSpec(EVERYTHING).metadata() == b""
     assert ShardSpec(EVERYTHING, extra=b"x").metadata() == b"\0\0\0\1\0x"
 

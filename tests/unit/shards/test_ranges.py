@@ -7,7 +7,7 @@ import pytest
 
 from gossip.engine.limits import KEY_BYTES_MAX
 from gossip.engine.shards.errors import RangeInvalidError
-from gossip.engine.shards.ranges import EVERYTHING, KeyRange, first_overlap, locate, tiles
+from gossip.engine.shards.ranges import EVERYTHING, KeyRange, first_overlap, tiles
 
 
 def spans(*bounds: bytes) -> list[KeyRange]:
@@ -117,14 +117,6 @@ def test_first_overlap() -> None:
     assert first_overlap([c, b, a]) == (a, b)
     assert first_overlap([c, a]) is None
     assert first_overlap([]) is None
-
-
-def test_locate() -> None:
-    """By key, also before, between and behind all of them."""
-    parts = [KeyRange(b"b", b"d"), KeyRange(b"d", b"f"), KeyRange(b"m")]
-    assert [locate(parts, key) for key in (b"a", b"b", b"d", b"e\xff", b"f", b"m", b"\xff")] == [
-        None, 0, 1, 1, None, 2, 2
-    ]  # fmt: skip
 
 
 def test_range_can_be_pickled() -> None:

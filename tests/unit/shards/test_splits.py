@@ -8,11 +8,10 @@ from gossip.engine.limits import CHILDREN_PER_SPLIT_MAX
 from gossip.engine.shards.cursor import INITIAL, Cursor
 from gossip.engine.shards.errors import HintInvalidError, SplitInvalidError
 from gossip.engine.shards.hints import ManifestHint, PrefixHint, ShardSpec
-from gossip.engine.shards.ranges import EVERYTHING, KeyRange, manifest_key
+from gossip.engine.shards.ranges import KeyRange, manifest_key
 from gossip.engine.shards.splits import (
     check_replace,
     first_cursor,
-    midpoint_cut,
     plan_replace,
     plan_residual,
     weighted_cut,
@@ -131,11 +130,3 @@ def test_cuts_are_beyond_the_cursor() -> None:
     span, items = KeyRange(b"a", b"z"), [(bytes([c]), 10) for c in b"bcdefghij"]
     assert weighted_cut(span, Cursor(b"f"), items) == b"i"
     assert weighted_cut(span, Cursor(b"i"), items) is None
-    assert midpoint_cut(span, Cursor(b"y")) == b"y\x80"
-    assert midpoint_cut(KeyRange(b"a", b"c"), INITIAL) == b"b"
-    assert midpoint_cut(KeyRange(b"a", b"a\0\0"), Cursor(b"a")) is None
-
-
-def test_no_midpoint_without_an_end() -> None:
-    """Half way to nowhere."""
-    assert midpoint_cut(EVERYTHING, INITIAL) is None
