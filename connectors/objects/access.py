@@ -40,6 +40,8 @@ _NAMES = MappingProxyType(
 """Maps the option names of the lake's store to those of fsspec."""
 _ALLOW_METADATA = "USE_INSTANCE_METADATA"
 """Gossip's own option for buckets, with or without a prefix. `logins.py` reads and removes it."""
+_LAKE_RETRIES = ("MAX_RETRIES", "RETRY_TIMEOUT", "BACKOFF_CONFIG.")
+"""Options of the lake's client, which the clients of scanned buckets would reject."""
 _REGIONS = frozenset({"AWS_DEFAULT_REGION", "AWS_REGION"})
 _TRUTH = MappingProxyType({"false": False, "true": True})
 CONNECT_SECONDS = 10
@@ -96,7 +98,7 @@ def storage_options(place: Place, permits: int) -> dict[str, Any]:
     for key, value in _options.items():
         upper = key.upper()
         owner = next((name for prefix, name in _PREFIXES.items() if upper.startswith(prefix)), None)
-        if owner not in (None, protocol):
+        if owner not in (None, protocol) or (protocol in _PREFIXES.values() and upper.startswith(_LAKE_RETRIES)):
             continue
         if upper in _REGIONS:
             found["client_kwargs"] = {"region_name": value}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import threading
 from collections import deque
 from collections.abc import Callable
@@ -29,7 +30,8 @@ class Threads(Executor):
             if not self._free:
                 return future
             self._free -= 1
-        threading.Thread(target=self._work, name="objects", daemon=True).start()
+        # If a signal handler raises inside `Thread.start`, the new thread prints a traceback. This call is atomic.
+        _thread.start_new_thread(self._work, ())
         return future
 
     def _work(self) -> None:

@@ -87,6 +87,16 @@ def _has(name: str) -> bool:
     return True
 
 
+def test_the_retries_of_a_lake_do_not_reach_a_scanned_bucket() -> None:
+    """Both get the same storage options."""
+    plain = storage_options(parse_url("s3://b"), 4)
+    use_options({"max_retries": "1", "retry_timeout": "3m", "backoff_config.base": "2"})
+    try:
+        assert storage_options(parse_url("s3://b"), 4) == plain
+    finally:
+        use_options({})
+
+
 def test_options_go_to_their_store() -> None:
     """Names of the lake's store are translated; those of another provider are left out."""
     use_options({"AWS_ACCESS_KEY_ID": "k", "AWS_REGION": "r", "AZURE_STORAGE_ACCOUNT_NAME": "n", "anon": "true"})
