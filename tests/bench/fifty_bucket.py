@@ -352,13 +352,13 @@ class Owner:
         self.committed, self.commits = self.committed + objects, self.commits + 1
 
     def _end(self) -> Steps:
-        """Check each object that has findings with a HEAD and a GET, as `_BucketHead` does, and commit the end."""
+        """Check each object that has findings with a HEAD request, as `_BucketHead` does, and commit the end."""
         world, terms = self._world, self._bucket.terms
         yield self._compute(terms.objects, END_CPU)
         yield from self._views[0].rows(0)
         found = round(terms.objects * terms.found)
-        world.gets[CHECK] += 2 * found
-        self.check_seconds = 2 * max(ceil(found / READS_AT_ONCE) * (world.latency + READ_CPU), found * READ_CPU)
+        world.gets[CHECK] += found
+        self.check_seconds = max(ceil(found / READS_AT_ONCE) * (world.latency + READ_CPU), found * READ_CPU)
         yield self.check_seconds
         yield from self._commit(0)
         self._bucket.seconds = world.now

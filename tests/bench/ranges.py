@@ -1,6 +1,6 @@
 """One large bucket or folder on one machine and on several: time, balance, and listing requests.
 
-    python -m tests.bench.ranges bucket [--objects 100000] [--machines 1 4] [--latency 150]
+    python -m tests.bench.ranges bucket [--objects 100000] [--machines 1 4] [--latency 200]
     python -m tests.bench.ranges folder [--objects 120000] [--machines 1 2]
 
 Machines are processes with one worker each. The bucket and its lake are on SeaweedFS (`weed` must be on the path),
@@ -103,7 +103,7 @@ def main() -> None:
     parser.add_argument("kind", choices=("bucket", "folder"))
     parser.add_argument("--objects", type=int)
     parser.add_argument("--machines", type=int, nargs="+")
-    parser.add_argument("--latency", type=float, default=150, help="milliseconds a request")
+    parser.add_argument("--latency", type=float, default=200, help="milliseconds a request")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)

@@ -10,7 +10,7 @@ LOCAL_FAILURES_MAX = 3
 PATIENCE_SECONDS = 10.0
 """The time after which a machine whose request is unanswered asks another holder too."""
 POLL_SECONDS_MIN, POLL_SECONDS_MAX = 0.3, 5.0
-_POLL_PAUSE_TIMES = 10
+_POLL_PAUSE_TIMES = 5
 
 
 def poll_pause(took: float) -> float:

@@ -34,7 +34,7 @@ AHEAD_OBJECTS = 5 * PAGE_KEYS
 """Objects that are listed ahead before a split. A range that ends among them needs no sampling."""
 _OBJECT_WORK = 64 << 10
 """The bytes that take about as long to read as one more request does."""
-SPLIT_WORK_MIN = 3 * PAGE_KEYS * _OBJECT_WORK
+SPLIT_WORK_MIN = 2 * PAGE_KEYS * _OBJECT_WORK
 """A range with less work left is not split."""
 _UNDELIVERED_MAX = 4096
 """Listing pauses when this many units wait for an earlier one, or for the next delivery."""
