@@ -34,7 +34,7 @@ class Span:
 
 @dataclass
 class Unlisted:
-    """What a listing has left out or could not read."""
+    """The counts of the entries that a listing has left out, and its losses."""
 
     totals: Totals = field(default_factory=Totals)
     losses: list[Loss] = field(default_factory=list)

@@ -129,8 +129,8 @@ class SharedScan(Service):
         self._progress_due, self._upkeep_due = now + PROGRESS_SECONDS, now + UPKEEP_SECONDS
         self._unlisted = [] if options.expansion is None else options.expansion.losses
         self._ended: set[int] = set()
-        self._ranged: set[int] = set()
-        """The targets of which this machine has scanned key ranges."""
+        self._helped: set[int] = set()
+        """The targets of other machines in which this one has scanned key ranges."""
         self._transient: defaultdict[int, list[Loss]] = defaultdict(list)
         """The transient losses of each target's last round. A retry, on any machine, may still read that content."""
 
@@ -208,7 +208,8 @@ class SharedScan(Service):
         target = result.target
         self._machine.count(result)
         if isinstance(result, RangeTotals):
-            self._ranged.add(target)
+            if result.helping:
+                self._helped.add(target)
             self._report.write(result)
             return
         self._health.take(result)
@@ -251,12 +252,12 @@ class SharedScan(Service):
 
     def _next_steps(self, parked: tuple[str, ...] | None) -> list[str]:
         lake, name = self._state.lake.shown, self._machine.settings.name
+        count = counted(len(self._helped), "large target")
+        helped = [f"This machine helped with {count}; the owner reports those findings"] if self._helped else []
         if parked is None:
-            return ["Next: run it again, or leave the rest to the other machines"]
+            return [*helped, "Next: run it again, or leave the rest to the other machines"]
         own = f"{len(self._ended):,} of {counted(len(self._poller.config.targets), 'target')}"
-        lines = [f"The share {name} is done; this machine had {own}"]
-        if helped := len(self._ranged - self._ended):
-            lines.append(f"It helped with {counted(helped, 'large target')}, whose findings other machines report")
+        lines = [*helped, f"The share {name} is done; this machine had {own}"]
         if self._unlisted:
             lines.append("Its listing was incomplete; once the cause is fixed, the same command scans the rest")
         if parked:

@@ -50,7 +50,7 @@ def test_the_lake_is_that_of_lone_scans(scene):
     read = [summary_of(host)["documents"] for host in (owner, helper)]
     assert ([owner.end(), helper.end()], sum(read), all(read)) == ([1, 0], whole["documents"], True), lab.said()
     assert [summary_of(owner)[name] for name in ("findings", "skipped")] == [whole["findings"], whole["skipped"]]
-    assert "It helped with 1 large target, whose findings other machines report" in helper.said
+    assert "This machine helped with 1 large target; the owner reports those findings" in helper.said
     assert lab.tables() == lone.tables()
     assert list(Path(lab.uri).glob("_share/*/ranges/*/results")) == []
 
@@ -108,6 +108,22 @@ def test_a_stopped_scan_goes_on_from_its_cursor(scene):
     assert set(service.read) == FILES.keys() - before
     lone.alone()
     assert lab.tables() == lone.tables()
+
+
+@pytest.mark.parametrize("scene", ["folder"], indirect=True)
+def test_an_empty_mount_point_does_not_complete_a_scan(scene):
+    """The machine that takes over cannot read the target. The scan goes on once the files are there again."""
+    lab, lone, _ = scene
+    first, tree = lab.scan("a", **SLOW), lab.fleet.folder / "tree"
+    lab.until(lambda: any(one.objects for one in lab.ranges()))
+    first.end(signal.SIGTERM)
+    mounted = tree.rename(tree.with_name("elsewhere"))
+    tree.mkdir()
+    assert (lab.scan("b").end(), list(lab.status()["parked_targets"])) == (3, [str(tree)]), lab.said()
+    mounted.rename(tree)
+    gossip("unpark", "--lake", lab.uri, "--share", SHARE)
+    lab.scan("c").end(), lone.alone()
+    assert lab.rows() == lone.rows()
 
 
 def test_nothing_is_removed_while_a_range_cannot_be_listed(scene):

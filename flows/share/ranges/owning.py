@@ -45,11 +45,12 @@ POLLED_UNITS_MAX = 1024
 """A watch polls a large target of up to this many units on its owner alone. A poll of a larger one is a round."""
 _BATCHES_WAITING_MAX = 64
 _RETRY_SECONDS = 1.0
+_EMPTY = "it is empty here, but was large when its scan began; check the mount, or use another name for the share"
 _T = TypeVar("_T")
 
 
 class _Large(NamedTuple):
-    """What is known of a large target."""
+    """The key order of a large target, and how its next poll and round begin."""
 
     order: int
     resume: bool = False
@@ -66,6 +67,8 @@ class TargetDivider:
         self.store, self.targets, self.exchange, self._poll = store, targets, exchange, poll
         self._taken_over: set[int] = set()
         self._unordered: set[int] = set()
+        self._orders: dict[int, int] = {}
+        """The key order that each target's last poll has found, so that the next one need not try the others."""
         self._large: dict[int, _Large] = {}
 
     def assigned(self, target: int, *, taken_over: bool) -> None:
@@ -84,10 +87,14 @@ class TargetDivider:
             last, _ = _retried(partial(read_division, self.store, key_of(target)))
             self._taken_over.discard(index)
             if last is not None and not last.ended:
+                # An empty mount point would complete the remaining ranges, and count all secrets as removed.
+                if target.kind != "objects" and next(source.sample(Span()), None) is None:
+                    raise RetryableError(f"{target.name}: {_EMPTY}")
                 self._large[index] = _Large(last.order, resume=True)
         if (large := self._large.get(index)) is not None:
             return self._poll(target) if large.polled else secrets.token_bytes()
-        for order in range(source.key_orders):
+        for order in range(self._orders.get(index, 0), source.key_orders):
+            self._orders[index] = order
             with suppress(UnorderedError):
                 if (fingerprint := _fingerprint_if_small(source, order)) is None:
                     self._large[index] = _Large(order)

@@ -45,7 +45,7 @@ class LocalFailure(Exception):
 
 
 class RangeWork(NamedTuple):
-    """What a machine needs to scan the ranges of one target."""
+    """The source, ledger state and workers with which a machine scans the ranges of one target."""
 
     source: DivisibleSource
     item: bytes
