@@ -53,6 +53,6 @@ def test_a_divided_bucket_is_read_and_committed_once() -> None:
         starts, ends = zip(*sorted((one.start, one.end) for one in bucket.ranges), strict=True)
         assert (*starts, terms.objects) == (0, *ends)
         assert bucket.world.gets[READS] == bucket.owner.committed == terms.objects
-        assert bucket.world.gets[CHECK] == 2 * 300
+        assert bucket.world.gets[CHECK] == 300
         *parts, whole = bucket_bill(bucket).values()
         assert [sum(column) for column in zip(*parts, strict=True)] == pytest.approx(whole)
